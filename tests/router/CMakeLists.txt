@@ -4,6 +4,7 @@ troupe_add_test(router
     connection_pool_test.cpp
     open_streams_test.cpp
     channel_impl_test.cpp
+    shared_budgets_test.cpp
     upload_test.cpp
   LINKS troupe_router spdlog::spdlog
   SECONDS 120)

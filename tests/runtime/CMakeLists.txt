@@ -2,6 +2,7 @@ troupe_add_test(runtime
   SOURCES
     pinned_actor_test.cpp
     rate_limited_logger_test.cpp
+    resource_limits_test.cpp
     inbox_test.cpp
     threads_test.cpp
     scheduler_lag_monitor_test.cpp

@@ -2,6 +2,7 @@ troupe_add_test(server
   SOURCES
     arrival_times_test.cpp
     client_session_test.cpp
+    connection_registry_test.cpp
     hosted_service_test.cpp
     incoming_request_test.cpp
     ingress_test.cpp

@@ -29,11 +29,13 @@ bool fits_fifo_servers(scenario workload, std::uint64_t seed) {
 }  // namespace
 
 TEST_CASE("at most 0.1% of calls fail in workloads that FIFO servers complete within 80% of the timeout") {
+  const auto loops = test::each_loop_count();
   std::uint64_t feasible = 0;
   std::uint64_t worse_than_round_robin = 0;
   std::uint64_t seed = 0;
   while (feasible < 5000) {
-    const auto workload = test::make_random_workload(++seed);
+    auto workload = test::make_random_workload(++seed);
+    workload.scenario = test::with_event_loops(std::move(workload.scenario), loops);
     CAPTURE(seed);
     CAPTURE(workload.description);
     const auto metrics = test::simulate(workload.scenario, {"troupe"}, seed).metrics;

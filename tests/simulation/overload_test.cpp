@@ -29,6 +29,7 @@ scenario overload_scenario(std::uint32_t replicas, double load, work_shape shape
 }  // namespace
 
 TEST_CASE("goodput under overload is at least 90% and critical calls and light callers lose less than 5%") {
+  const auto loops = test::each_loop_count();
   // Each case is a distribution of execution times and a deadline. The second is the hardest: its deadline is
   // ten times the mean execution time, and only 86% of the calls execute within a fifth of the deadline.
   const std::pair<work_shape, duration> cases[] = {
@@ -47,16 +48,17 @@ TEST_CASE("goodput under overload is at least 90% and critical calls and light c
         equal_callers.arrivals.critical = 0.3 / load;
         one_greedy.arrivals.shares = {1 - 0.3 / load};
 
-        auto metrics = test::simulate(equal_callers, {"troupe"}).metrics;
+        auto metrics = test::simulate(test::with_event_loops(equal_callers, loops), {"troupe"}).metrics;
         CHECK(metrics.at("goodput") >= 90 * replicas);
         CHECK(metrics.at("critical_errors_percent") < 5);
-        metrics = test::simulate(one_greedy, {"troupe"}).metrics;
+        metrics = test::simulate(test::with_event_loops(one_greedy, loops), {"troupe"}).metrics;
         CHECK(metrics.at("goodput") >= 90 * replicas);
         CHECK(metrics.at("light_clients_errors_percent") < 5);
       }
 }
 
 TEST_CASE("no call fails once the queue of a past overload has been empty for two seconds") {
+  const auto loops = test::each_loop_count();
   for (const duration deadline : {100ms, 1000ms, 5000ms})
     for (const std::uint32_t replicas : {1u, 4u})
       for (const double later_load : {0.01, 0.3}) {
@@ -68,7 +70,7 @@ TEST_CASE("no call fails once the queue of a past overload has been empty for tw
         recovery.arrivals.step = 6s;
         recovery.run_duration = 24s;
         recovery.windows = {{"overload", 0s, 6s}, {"after", 6s + deadline + 2s, 24s}};
-        const auto metrics = test::simulate(recovery, {"troupe"}).metrics;
+        const auto metrics = test::simulate(test::with_event_loops(recovery, loops), {"troupe"}).metrics;
         CHECK(metrics.at("errors_percent@overload") > 75);
         CHECK(metrics.at("failed@after") == 0);
       }

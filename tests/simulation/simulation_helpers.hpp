@@ -39,6 +39,28 @@ inline scenario parse_one_scenario(const std::string& text) {
   return parsed->front();
 }
 
+/// Gives each caller `loops` event loops, and spreads its calls evenly over their routers. The servers need
+/// no change, because all loops of a node share a service's admission control and queue.
+inline scenario with_event_loops(scenario config, std::uint32_t loops) {
+  config.routers *= loops;
+  config.servers.routers_per_caller = loops;
+  auto& arrivals = config.arrivals;
+  for (const double share : std::exchange(arrivals.shares, {}))
+    arrivals.shares.insert(arrivals.shares.end(), loops, share / loops);
+  std::uint32_t position = 0;
+  for (auto* calls : {&arrivals.recorded, &arrivals.follow_ups})
+    for (auto& call : *calls) call.router = call.router * loops + position++ % loops;
+  return config;
+}
+
+/// Makes doctest run the calling test case once for one event loop, and once for four.
+inline std::uint32_t each_loop_count() {
+  std::uint32_t loops = 1;
+  SUBCASE("1 event loop") {}
+  SUBCASE("4 event loops") { loops = 4; }
+  return loops;
+}
+
 /// Simulates one run, and fails the test if the simulator returns an error.
 inline outcome simulate(const scenario& config,
                         const policy_spec& spec = make_spec<uniform_random_policy>("at_random"),

@@ -59,6 +59,8 @@ struct server_model {
   std::uint32_t workers_of(std::uint32_t server) const {
     return static_cast<std::uint32_t>(workers * cores[server % cores.size()]);
   }
+  /// Fair queuing treats this many consecutive routers as one caller, like those of a node's event loops.
+  std::uint32_t routers_per_caller = 1;
 };
 
 /// Models each server's speed as a fixed base value times a random factor that is redrawn at random

@@ -73,7 +73,8 @@ admission::queued_request server::as_queued(std::uint32_t slot) const {
   return {.id = slot,
           .method = call.method,
           .criticality = call.criticality,
-          .flow = static_cast<admission::flow_id>(mix(mix(call.method) ^ call.router)),
+          .flow = static_cast<admission::flow_id>(
+              mix(mix(call.method) ^ (call.router / model_->routers_per_caller))),
           .shedding_priority = static_cast<float>(call.shedding_priority),
           .arrived = entry.arrived,
           .deadline = drops_expired() ? entry.deadline : never};

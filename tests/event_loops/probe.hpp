@@ -1,0 +1,123 @@
+// The service of probe.capnp, and a fixture with one server and one client node that have four event loops
+// each.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <functional>
+#include <future>
+#include <memory>
+#include <stdexcept>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <troupe/admin.troupe.hpp>
+#include <troupe/detail/runtime/blocking.hpp>
+#include <troupe/troupe.hpp>
+
+#include "node/node_test_peer.hpp"
+#include "probe.troupe.hpp"
+
+namespace loops {
+
+using namespace troupe;
+
+inline constexpr std::size_t loop_count = 4;
+
+inline bool eventually(const std::function<bool()>& condition) { return runtime::poll_until(condition, 30s); }
+
+/// State that a test shares with all instances of its service.
+struct probe_state {
+  std::atomic<int> constructions{0};
+  std::atomic<int> failing_construction{0};  // The construction with this number, from 1, throws.
+  std::atomic<int> held{0};
+  std::atomic<bool> release{false};
+};
+
+class probe final : public ProbeService {
+ public:
+  probe(probe_state* state, node* host) : state_(*state), host_(*host) {
+    if (++state_.constructions == state_.failing_construction) throw std::runtime_error("no disk");
+  }
+
+  task<> locate(context&, LocateParams::Reader, LocateResults::Builder results) override {
+    const auto* const loop = net::event_loop::current();
+    results.setLoop(loop != nullptr ? static_cast<int>(loop->index()) : -1);
+    co_return;
+  }
+  task<> hold(context& ctx, HoldParams::Reader, HoldResults::Builder) override {
+    ++state_.held;
+    KJ_DEFER(--state_.held);
+    while (!state_.release && !ctx.cancelled()) co_await ctx.sleep(5ms);
+  }
+  task<> crash(context&, CrashParams::Reader, CrashResults::Builder) override {
+    throw restart_service("requested by the test");
+    co_return;
+  }
+  task<> relay(context& ctx, RelayParams::Reader params, RelayResults::Builder results) override {
+    const auto target = host_.client<Probe>(params.getService().cStr());
+    const auto reply = co_await target.locate(ctx);
+    results.setLoop(reply.value().getLoop());
+  }
+  task<> count(context&, CountParams::Reader params, CountResults::Builder,
+               sink<capnp::Data> items) override {
+    const std::vector<kj::byte> item(16 << 10);
+    for (auto left = params.getItems(); left > 0; --left)
+      co_await items.send(kj::arrayPtr(item.data(), item.size()));
+  }
+
+ private:
+  probe_state& state_;
+  node& host_;
+};
+
+inline node_options make_options(const server::server_options& limits = {}) {
+  node_options options{.event_loops = loop_count, .log = {.level = "off"}, .server = limits};
+  // A busy test machine must not cause hedged attempts, which would change the counts.
+  options.routing.default_stall_hedge_delay = options.routing.min_stall_hedge_delay = 30s;
+  return options;
+}
+
+struct two_nodes {
+  /// Connects each router of the client to a different loop of the server.
+  explicit two_nodes(const service_config& config, const server::server_options& limits = {})
+      : server(make_options(limits)), caller(start_server(config)) {
+    // Wait for the connection of the join to close, so that it does not occupy a loop.
+    REQUIRE(eventually([&] {
+      const auto reply = local_admin(server).connections().wait();
+      return reply->getConnections().size() == 0;
+    }));
+    for (std::size_t loop = 0; loop < loop_count; ++loop) REQUIRE(send_from(loop, stub.locate()).get());
+  }
+  ~two_nodes() { state.release = true; }
+
+  node start_server(const service_config& config) {
+    server.host<probe>(config, &state, &server);
+    server.mark_ready();
+    return connect(to_string(server.address()), make_options());
+  }
+  static client<admin::Admin> local_admin(const node& only_member) {
+    return only_member.client<admin::Admin>();
+  }
+  /// Sends `request` through the client's router on event loop `loop`.
+  template <class Results, class Response>
+  std::future<Response> send_from(std::size_t loop, call<Results, Response> request) {
+    const auto done = std::make_shared<std::promise<Response>>();
+    auto reply = done->get_future();
+    node_test_peer(caller).engine().loop(loop).post([done, request]() mutable {
+      std::move(request).then([done](Response received) { done->set_value(std::move(received)); });
+    });
+    return reply;
+  }
+  auto hold(std::size_t loop, unsigned bytes = 0) {
+    return send_from(loop, stub.hold([&](auto params) { params.initPadding(bytes); }));
+  }
+
+  probe_state state;
+  node server;
+  node caller;
+  client<Probe> stub = caller.client<Probe>();
+};
+
+}  // namespace loops
