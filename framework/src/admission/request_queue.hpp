@@ -126,7 +126,7 @@ class request_queue {
   class checker;
 
   static bool runs_before(const entry& a, const entry& b);
-  static bool runs_after(const entry& a, const entry& b) { return runs_before(b, a); }
+  static constexpr auto runs_after = [](const entry& a, const entry& b) { return runs_before(b, a); };
   /// Returns the most requests that the queue may hold. That is `max_queue_size` plus one, because the size
   /// is checked while the request that is about to start is still in the queue.
   std::size_t capacity() const { return options_.max_queue_size + std::size_t{1}; }

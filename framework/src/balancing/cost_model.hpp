@@ -10,6 +10,7 @@
 
 #include <troupe/balancing/options.hpp>
 
+#include "balancing/stats/decay.hpp"
 #include "balancing/stats/outcome_counts.hpp"
 #include "balancing/stats/pick_baseline.hpp"
 #include "balancing/stats/replica_stats.hpp"
@@ -77,7 +78,7 @@ inline double expected_network_latency(const replica_stats& stats, double fleet_
   constexpr double reliable_sample_count = 10;
   if (stats.is_unmeasured()) return fleet_latency;
   const double effective_decay_time = decay_time * std::clamp(stats.samples / reliable_sample_count, .1, 1.);
-  const double decay = std::exp(-(now_seconds - stats.last_response_at) / effective_decay_time);
+  const double decay = decay_after(now_seconds - stats.last_response_at, effective_decay_time);
   return stats.network_latency * decay + fleet_latency * (1 - decay);
 }
 
@@ -87,7 +88,7 @@ inline double expected_network_latency(const replica_stats& stats, double fleet_
 /// otherwise get too few calls to prove its recovery.
 inline double expected_suspend_time(const suspend_time_estimator& estimator, const pick_baseline& baseline) {
   if (estimator.seems_recovered(baseline.median_suspend_time)) return baseline.median_suspend_time;
-  const double decay = std::exp(-(baseline.now_seconds - estimator.sampled_at) / baseline.decay_time);
+  const double decay = decay_after(baseline.now_seconds - estimator.sampled_at, baseline.decay_time);
   return baseline.median_suspend_time +
          std::max(std::min(estimator.median.value(), estimator.last) - baseline.median_suspend_time, 0.) *
              decay;

@@ -211,6 +211,7 @@ void ingress::on_frames(net::connection& connection, std::vector<wire::frame>& f
   using clocks = arrival_times::clocks;
   peer.arrivals.begin_batch(frames.size(), peer.last_activity, runtime::wall_age(connection.arrival_time()),
                             connection.shares_clock() ? clocks::shared : clocks::separate);
+  const runtime::wake_batch wake_after_last_frame;
   for (auto& frame : frames) {
     peer.arrivals.next_frame();
     const auto status = read_frame(id, peer, std::move(frame));

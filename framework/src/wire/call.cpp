@@ -61,7 +61,7 @@ request_head read(idl::Request::Reader reader) {
                       .sent_micros = reader.getSentMicros(),
                       .chain_age = std::chrono::microseconds(reader.getChainAgeMicros()),
                       .admit_cycle = reader.getAdmitCycle()},
-          .chain = view_of(reader.getChain()),
+          .chain = reader.hasChain() ? view_of(reader.getChain()) : std::string_view(),
           .origin_hash = reader.getOriginHash(),
           .shedding_priority = {reader.getSheddingPriority()},
           .has_user = reader.hasUser(),

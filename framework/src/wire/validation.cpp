@@ -60,6 +60,11 @@ class pointer_walk {
 
  private:
   using type = pointer_word::type;
+  struct object_location {
+    pointer_word pointer;  // Describes the object's type and size.
+    segment_words segment;
+    std::uint64_t index = 0;
+  };
 
   bool reject(message_defect defect) {
     defect_ = defect;
@@ -88,35 +93,38 @@ class pointer_walk {
   bool visit_pointers(segment_words segment, std::uint64_t first, std::uint64_t count, int depth) {
     if (depth < 0) return true;
     for (auto index = first; index < first + count; ++index) {
-      const pointer_word pointer(segment[index]);
-      if (pointer.is_null() || pointer.kind() == type::capability) continue;
-      const bool valid =
-          pointer.kind() == type::far
-              ? visit_far(pointer, depth)
-              : visit_object(pointer, segment, index + 1 + static_cast<std::size_t>(pointer.offset()), depth);
-      if (!valid) return false;
+      object_location object{pointer_word(segment[index]), segment};
+      if (object.pointer.is_null() || object.pointer.kind() == type::capability) continue;
+      object.index = index + 1 + static_cast<std::size_t>(object.pointer.offset());
+      if (object.pointer.kind() == type::far && !follow_far(object)) return false;
+      if (!visit_object(object, depth)) return false;
     }
     return true;
   }
 
-  bool visit_far(pointer_word pointer, int depth) {
+  /// Replaces a far pointer with the location of the object that it leads to.
+  bool follow_far(object_location& object) {
+    const auto pointer = object.pointer;
     if (pointer.far_segment() >= segments_.size()) return reject(message_defect::invalid_pointer);
     const auto segment = segments_[pointer.far_segment()];
     const auto index = pointer.far_index();
     if (!claim(segment, index, pointer.is_double_far() ? 2 : 1)) return false;
     const pointer_word pad(segment[index]);
     if (!pointer.is_double_far())
-      return visit_object(pad, segment, index + 1 + static_cast<std::size_t>(pad.offset()), depth);
-    if (pad.kind() != type::far || pad.far_segment() >= segments_.size())
+      object = {pad, segment, index + 1 + static_cast<std::size_t>(pad.offset())};
+    else if (pad.kind() == type::far && pad.far_segment() < segments_.size())
+      object = {pointer_word(segment[index + 1]), segments_[pad.far_segment()], pad.far_index()};
+    else
       return reject(message_defect::invalid_pointer);
-    return visit_object(pointer_word(segment[index + 1]), segments_[pad.far_segment()], pad.far_index(),
-                        depth);
+    return true;
   }
 
-  bool visit_object(pointer_word pointer, segment_words segment, std::uint64_t index, int depth) {
+  bool visit_object(const object_location& object, int depth) {
+    const auto& [pointer, segment, index] = object;
     if (pointer.kind() == type::list) return visit_list(pointer, segment, index, depth);
     if (pointer.kind() != type::structure) return reject(message_defect::invalid_pointer);
-    return claim(segment, index, pointer.data_words() + pointer.pointer_count()) &&
+    if (!claim(segment, index, pointer.data_words() + pointer.pointer_count())) return false;
+    return pointer.pointer_count() == 0 ||
            visit_pointers(segment, index + pointer.data_words(), pointer.pointer_count(), depth - 1);
   }
 

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "balancing/cost_model.hpp"
+#include "balancing/stats/decay.hpp"
 #include "balancing/stats/quantile.hpp"
 
 namespace troupe::balancing {
@@ -26,7 +27,7 @@ constexpr double hot_queue_length = 1;  // A replica is hot if more requests tha
 void fleet_baseline::record_network_latency(double sample, double now_seconds) {
   ++network_samples_;
   const double sample_weight = std::max(
-      1 - std::exp(-(now_seconds - network_sampled_at_) / fleet_network_decay_seconds), 1 / network_samples_);
+      1 - decay_after(now_seconds - network_sampled_at_, fleet_network_decay_seconds), 1 / network_samples_);
   network_sampled_at_ = now_seconds;
   network_latency_ += (sample - network_latency_) * sample_weight;
 }
@@ -85,7 +86,7 @@ void fleet_baseline::refresh(std::span<const replica_stats> replicas, double min
 // how many calls they send for each call from this router.
 void fleet_baseline::update_local_call_weight(double local_load, double total_load, double now_seconds) {
   const double sample = 1 + correlated_fraction * (std::clamp(total_load / local_load, 1., 100.) - 1);
-  const double decay = std::exp(-(now_seconds - weight_updated_at_) / call_weight_decay_seconds);
+  const double decay = decay_after(now_seconds - weight_updated_at_, call_weight_decay_seconds);
   local_call_weight_ = local_call_weight_ * decay + sample * (1 - decay);
   weight_updated_at_ = now_seconds;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "balancing/stats/decay.hpp"
 #include "balancing/stats/quantile.hpp"
 
 namespace troupe::balancing {
@@ -57,7 +58,7 @@ void method_stats::record_timing(const timing& sample, time_point now, double no
         std::max(sample.round_trip, from_seconds(baseline_.success_latency + median_suspend_time_.value())),
         now);
   }
-  const double decay = std::exp(-(now_seconds - sums_updated_at_) / weight_decay_seconds);
+  const double decay = decay_after(now_seconds - sums_updated_at_, weight_decay_seconds);
   sums_updated_at_ = now_seconds;
   group_service_sum_ = group_service_sum_ * decay + sample.service_time;
   replica_service_sum_ = replica_service_sum_ * decay + sample.replica_service_time;

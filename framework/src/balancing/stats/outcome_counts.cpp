@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "balancing/stats/decay.hpp"
+
 namespace troupe::balancing {
 
 namespace {
@@ -19,7 +21,7 @@ constexpr duration success_half_life = 10s;
 constexpr duration failure_penalty_time = 10s;
 
 /// Returns the factor by which a count decays in `elapsed` seconds.
-double decay_factor(double elapsed) { return std::exp(-elapsed * ln2 / to_seconds(success_half_life)); }
+double decay_factor(double elapsed) { return decay_after(elapsed * ln2, to_seconds(success_half_life)); }
 
 }  // namespace
 
@@ -49,7 +51,7 @@ double outcome_counts::success_rate(const pick_baseline& baseline, const options
   const double penalty_seconds =
       to_seconds(failure_penalty_time) * std::exp2(std::min(failure_streak, max_penalized_streak) - 1.);
   return smoothed *
-         (1 - .5 * surprise * std::exp(-(baseline.now_seconds - last_failure_at) / penalty_seconds));
+         (1 - .5 * surprise * decay_after(baseline.now_seconds - last_failure_at, penalty_seconds));
 }
 
 double outcome_counts::excess_errors(const pick_baseline& baseline, const options& settings) const {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "balancing/stats/decay.hpp"
+
 namespace troupe::balancing {
 
 namespace {
@@ -54,7 +56,7 @@ void replica_stats::add_service_time_sample(double sample, double fleet_median, 
   const double bounded =
       std::clamp(sample, min_relative_sample * fleet_median, max_relative_sample * fleet_median);
   if (service_time <= 0) service_time = bounded;
-  const double decay = std::exp(-(now_seconds - service_time_at) / decay_time);
+  const double decay = decay_after(now_seconds - service_time_at, decay_time);
   const double excess = bounded / 2 - service_time;
   const double sample_weight = std::max(1 - decay, 1. / (samples + 1));
   service_time +=

@@ -17,6 +17,8 @@
 
 #include <troupe/detail/rpc/load_report.hpp>
 
+#include "balancing/stats/decay.hpp"
+
 namespace troupe::balancing {
 
 struct alignas(64) replica_stats {
@@ -55,7 +57,7 @@ struct alignas(64) replica_stats {
   /// requests as overloaded. The reduction decays over about a second.
   double capacity_cut(double now_seconds) const {
     constexpr double recovery_seconds = 1;
-    return overload_cut * std::exp(-(now_seconds - overload_cut_at) / recovery_seconds);
+    return overload_cut * decay_after(now_seconds - overload_cut_at, recovery_seconds);
   }
 
   void on_attempt_start(double now_seconds);

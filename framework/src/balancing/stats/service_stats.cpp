@@ -7,6 +7,7 @@
 #include <troupe/base/hash.hpp>
 
 #include "balancing/cost_model.hpp"
+#include "balancing/stats/decay.hpp"
 
 namespace troupe::balancing {
 
@@ -225,7 +226,7 @@ double service_stats::split_round_trip(replica_stats& stats, const attempt_resul
   const double unexplained =
       round_trip - wait - to_seconds(is_exact ? spent.executing : attempt.load->service_time);
   const double elapsed = stats.is_unmeasured() ? 1e9 : now_seconds - stats.last_response_at;
-  const double sample_weight = std::max(1 - std::exp(-elapsed / network_decay_seconds), 1. / stats.samples);
+  const double sample_weight = std::max(1 - decay_after(elapsed, network_decay_seconds), 1. / stats.samples);
   stats.network_latency =
       expected_network_latency(stats, fleet_.network_latency(), now_seconds, fleet_.decay_time()) *
           (1 - sample_weight) +

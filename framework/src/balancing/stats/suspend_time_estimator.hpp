@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "balancing/stats/decay.hpp"
 #include "base/running_median.hpp"
 
 namespace troupe::balancing {
@@ -29,7 +30,7 @@ struct suspend_time_estimator {
   /// about the last `decay_time` seconds or the last 64 samples, whichever is more.
   void record(double suspend_time, double best_median, double decay_time, double now_seconds) {
     constexpr double tolerance = 1.25, noise = 1e-4, min_window = 64;
-    const double decay = std::max(std::exp(-(now_seconds - sampled_at) / decay_time), 1 - 1 / min_window);
+    const double decay = std::max(decay_after(now_seconds - sampled_at, decay_time), 1 - 1 / min_window);
     samples = samples * decay + 1;
     long_samples = long_samples * decay + (suspend_time > tolerance * best_median + noise ? 1 : 0);
     median.add(suspend_time);

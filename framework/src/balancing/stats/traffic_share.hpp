@@ -7,6 +7,8 @@
 
 #include <troupe/balancing/replica.hpp>
 
+#include "balancing/stats/decay.hpp"
+
 namespace troupe::balancing {
 
 /// Counts how often each replica was picked recently. Times are in seconds since any fixed origin.
@@ -38,7 +40,7 @@ class traffic_share {
   };
   static double decayed(const count& entry, double now_seconds) {
     constexpr double decay_seconds = 10;
-    return entry.picks * std::exp(-(now_seconds - entry.updated_at) / decay_seconds);
+    return entry.picks * decay_after(now_seconds - entry.updated_at, decay_seconds);
   }
 
   std::vector<count> counts_;
