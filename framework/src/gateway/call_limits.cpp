@@ -6,16 +6,16 @@ namespace troupe::gateway {
 
 namespace {
 
-/// `unit` is "calls" or "streams".
-result<permit> admit_within(usage_counter& counter, const client_address& address, std::size_t limit,
-                            const char* unit) {
-  if (counter.has_room(address, limit)) return counter.add(address);
+/// Succeeds if the address uses less than 90% of what the other addresses leave of `limit`. `unit` is "calls"
+/// or "streams".
+result<void> check_room(usage_counter::usage used, std::size_t limit, const char* unit) {
+  if (used.total < limit && used.of_address < 9 * (limit - used.total)) return {};
   const auto option = std::string("gateway.max_") + unit;
   const auto usage =
-      counter.total() >= limit
-          ? "this gateway has " + std::to_string(counter.total()) + " " + unit +
-                " in flight, the limit set by " + option
-          : "this client address has " + std::to_string(counter.used_by(address)) + " " + unit +
+      used.total >= limit
+          ? "this gateway has " + std::to_string(used.total) + " " + unit + " in flight, the limit set by " +
+                option
+          : "this client address has " + std::to_string(used.of_address) + " " + unit +
                 " in flight, the limit for one address (90% of what other addresses leave of " + option + ")";
   return error{code::resource_exhausted, usage + "; the call was not executed"};
 }
@@ -32,13 +32,24 @@ permit& permit::operator=(permit&& other) noexcept {
 
 void permit::release() {
   if (counter_ == nullptr) return;
+  const std::lock_guard lock(counter_->mutex_);
   counter_->total_ -= amount_;
   entry_->second -= amount_;
   if (entry_->second == 0) counter_->by_address_.erase(entry_);
   counter_ = nullptr;
 }
 
-permit usage_counter::add(const client_address& address, std::size_t amount) {
+permit usage_counter::add(const client_address& address) {
+  const std::lock_guard lock(mutex_);
+  return make_permit(address, 1);
+}
+
+std::size_t usage_counter::total() const {
+  const std::lock_guard lock(mutex_);
+  return total_;
+}
+
+permit usage_counter::make_permit(const client_address& address, std::size_t amount) {
   permit added;
   added.entry_ = by_address_.try_emplace(address).first;
   added.entry_->second += amount;
@@ -48,32 +59,31 @@ permit usage_counter::add(const client_address& address, std::size_t amount) {
   return added;
 }
 
-std::size_t usage_counter::used_by(const client_address& address) const {
+usage_counter::usage usage_counter::usage_of(const client_address& address) const {
   const auto found = by_address_.find(address);
-  return found == by_address_.end() ? 0 : found->second;
-}
-
-bool usage_counter::has_room(const client_address& address, std::size_t limit) const {
-  return total_ < limit && used_by(address) < 9 * (limit - total_);
+  return {total_, found == by_address_.end() ? 0 : found->second};
 }
 
 result<permit> call_limits::admit_call(const client_address& address) {
-  return admit_within(calls_, address, config_.max_calls, "calls");
+  return calls_.try_add(address, 1,
+                        [this](auto used) { return check_room(used, config_.max_calls, "calls"); });
 }
 
 result<permit> call_limits::admit_stream(const client_address& address) {
-  return admit_within(streams_, address, config_.max_streams, "streams");
+  return streams_.try_add(address, 1,
+                          [this](auto used) { return check_room(used, config_.max_streams, "streams"); });
 }
 
 result<permit> call_limits::charge_stream(const client_address& address, std::size_t bytes) {
-  const auto used = stream_bytes_.used_by(address);
-  if (used == 0 || used + bytes <= config_.max_buffer_bytes_per_address / 4)
-    return stream_bytes_.add(address, bytes);
-  return error{
-      code::resource_exhausted,
-      "too many open streams from this address: their parameters and metadata would take " +
-          std::to_string(used + bytes) +
-          " bytes, more than a quarter of gateway.max_buffer_bytes_per_address; the call was not executed"};
+  return stream_bytes_.try_add(address, bytes, [&](usage_counter::usage used) -> result<void> {
+    if (used.of_address == 0 || used.of_address + bytes <= config_.max_buffer_bytes_per_address / 4)
+      return {};
+    return error{
+        code::resource_exhausted,
+        "too many open streams from this address: their parameters and metadata would take " +
+            std::to_string(used.of_address + bytes) +
+            " bytes, more than a quarter of gateway.max_buffer_bytes_per_address; the call was not executed"};
+  });
 }
 
 error shutting_down_error() {

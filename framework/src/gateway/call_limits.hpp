@@ -1,9 +1,10 @@
 // Limits the calls and streams in flight at one gateway port, both in total and per client IP address, so
-// that one client cannot lock out the others. The classes do no I/O, and are not thread-safe.
+// that one client cannot lock out the others. The classes do no I/O, and are thread-safe.
 #pragma once
 
 #include <cstddef>
 #include <map>
+#include <mutex>
 #include <utility>
 
 #include <troupe/base/result.hpp>
@@ -33,14 +34,28 @@ class usage_counter {
     std::size_t amount_ = 0;
   };
 
-  /// REQUIRES: `amount` is positive.
-  permit add(const client_address& address, std::size_t amount = 1);
-  std::size_t total() const { return total_; }
-  std::size_t used_by(const client_address& address) const;
-  /// Returns true if `address` uses less than 90% of what the other addresses leave of `limit`.
-  bool has_room(const client_address& address, std::size_t limit) const;
+  struct usage {
+    std::size_t total, of_address;
+  };
+
+  /// Passes the current `usage` to `check`, which returns a `result<void>`, and adds `amount` if that
+  /// succeeds. Both happen in one atomic step. REQUIRES: `amount` is positive.
+  template <class Check>
+  result<permit> try_add(const client_address& address, std::size_t amount, Check check) {
+    const std::lock_guard lock(mutex_);
+    if (const auto allowed = check(usage_of(address)); !allowed) return allowed.error();
+    return make_permit(address, amount);
+  }
+  /// Adds one unit, regardless of any limit.
+  permit add(const client_address& address);
+  std::size_t total() const;
 
  private:
+  // The following functions require `mutex_` to be held.
+  usage usage_of(const client_address& address) const;
+  permit make_permit(const client_address& address, std::size_t amount);
+
+  mutable std::mutex mutex_;
   std::map<client_address, std::size_t> by_address_;
   std::size_t total_ = 0;
 };

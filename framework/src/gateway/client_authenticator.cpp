@@ -27,10 +27,16 @@ client_authenticator::client_authenticator(const options& config, const node_int
   loaded_version_ = security::file_version(config.tokens);
   const auto text = security::read_trusted_file(tokens_file_label, config.tokens);
   if (!text) throw std::runtime_error(text.error().message);
-  tokens_ = tokens::parse(*text, config.tokens);
-  if (!tokens_.errors().empty()) throw std::runtime_error(tokens_.errors().front());
+  tokens_ = std::make_shared<const tokens>(tokens::parse(*text, config.tokens));
+  if (!tokens_->errors().empty()) throw std::runtime_error(tokens_->errors().front());
   if (const auto is_private = security::read_private_file(tokens_file_label, config.tokens); !is_private)
     node_.warn(is_private.error().message);
+}
+
+std::shared_ptr<const tokens> client_authenticator::current_tokens() {
+  const std::lock_guard lock(mutex_);
+  reload_tokens();
+  return tokens_;
 }
 
 // Reloads the tokens file if it has changed. If the file cannot be read, all tokens are rejected (fail
@@ -43,13 +49,13 @@ void client_authenticator::reload_tokens() {
   const auto text = security::read_trusted_file(tokens_file_label, config_.tokens);
   if (!text) {
     if (loaded_version_) node_.warn(text.error().message + "; all tokens are rejected until this is fixed");
-    tokens_ = {};
+    tokens_ = std::make_shared<const tokens>();
     loaded_version_.reset();
     return;
   }
   loaded_version_ = version;
-  tokens_ = tokens::parse(*text, config_.tokens);
-  for (const auto& problem : tokens_.errors()) node_.warn(problem + "; the token on this line is rejected");
+  tokens_ = std::make_shared<const tokens>(tokens::parse(*text, config_.tokens));
+  for (const auto& problem : tokens_->errors()) node_.warn(problem + "; the token on this line is rejected");
 }
 
 result<std::string> client_authenticator::authenticate(const credentials& presented) {
@@ -77,17 +83,15 @@ result<std::string> client_authenticator::authenticate(const credentials& presen
 
 bool client_authenticator::has_known_token(const credentials& presented) {
   if (config_.tokens.empty()) return false;
-  reload_tokens();
-  return tokens_.principal_of(parse_bearer_token(presented.authorization)).has_value();
+  return current_tokens()->principal_of(parse_bearer_token(presented.authorization)).has_value();
 }
 
 result<std::string> client_authenticator::authenticate_token(std::string_view authorization) {
   const auto token = parse_bearer_token(authorization);
   if (token.empty())
     return error{code::unauthenticated, "unsupported Authorization header; send Authorization: Bearer TOKEN"};
-  reload_tokens();
-  if (auto principal = tokens_.principal_of(token)) return *std::move(principal);
-  if (runtime::now() >= next_log_at_) {
+  if (auto principal = current_tokens()->principal_of(token)) return *std::move(principal);
+  if (const std::lock_guard lock(mutex_); runtime::now() >= next_log_at_) {
     next_log_at_ = runtime::now() + unknown_token_log_interval;
     node_.warn("the gateway rejected an unknown bearer token (logged at most once every 10 s)");
   }

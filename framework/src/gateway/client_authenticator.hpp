@@ -5,6 +5,8 @@
 // the call applies its own authorization rules. See framework/docs/guides/security.md.
 #pragma once
 
+#include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,7 +25,7 @@ struct credentials {
   std::string certificate_principal;
 };
 
-/// Maps a client's bearer token or certificate to its identity. Must be used only on the gateway's executor.
+/// Maps a client's bearer token or certificate to its identity. Thread-safe.
 class client_authenticator {
  public:
   /// The arguments must outlive the authenticator. Throws `std::runtime_error` if the tokens file is
@@ -44,11 +46,14 @@ class client_authenticator {
 
  private:
   result<std::string> authenticate_token(std::string_view authorization);
+  std::shared_ptr<const tokens> current_tokens();
+  /// REQUIRES: `mutex_` is held.
   void reload_tokens();
 
   const options& config_;
   const node_interface& node_;
-  tokens tokens_;
+  std::mutex mutex_;                      // guards the following members
+  std::shared_ptr<const tokens> tokens_;  // null if no tokens file is configured
   /// The version of the tokens file that was last loaded. Empty if the file is unreadable.
   std::optional<std::string> loaded_version_;
   time_point next_reload_at_{};

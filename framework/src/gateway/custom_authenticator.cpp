@@ -69,7 +69,8 @@ struct authenticator_task {
 }  // namespace
 
 task<result<authentication>> custom_authenticator::authenticate(authentication_request request) {
-  if (static_cast<std::size_t>(task_counter_.use_count()) > config_.max_calls)
+  auto counted = task_counter_;  // before the check, so that two loops cannot both take the last place
+  if (static_cast<std::size_t>(counted.use_count() - 1) > config_.max_calls)
     co_return result<authentication>(
         code::resource_exhausted,
         "too many requests are being authenticated (gateway.max_calls); retry later");
@@ -77,7 +78,8 @@ task<result<authentication>> custom_authenticator::authenticate(authentication_r
   auto finished = await_callback<authenticator_outcome>([&](auto on_done) {
     node_.run_task(
         "the authenticator",
-        authenticator_task{config_.authenticator, std::move(request), limit, on_done, task_counter_}, limit);
+        authenticator_task{config_.authenticator, std::move(request), limit, on_done, std::move(counted)},
+        limit);
   });
   // The task cannot enforce its own time limit if the authenticator blocks its thread.
   auto limited = with_timeout(limit, finished);

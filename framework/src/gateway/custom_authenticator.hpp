@@ -10,7 +10,8 @@
 
 namespace troupe::gateway {
 
-/// Must be used only on the gateway's executor.
+/// Thread-safe. Its tasks may run on any `executor`. The application's authenticator always runs on the
+/// node's one task runner.
 class custom_authenticator {
  public:
   /// The arguments must outlive this object.
@@ -25,7 +26,7 @@ class custom_authenticator {
  private:
   const options& config_;
   const node_interface& node_;
-  log_function log_fault_;
+  const log_function log_fault_;
   /// Each task holds a copy, so the use count includes the tasks whose clients have disconnected.
   const std::shared_ptr<const int> task_counter_ = std::make_shared<const int>();
 };

@@ -76,7 +76,7 @@ struct node_interface {
   std::function<void(std::string name, std::function<task<>(context&)> work, duration timeout)> run_task;
   log_function info, warn;
   /// Returns a function that logs at most one error per second, for errors that clients can trigger at will.
-  /// Each such function has a limit of its own, and is not thread-safe.
+  /// Each such function is thread-safe, and shares its limit only with its copies.
   std::function<log_function()> make_throttled_log;
 };
 

@@ -59,6 +59,7 @@ const schema_cache::entry* schema_cache::fresh_entry(const std::string& service)
 }
 
 service_ptr schema_cache::find_fresh(const std::string& service) const {
+  const std::lock_guard lock(mutex_);
   const auto* const cached = fresh_entry(service);
   return cached != nullptr && !cached->schema->methods().empty() ? cached->schema : nullptr;
 }
@@ -86,29 +87,37 @@ void schema_cache::log_hidden(const reflection::method_view* method) {
                    : "; to expose it, mark it with $Troupe.expose(true) or add it to gateway.expose"));
 }
 
-task<service_result> schema_cache::find_any(std::string service) {
-  if (const auto* const cached = fresh_entry(service)) co_return cached->schema;
+schema_cache::cache_lookup schema_cache::look_up(const std::string& service) {
+  const std::lock_guard lock(mutex_);
+  if (const auto* const cached = fresh_entry(service)) return {cached->schema, nullptr};
   const auto pending = start_fetch(service);
-  auto fetched = pending->finished.wait();
   const auto position = entries_.find(service);
-  if (position == entries_.end()) {
-    co_await fetched;
-    co_return *pending->outcome;
-  }
+  if (position == entries_.end()) return {nullptr, pending};
   auto& cached = position->second;
   cached.fetched_at = runtime::now();
-  if (const auto version = node_.membership_version();
-      std::exchange(cached.membership_version, version) != version) {
-    auto refreshed = with_timeout(refresh_timeout, std::move(fetched));
-    (void)co_await std::move(refreshed);
+  const auto version = node_.membership_version();
+  const bool has_membership_changed = std::exchange(cached.membership_version, version) != version;
+  return {cached.schema, has_membership_changed ? pending : nullptr};
+}
+
+task<service_result> schema_cache::find_any(std::string service) {
+  const auto cached = look_up(service);
+  if (!cached.fetch) co_return cached.schema;
+  auto fetched = cached.fetch->finished.wait();
+  if (!cached.schema) {
+    co_await std::move(fetched);
+    co_return *cached.fetch->outcome;
   }
+  auto refreshed = with_timeout(refresh_timeout, std::move(fetched));
+  const auto in_time = co_await std::move(refreshed);
+  if (in_time && *cached.fetch->outcome) co_return *cached.fetch->outcome;
   co_return cached.schema;
 }
 
 std::shared_ptr<schema_cache::pending_fetch> schema_cache::start_fetch(const std::string& service) {
   if (const auto found = fetches_.find(service); found != fetches_.end()) return found->second;
   auto pending = fetches_[service] = std::make_shared<pending_fetch>();
-  tasks_.spawn(complete_fetch(service, pending));
+  tasks_.queue()->post([this, service, pending] { tasks_.spawn(complete_fetch(service, pending)); });
   return pending;
 }
 
@@ -116,6 +125,7 @@ task<> schema_cache::complete_fetch(std::string service, std::shared_ptr<pending
   auto fetching = fetch(service);
   auto outcome = co_await std::move(fetching);
   pending->outcome = std::move(outcome);
+  const std::lock_guard lock(mutex_);
   fetches_.erase(service);
   pending->finished.set();
 }
@@ -128,6 +138,7 @@ task<service_result> schema_cache::fetch(std::string service) {
     const auto found = co_await lookup;
     if (found) {
       auto schema = std::make_shared<const exposed_service>(*found, config_.expose);
+      const std::lock_guard lock(mutex_);
       entries_.insert_or_assign(service, entry{schema, runtime::now(), version});
       co_return schema;
     }

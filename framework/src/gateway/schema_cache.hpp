@@ -10,11 +10,11 @@
 
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include <troupe/async_event.hpp>
 #include <troupe/gateway/interface/options.hpp>
 #include <troupe/task.hpp>
 
@@ -22,6 +22,7 @@
 #include "gateway/executor.hpp"
 #include "gateway/exposed_service.hpp"
 #include "gateway/node_interface.hpp"
+#include "gateway/shared_event.hpp"
 
 namespace troupe::gateway {
 
@@ -29,10 +30,10 @@ namespace troupe::gateway {
 /// be called on an `executor`.
 task<std::vector<std::string>> list_live_services(const node_interface& node);
 
-/// Must be used only on the gateway's executor.
+/// Thread-safe. Its tasks may run on any `executor`.
 class schema_cache {
  public:
-  /// The arguments must outlive the cache.
+  /// Schemas are fetched on `tasks`. The arguments must outlive the cache.
   schema_cache(const node_interface& node, const options& config, executor& tasks);
 
   /// Returns the cached schema, or null if it is missing, stale or hidden.
@@ -58,22 +59,31 @@ class schema_cache {
   };
   /// A fetch in flight, which all requests for the same service share.
   struct pending_fetch {
-    async_event finished;
-    std::optional<service_result> outcome;
+    shared_event finished;
+    std::optional<service_result> outcome;  // valid once `finished` is set
+  };
+  struct cache_lookup {
+    service_ptr schema;                    // null if it has never been fetched
+    std::shared_ptr<pending_fetch> fetch;  // null if the request need not wait for a fetch
   };
 
+  // These two functions require `mutex_` to be held.
   const entry* fresh_entry(const std::string& service) const;
+  std::shared_ptr<pending_fetch> start_fetch(const std::string& service);
+
+  /// Returns the cached schema, and starts a fetch unless it is fresh.
+  cache_lookup look_up(const std::string& service);
   /// Like `find`, but also returns hidden services.
   task<service_result> find_any(std::string service);
-  std::shared_ptr<pending_fetch> start_fetch(const std::string& service);
   task<> complete_fetch(std::string service, std::shared_ptr<pending_fetch> pending);
   task<service_result> fetch(std::string service);
 
   const node_interface& node_;
   const options& config_;
   executor& tasks_;
-  log_function log_hidden_;
+  const log_function log_hidden_;
   const time_point started_at_;
+  mutable std::mutex mutex_;              // guards the following members
   std::map<std::string, entry> entries_;  // failed lookups are not cached
   std::map<std::string, std::shared_ptr<pending_fetch>> fetches_;
 };

@@ -1,6 +1,7 @@
 // The entry point of the `troupe::gateway` component. It implements `node_interface` for a node and starts
 // the gateway server.
 #include <memory>
+#include <mutex>
 #include <utility>
 #include <vector>
 
@@ -25,6 +26,15 @@ std::vector<named_node> live_nodes_of(const std::vector<membership::member>& mem
   for (const auto& member : members)
     if (member.state == membership::state::alive) live_nodes.push_back({member.name, member.id.node});
   return live_nodes;
+}
+
+log_function make_throttled_log(const managed_node& node) {
+  return
+      [mutex = std::make_shared<std::mutex>(), log = std::make_shared<runtime::rate_limited_logger>(
+                                                   node.shared->log, "gateway")](const std::string& message) {
+        const std::lock_guard lock(*mutex);
+        (*log)(message);
+      };
 }
 
 node_interface make_node_interface(managed_node& node) {
@@ -81,7 +91,7 @@ node_interface make_node_interface(managed_node& node) {
           },
       .info = [&node](const std::string& message) { node.shared->log->info(message); },
       .warn = [&node](const std::string& message) { node.shared->log->warn(message); },
-      .make_throttled_log = [&node] { return runtime::rate_limited_logger(node.shared->log, "gateway"); }};
+      .make_throttled_log = [&node] { return make_throttled_log(node); }};
 }
 
 }  // namespace

@@ -66,7 +66,7 @@ result<tls_server_config> tls_server_config::read(const security::certificate_fi
 }
 
 tls_server_session::tls_server_session(const tls_server_config& config)
-    : session_(SSL_new(config.context_.get()), SSL_free), cluster_(config.cluster_) {
+    : context_(config.context_), session_(SSL_new(context_.get()), SSL_free), cluster_(config.cluster_) {
   auto* const input = BIO_new(BIO_s_mem());
   auto* const output = BIO_new(BIO_s_mem());
   TROUPE_INVARIANT(session_ != nullptr && input != nullptr && output != nullptr);

@@ -1,7 +1,7 @@
 // The server side of TLS 1.2 and 1.3 for clients outside the cluster, such as HTTPS clients.
 //
 // These classes perform no I/O; the caller transfers the encrypted bytes. Client certificates follow the same
-// rules as between nodes (tls_certificates.hpp). Not thread-safe.
+// rules as between nodes (tls_certificates.hpp).
 #pragma once
 
 #include <cstddef>
@@ -19,7 +19,7 @@
 
 namespace troupe::net {
 
-/// The TLS configuration that all connections of a server share. Copies are cheap.
+/// The TLS configuration that all connections of a server share. Copies are cheap. Thread-safe.
 class tls_server_config {
  public:
   /// Reads the server's key and certificate chain. If `files.authority` is set, every client must present a
@@ -38,7 +38,7 @@ class tls_server_config {
 };
 
 /// The TLS state of one connection. After every call, the caller must send the bytes from `take_output`, in
-/// order.
+/// order. Not thread-safe.
 class tls_server_session {
  public:
   /// `config` need not outlive the session.
@@ -77,6 +77,9 @@ class tls_server_session {
   void collect_output();
   error handshake_failure() const;
 
+  /// OpenSSL counts references too, but ThreadSanitizer cannot see that, and would report the last release as
+  /// a race.
+  std::shared_ptr<ssl_ctx_st> context_;
   std::unique_ptr<ssl_st, void (*)(ssl_st*)> session_;
   std::string cluster_;
   std::optional<certified_peer> peer_;

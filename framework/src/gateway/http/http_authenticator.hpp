@@ -30,16 +30,16 @@ struct http_caller {
   time_point expires_at = never;   // the time at which the caller's streams end
 };
 
-/// Must be used only on the gateway's executor.
+/// Thread-safe. Its tasks may run on any `executor`.
 class http_authenticator {
  public:
   /// The references must outlive this object. Throws `std::runtime_error` if a configured file is invalid.
   http_authenticator(const options& config, const node_interface& node, client_authenticator& clients,
                      url_fetcher fetch_url);
 
-  /// Starts keeping the JWT keys up to date.
+  /// Starts keeping the JWT keys up to date. Call it once, on the event loop of `tasks`.
   void start(executor& tasks);
-  /// Returns `unavailable` if JWTs are configured and their keys have not been loaded yet. Thread-safe.
+  /// Returns `unavailable` if JWTs are configured and their keys have not been loaded yet.
   result<void> check_ready() const { return jwt_ ? jwt_->check_ready() : result<void>(); }
   /// Returns true if a cookie could authenticate a request that has no Authorization header.
   bool reads_cookies() const { return !config_.jwt.cookie.empty() || config_.authenticator != nullptr; }

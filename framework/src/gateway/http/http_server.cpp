@@ -66,10 +66,9 @@ class http_server::connection final : public http::connection_handler {
   /// health check. With HTTP/2, a client without credentials could keep hundreds of those open on each
   /// connection. One for each connection is always admitted, so that such a client cannot lock out the
   /// others.
-  std::optional<permit> admit(const client_address& address) {
+  result<permit> admit(const client_address& address) {
     if (first_request_.total() == 0) return first_request_.add(address);
-    if (!owner_.other_requests_.has_room(address, owner_.config_.max_calls)) return std::nullopt;
-    return owner_.other_requests_.add(address);
+    return owner_.other_requests_.admit_call(address);
   }
 
   std::unique_ptr<http::exchange_handler> on_request(http::exchange& new_exchange) override;
@@ -94,7 +93,7 @@ class http_server::connection final : public http::connection_handler {
   /// clock has reached `expiry` (in seconds since the Unix epoch), or `trust_anchor` has been removed from
   /// `client_ca`.
   task<> close_when_untrusted(std::int64_t expiry, std::string trust_anchor) {
-    while (runtime::wall_time() / 1s < expiry && owner_.certificate_->current().trusts(trust_anchor))
+    while (runtime::wall_time() / 1s < expiry && owner_.certificate_->current()->trusts(trust_anchor))
       co_await sleep(1s);
     // Closing the connection destroys this task, so it must happen afterwards.
     owner_.tasks_.queue()->post([weak_server = std::weak_ptr(owner_.server_), id = id_] {
@@ -198,7 +197,8 @@ http_server::http_server(route_set port, http_routes& routes, executor& tasks, c
       node_(node),
       table_(table),
       budget_(std::move(budget)),
-      log_error_(node.make_throttled_log()) {
+      log_error_(node.make_throttled_log()),
+      other_requests_(config) {
   if (serves_calls_) {
     for (const auto& range : config.trusted_proxies)
       trusted_proxies_.push_back(ip_range::parse(range).value());
@@ -211,7 +211,7 @@ http_server::~http_server() = default;
 
 void http_server::serve(accepted_connection accepted) {
   server_->add_connection(accepted.id, std::move(accepted.socket),
-                          certificate_ ? &certificate_->current() : nullptr,
+                          certificate_ ? certificate_->current().get() : nullptr,
                           std::make_unique<connection>(*this, accepted.id, accepted.peer));
 }
 

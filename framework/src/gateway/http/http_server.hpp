@@ -66,7 +66,7 @@ class http_server {
   std::optional<server_certificate> certificate_;
   bool is_draining_ = false;
   /// The requests that do not count as calls, apart from one for each connection; see `connection::admit`.
-  usage_counter other_requests_;
+  call_limits other_requests_;
   std::map<connection_id, connection_info*> connections_;
   /// Shared because a posted function may find that it is gone. It is destroyed first, with all requests.
   std::shared_ptr<http::server> server_;

@@ -16,10 +16,11 @@ server_certificate::server_certificate(const options& config, const node_interfa
         "gateway.client_ca needs the cluster's name to verify client certificates; set the option 'cluster'");
   auto loaded = net::tls_server_config::read(files_, node_.cluster);
   if (!loaded) throw std::runtime_error(loaded.error().message);
-  tls_ = std::move(*loaded);
+  tls_ = std::make_shared<const net::tls_server_config>(*std::move(loaded));
 }
 
-const net::tls_server_config& server_certificate::current() {
+std::shared_ptr<const net::tls_server_config> server_certificate::current() {
+  const std::lock_guard lock(mutex_);
   if (const auto now = runtime::now(); now >= next_check_) {
     next_check_ = now + 1s;
     reload_if_changed();
@@ -32,7 +33,7 @@ void server_certificate::reload_if_changed() {
   if (version == loaded_version_) return;
   auto loaded = net::tls_server_config::read(files_, node_.cluster);
   if (loaded) {
-    tls_ = std::move(*loaded);
+    tls_ = std::make_shared<const net::tls_server_config>(*std::move(loaded));
     loaded_version_ = std::move(version);
     reload_error_.clear();
   } else if (std::exchange(reload_error_, loaded.error().message) != loaded.error().message) {
@@ -41,6 +42,7 @@ void server_certificate::reload_if_changed() {
 }
 
 void server_certificate::log_rejection(const error& reason) {
+  const std::lock_guard lock(mutex_);
   if (runtime::now() < next_warning_) return;
   next_warning_ = runtime::now() + 10s;
   node_.warn("the gateway rejected a client certificate: " + reason.message);

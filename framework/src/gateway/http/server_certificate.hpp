@@ -1,6 +1,8 @@
 // The certificate and the client CAs of the HTTPS port, which are reloaded when their files change.
 #pragma once
 
+#include <memory>
+#include <mutex>
 #include <string>
 
 #include <troupe/base/time.hpp>
@@ -11,7 +13,7 @@
 
 namespace troupe::gateway {
 
-/// Not thread-safe.
+/// Thread-safe.
 class server_certificate {
  public:
   /// Loads the files that the options `certificate`, `certificate_key` and `client_ca` name, and throws
@@ -20,7 +22,7 @@ class server_certificate {
 
   /// Returns the TLS configuration. Checks the files for changes at most once per second. If the new files
   /// cannot be loaded, logs one warning and keeps the previous certificates.
-  const net::tls_server_config& current();
+  std::shared_ptr<const net::tls_server_config> current();
   /// Logs a warning about a rejected client certificate, at most once every ten seconds.
   void log_rejection(const error& reason);
 
@@ -29,8 +31,9 @@ class server_certificate {
 
   const security::certificate_files files_;
   const node_interface& node_;
+  std::mutex mutex_;  // guards the following members
   std::string loaded_version_;
-  net::tls_server_config tls_;
+  std::shared_ptr<const net::tls_server_config> tls_;
   std::string reload_error_;
   time_point next_check_{}, next_warning_{};
 };

@@ -38,19 +38,33 @@ jwt_authenticator::jwt_authenticator(const jwt_options& config, const node_inter
 
 task<> jwt_authenticator::run() {
   while (true) {
-    load_requested_.reset();
-    auto finished = std::exchange(next_load_finished_, async_event());
+    const auto load = begin_load();
     const auto text = co_await fetch_keys();
     record_load(install_keys(text));
-    finished.set();
+    load.finished.set();
     co_await sleep(min_key_load_interval);
-    auto next_load = with_timeout(reload_delay() - min_key_load_interval, load_requested_.wait());
-    (void)co_await std::move(next_load);
+    auto pause = with_timeout(reload_delay() - min_key_load_interval, next_load().requested.wait());
+    (void)co_await std::move(pause);
   }
 }
 
+std::shared_ptr<const key_set> jwt_authenticator::keys() const {
+  const std::lock_guard lock(mutex_);
+  return keys_;
+}
+
+jwt_authenticator::key_load jwt_authenticator::next_load() const {
+  const std::lock_guard lock(mutex_);
+  return next_load_;
+}
+
+jwt_authenticator::key_load jwt_authenticator::begin_load() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(next_load_, key_load());
+}
+
 duration jwt_authenticator::reload_delay() const {
-  if (!fetch_url_ || keys_.empty()) return min_key_load_interval;
+  if (!fetch_url_ || keys()->empty()) return min_key_load_interval;
   return is_failing_ ? std::min(config_.refresh_interval, key_retry_interval) : config_.refresh_interval;
 }
 
@@ -66,26 +80,26 @@ task<result<std::string>> jwt_authenticator::fetch_keys() {
 }
 
 result<void> jwt_authenticator::install_keys(const result<std::string>& text) {
-  if (text && !keys_.empty() && *text == keys_text_) return {};
+  if (text && !keys()->empty() && *text == keys_text_) return {};
   auto parsed = text ? key_set::parse(*text) : text.error();
   if (!parsed)  // The URL's query is left out, because it may hold a secret.
     return {parsed.error().code, "cannot load the JWT keys from " + std::string(without_query(config_.jwks)) +
                                      " (gateway.jwt.jwks): " + escape_log_entry(parsed.error().message)};
-  keys_ = *std::move(parsed);
   keys_text_ = *text;
-  has_keys_ = !keys_.empty();
+  const std::lock_guard lock(mutex_);
+  keys_ = std::make_shared<const key_set>(*std::move(parsed));
   return {};
 }
 
 void jwt_authenticator::record_load(const result<void>& outcome) {
-  if (std::exchange(is_failing_, !outcome) == !outcome) return;
+  if (is_failing_.exchange(!outcome) == !outcome) return;
   if (outcome) return node_.warn("loaded the JWT keys after an earlier failure");
-  node_.warn(outcome.error().message +
-             (keys_.empty() ? "; the gateway is not ready until it can" : "; the previous keys stay in use"));
+  node_.warn(outcome.error().message + (keys()->empty() ? "; the gateway is not ready until it can"
+                                                        : "; the previous keys stay in use"));
 }
 
 result<void> jwt_authenticator::check_ready() const {
-  if (has_keys_) return {};
+  if (!keys()->empty()) return {};
   return {code::unavailable, "the gateway has not loaded the keys that verify JWTs (gateway.jwt.jwks)"};
 }
 
@@ -93,12 +107,12 @@ task<result<authentication>> jwt_authenticator::authenticate(std::string token) 
   const auto has_unknown_key = [](const result<authentication>& outcome) {
     return !outcome && outcome.error().code == code::not_found;
   };
-  if (auto outcome = verify_jwt(token, keys_, config_, runtime::wall_time()); !has_unknown_key(outcome))
+  if (auto outcome = verify_jwt(token, *keys(), config_, runtime::wall_time()); !has_unknown_key(outcome))
     co_return outcome;
-  load_requested_.set();
-  auto loaded = next_load_finished_.wait();
-  co_await loaded;
-  auto outcome = verify_jwt(token, keys_, config_, runtime::wall_time());
+  const auto load = next_load();
+  load.requested.set();
+  co_await load.finished.wait();
+  auto outcome = verify_jwt(token, *keys(), config_, runtime::wall_time());
   if (!has_unknown_key(outcome)) co_return outcome;
   co_return is_failing_ ? keys_unavailable() : error{code::unauthenticated, outcome.error().message};
 }

@@ -8,14 +8,16 @@
 
 #include <atomic>
 #include <functional>
+#include <memory>
+#include <mutex>
 #include <string>
 
-#include <troupe/async_event.hpp>
 #include <troupe/authenticator.hpp>
 #include <troupe/gateway/interface/jwt_options.hpp>
 
 #include "gateway/jwt/key_set.hpp"
 #include "gateway/node_interface.hpp"
+#include "gateway/shared_event.hpp"
 
 namespace troupe::gateway {
 
@@ -23,21 +25,29 @@ namespace troupe::gateway {
 using url_fetcher =
     std::function<void(const std::string& url, std::function<void(result<std::string>)> on_done)>;
 
-/// Must be used only on the gateway's executor, except for `check_ready`.
+/// Thread-safe. Its tasks may run on any `executor`.
 class jwt_authenticator {
  public:
   /// The references must outlive this object. Throws `std::runtime_error` if the keys are in a file that is
   /// unreadable or invalid.
   jwt_authenticator(const jwt_options& config, const node_interface& node, url_fetcher fetch_url);
 
-  /// Reloads the keys until the task is destroyed.
+  /// Reloads the keys until the task is destroyed. Call it once.
   task<> run();
-  /// Returns `unavailable` until keys have been loaded. Thread-safe.
+  /// Returns `unavailable` until keys have been loaded.
   result<void> check_ready() const;
   /// Errors: `unauthenticated`; `unavailable` if the token's key is unknown and the keys cannot be loaded.
   task<result<authentication>> authenticate(std::string token);
 
  private:
+  struct key_load {
+    shared_event requested, finished;
+  };
+
+  std::shared_ptr<const key_set> keys() const;
+  key_load next_load() const;
+  /// Returns the next load, and makes later requests wait for the one after it.
+  key_load begin_load();
   task<result<std::string>> fetch_keys();
   result<std::string> read_key_file() const;
   /// Replaces the keys with those in `text`. Returns an error, and keeps the keys, if there are none.
@@ -48,13 +58,12 @@ class jwt_authenticator {
   const jwt_options& config_;
   const node_interface& node_;
   url_fetcher fetch_url_;  // empty if the keys are in a file
-  key_set keys_;
-  std::string keys_text_;  // the JWKS from which `keys_` was parsed
-  bool is_failing_ = false;
-  std::atomic<bool> has_keys_{false};
-  async_event load_requested_;
-  /// Is set when a load that has not started yet finishes. A load in progress could miss a brand-new key.
-  async_event next_load_finished_;
+  std::string keys_text_;  // the JWKS from which `keys_` was parsed; requests do not use it
+  std::atomic<bool> is_failing_{false};
+  mutable std::mutex mutex_;  // guards the following members
+  std::shared_ptr<const key_set> keys_ = std::make_shared<const key_set>();
+  /// The load that has not started yet. A load in progress could miss a brand-new key.
+  key_load next_load_;
 };
 
 }  // namespace troupe::gateway

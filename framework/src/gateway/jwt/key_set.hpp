@@ -15,7 +15,7 @@ namespace troupe::gateway {
 
 enum class signature_status : std::uint8_t { valid, invalid, unknown_key };
 
-/// Not thread-safe.
+/// Immutable, and therefore thread-safe.
 class key_set {
  public:
   /// Bounds the work for a token that names no key, which is checked against all of them.
