@@ -4,6 +4,7 @@ troupe_add_test(gateway
     backpressure_test.cpp
     custom_spans_test.cpp
     end_user_test.cpp
+    event_loops_test.cpp
     executor_test.cpp
     gateway_test.cpp
     grpc/grpc_test.cpp

@@ -38,6 +38,12 @@ executor::~executor() {
   loop_.dispose(std::move(timer_));
 }
 
+void executor::dispatch(std::function<void()> work) const {
+  if (!loop_.is_current()) return queue_->post(std::move(work));
+  const auto scope = enter();
+  work();
+}
+
 void executor::spawn(task<> work) {
   tasks_.remove_if([](const task<>& spawned) { return spawned.done(); });
   const auto scope = enter();

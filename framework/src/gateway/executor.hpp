@@ -19,7 +19,8 @@
 
 namespace troupe::gateway {
 
-/// Must be created, used and destroyed on its event loop. Other threads may post to `queue`.
+/// Must be created, used and destroyed on its event loop. Other threads may post to `queue` and call
+/// `dispatch`.
 class executor {
  public:
   /// `log_error` receives the exceptions that escape from spawned tasks and posted functions.
@@ -47,6 +48,9 @@ class executor {
   /// Await this before work whose amount a client controls. If the coroutines have used up their share of the
   /// current loop iteration, it suspends until a later one, so that the node's other work is not starved.
   yield_awaiter yield_if_busy() { return yield_awaiter(*this); }
+  /// Runs `work` immediately if called on the executor's loop, and otherwise posts it to `queue`. The work
+  /// that one thread dispatches runs in order.
+  void dispatch(std::function<void()> work) const;
   /// Starts a task that nothing awaits. It runs until it ends, or until `stop`.
   void spawn(task<> work);
   /// Destroys the spawned tasks and drops all queued and future work. Call it before destroying anything that

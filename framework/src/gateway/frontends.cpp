@@ -21,10 +21,6 @@ std::size_t connection_limit(const options& config, std::size_t sixteenths) {
   return std::clamp<std::size_t>(net::max_descriptors() / 16 * sixteenths, 1, config.max_connections);
 }
 
-std::shared_ptr<memory_budget> make_budget(const options& config) {
-  return std::make_shared<memory_budget>(config.max_buffer_bytes_per_address, config.max_buffer_bytes);
-}
-
 std::function<bool()> flush_condition(const http_server& http) {
   return [&http, grace_end = runtime::now() + client_grace_period] {
     return !http.has_unsent_output() || runtime::now() >= grace_end;
@@ -32,57 +28,110 @@ std::function<bool()> flush_condition(const http_server& http) {
 }
 
 task<> call_when(std::function<bool()> condition, std::function<void()> callback) {
+  co_await sleep(1ms);  // lets the loop read the requests on sockets that it has only just received
   while (!condition()) co_await sleep(1ms);
   callback();
 }
 
 }  // namespace
 
+/// The HTTP connections and requests of one event loop. Must be created and destroyed on that loop.
+///
+/// The first loop calls `drain` and `close`. They travel through the same queue as the sockets that it hands
+/// over, so they apply to every connection that it has accepted before.
+class call_frontend::http_loop {
+ public:
+  http_loop(call_frontend& owner, net::event_loop& loop)
+      : tasks_(loop, owner.engine_.make_run_queue(), owner.port_.log_internal_error),
+        routes_(owner.config_, owner.node_, owner.port_, owner.schemas_, owner.authenticator_, draining_),
+        http_(owner.port_, routes_, tasks_, owner.config_, owner.node_) {}
+  ~http_loop() { tasks_.stop(); }
+
+  http_server& server() { return http_; }
+
+  void drain(const std::function<void()>& on_drained) {
+    tasks_.dispatch([this, on_drained] {
+      draining_.set();
+      http_.drain();
+      // An HTTP/2 connection closes once its client has seen the GOAWAY. Until then, more requests may be on
+      // their way.
+      auto is_drained = [this, grace_end = runtime::now() + client_grace_period] {
+        return routes_.is_idle() && (!http_.has_http2_connections() || runtime::now() >= grace_end);
+      };
+      tasks_.spawn(call_when(is_drained, on_drained));
+    });
+  }
+
+  void close(const std::function<void()>& on_drained) {
+    tasks_.dispatch([this, on_drained] {
+      http_.reject_calls();
+      auto is_drained = [this, is_flushed = flush_condition(http_)] {
+        return routes_.is_idle() && is_flushed();
+      };
+      tasks_.spawn(call_when(is_drained, on_drained));
+    });
+  }
+
+ private:
+  executor tasks_;
+  async_event draining_;
+  call_routes routes_;
+  http_server http_;
+};
+
 call_frontend::call_frontend(runtime::actor_runtime& engine, const options& config,
                              const node_interface& node, kj_worker* worker)
-    : worker_(worker),
+    : engine_(engine),
+      config_(config),
+      node_(node),
+      worker_(worker),
+      port_(route_set::calls, config, node, connection_limit(config, 12)),
       tasks_(engine.loop(), engine.make_run_queue(), node.make_throttled_log()),
-      table_(connection_limit(config, 12)),
-      budget_(make_budget(config)),
       schemas_(node, config, tasks_),
       clients_(config, node),
       authenticator_(
           config, node, clients_,
           [worker](const std::string& url, auto on_done) { worker->fetch_url(url, std::move(on_done)); }),
       rpc_(config, node, tasks_, clients_, schemas_),
-      routes_(config, node, schemas_, authenticator_, draining_),
-      http_(route_set::calls, routes_, tasks_, config, node, table_, budget_),
-      acceptor_(engine.loop(), config, table_, node.make_throttled_log(), [this](connection_id id) {
-        http_.close_connection(id);
-        if (worker_ != nullptr) worker_->close_connection(id);
-      }) {
+      acceptor_(engine.loop(), config, port_.connections, node.make_throttled_log(),
+                [this](connection_id id) {
+                  for (const auto& loop : loops_) loop->server().close_connection(id);
+                  if (worker_ != nullptr) worker_->close_connection(id);
+                }) {
   authenticator_.start(tasks_);
 }
 
+call_frontend::~call_frontend() { tasks_.stop(); }
+
+void call_frontend::add_loop() {
+  loops_.push_back(std::make_unique<http_loop>(*this, engine_.loop(loops_.size())));
+}
+
+void call_frontend::remove_last_loop() { loops_.pop_back(); }
+
 void call_frontend::add_port(listening_port port) {
   acceptor_.add_port(std::move(port), [this](route_set routes, accepted_connection accepted) {
-    if (routes == route_set::rpc) return worker_->serve_rpc(std::move(accepted), table_, budget_, rpc_);
-    http_.serve(std::move(accepted));
+    if (routes == route_set::rpc)
+      return worker_->serve_rpc(std::move(accepted), port_.connections, port_.budget, rpc_);
+    least_loaded_server().serve(std::move(accepted));
   });
 }
 
-void call_frontend::drain(std::function<void()> on_drained) {
-  const auto scope = tasks_.enter();
-  draining_.set();
-  http_.drain();
-  // An HTTP/2 connection closes once its client has seen the GOAWAY. Until then, more requests may be on
-  // their way.
-  auto is_drained = [this, grace_end = runtime::now() + client_grace_period] {
-    return routes_.is_idle() && (!http_.has_http2_connections() || runtime::now() >= grace_end);
-  };
-  tasks_.spawn(call_when(is_drained, std::move(on_drained)));
+// On a tie, the last loop wins, because the first one has other work.
+http_server& call_frontend::least_loaded_server() const {
+  auto* best = &loops_.front()->server();
+  for (const auto& loop : loops_)
+    if (loop->server().connection_count() <= best->connection_count()) best = &loop->server();
+  return *best;
 }
 
-void call_frontend::close(std::function<void()> on_drained) {
+void call_frontend::drain(completion_group& drained) {
+  for (const auto& loop : loops_) loop->drain(drained.add());
+}
+
+void call_frontend::close(completion_group& closed) {
   acceptor_.close();
-  http_.reject_calls();
-  auto is_drained = [this, is_flushed = flush_condition(http_)] { return routes_.is_idle() && is_flushed(); };
-  tasks_.spawn(call_when(is_drained, std::move(on_drained)));
+  for (const auto& loop : loops_) loop->close(closed.add());
 }
 
 // The run queue has no pool, so metrics are formatted on this loop. A stuck service may be blocking the pool.
@@ -90,10 +139,10 @@ monitoring_frontend::monitoring_frontend(net::event_loop& loop, const options& c
                                          const node_interface& node, const http_authenticator* authenticator,
                                          listening_port port)
     : tasks_(loop, std::make_shared<runtime::run_queue>(), node.make_throttled_log()),
-      table_(connection_limit(config, 1)),
-      routes_(config, node, authenticator, draining_),
-      http_(route_set::monitoring, routes_, tasks_, config, node, table_, make_budget(config)),
-      acceptor_(loop, config, table_, node.make_throttled_log(),
+      port_(route_set::monitoring, config, node, connection_limit(config, 1)),
+      routes_(node, port_, authenticator, draining_),
+      http_(port_, routes_, tasks_, config, node),
+      acceptor_(loop, config, port_.connections, node.make_throttled_log(),
                 [this](connection_id id) { http_.close_connection(id); }) {
   acceptor_.add_port(std::move(port),
                      [this](route_set, accepted_connection accepted) { http_.serve(std::move(accepted)); });

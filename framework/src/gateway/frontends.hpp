@@ -1,14 +1,17 @@
 // The gateway's ports with everything behind them, grouped by the event loop on which they run. Each class
-// must be created, used and destroyed on that loop.
+// must be created, used and destroyed on that loop, unless noted otherwise.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <memory>
+#include <vector>
 
 #include <troupe/async_event.hpp>
 
 #include "gateway/acceptor.hpp"
 #include "gateway/capnp_rpc/rpc_backend.hpp"
+#include "gateway/completion_group.hpp"
 #include "gateway/executor.hpp"
 #include "gateway/http/http_server.hpp"
 #include "gateway/http/routes.hpp"
@@ -17,40 +20,55 @@
 
 namespace troupe::gateway {
 
-/// The ports `gateway.listen` and `gateway.rpc_listen`, on the node's event loop.
+/// The ports `gateway.listen` and `gateway.rpc_listen`, on the node's first event loop. That loop accepts the
+/// connections, and hands each HTTP connection, before TLS, to the loop that has the fewest. All loops share
+/// the limits, the credentials and the schemas.
 class call_frontend {
  public:
   /// `worker` may be null unless `kj_worker::is_needed`. It must stop before this object is destroyed. The
   /// other references must outlive it. Throws `std::runtime_error` if a configured file is invalid.
   call_frontend(runtime::actor_runtime& engine, const options& config, const node_interface& node,
                 kj_worker* worker);
-  ~call_frontend() { tasks_.stop(); }
+  /// REQUIRES: `loop_count()` is 0.
+  ~call_frontend();
+
+  /// Returns the number of event loops that serve HTTP.
+  std::size_t loop_count() const { return loops_.size(); }
+  /// Makes the node's next event loop serve HTTP. Must be called on that loop, before `add_port`.
+  void add_loop();
+  /// Closes the connections of the last loop, including those that are on their way to it. Must be called on
+  /// that loop, after `close`.
+  void remove_last_loop();
 
   void add_port(listening_port port);
   const http_authenticator& authenticator() const { return authenticator_; }
-  /// Starts a graceful shutdown, and calls `on_drained` when no HTTP call is in flight.
-  void drain(std::function<void()> on_drained);
-  /// Closes the ports, rejects all new calls, and calls `on_drained` when the remaining responses have been
+  /// Starts a graceful shutdown. `drained` completes when no HTTP call is in flight.
+  void drain(completion_group& drained);
+  /// Closes the ports and rejects all new calls. `closed` completes when the remaining responses have been
   /// sent.
-  void close(std::function<void()> on_drained);
+  void close(completion_group& closed);
 
  private:
+  class http_loop;
+
+  http_server& least_loaded_server() const;
+
+  runtime::actor_runtime& engine_;
+  const options& config_;
+  const node_interface& node_;
   kj_worker* const worker_;
-  executor tasks_;
-  async_event draining_;
-  connection_table table_;
-  const std::shared_ptr<memory_budget> budget_;
+  port_state port_;  // RPC connections use its connection table and memory budget too
+  executor tasks_;   // loads schemas and JWT keys, and runs RPC calls
   schema_cache schemas_;
   client_authenticator clients_;
   http_authenticator authenticator_;
   rpc_backend rpc_;
-  call_routes routes_;
-  http_server http_;
+  std::vector<std::unique_ptr<http_loop>> loops_;
   acceptor acceptor_;
 };
 
-/// The port `metrics_listen`. It has an event loop of its own, so that it can report that the node's loop is
-/// stuck.
+/// The port `metrics_listen`. It has an event loop of its own, so that it can report that a loop of the node
+/// is stuck.
 class monitoring_frontend {
  public:
   /// `authenticator` may be null. The arguments must outlive this object.
@@ -66,7 +84,7 @@ class monitoring_frontend {
  private:
   executor tasks_;
   async_event draining_;
-  connection_table table_;
+  port_state port_;
   monitoring_routes routes_;
   http_server http_;
   acceptor acceptor_;

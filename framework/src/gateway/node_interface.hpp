@@ -64,8 +64,8 @@ struct node_interface {
   /// Reports success if any node in the cluster has a ready replica of `service`, or else the reason why not.
   std::function<void(const std::string& service, std::function<void(result<void>)> on_done)>
       check_service_ready;
-  /// Returns how much longer the node's event loop may stay unresponsive before it is considered stuck. The
-  /// result is negative if it is already stuck. Thread-safe.
+  /// Returns how much longer the node's least responsive event loop may stay unresponsive before it is
+  /// considered stuck. The result is negative if it is already stuck. Thread-safe.
   std::function<duration()> time_until_stuck;
   metrics_source collect_metrics;
   telemetry::span_source collect_spans;

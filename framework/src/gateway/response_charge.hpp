@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <memory>
+#include <mutex>
 #include <utility>
 
 #include <troupe/base/result.hpp>
@@ -17,8 +18,8 @@ inline error response_dropped_error(std::size_t bytes) {
   return buffers_full_error(bytes, "the call was executed, but its response was dropped");
 }
 
-/// Reserves memory for the response to one call in the client's memory budget. All sizes are in bytes. Must
-/// be used only on the node's event loop.
+/// Reserves memory for the response to one call in the client's memory budget. All sizes are in bytes.
+/// Thread-safe, because the call's router may run on another event loop.
 class response_charge {
  public:
   /// `memory` is the reservation to resize for the call's response. This object never shrinks it below
@@ -32,6 +33,7 @@ class response_charge {
   /// Errors: `resource_exhausted` if this or an earlier response did not fit, or if the reservation has been
   /// destroyed.
   result<void> admit(std::size_t message_bytes) {
+    const std::lock_guard lock(mutex_);
     bytes_ = std::max(bytes_, 2 * message_bytes);
     const auto memory = memory_.lock();
     is_dropped_ = is_dropped_ || !memory || !memory->try_resize(bytes_);
@@ -39,10 +41,14 @@ class response_charge {
     return {};
   }
   /// Returns the number of bytes that `admit` last tried to reserve for the response.
-  std::size_t bytes() const { return bytes_; }
+  std::size_t bytes() const {
+    const std::lock_guard lock(mutex_);
+    return bytes_;
+  }
 
  private:
   const std::weak_ptr<reservation> memory_;
+  mutable std::mutex mutex_;
   std::size_t bytes_;
   bool is_dropped_ = false;
 };

@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "gateway/completion_group.hpp"
 #include "runtime/clock.hpp"
 
 namespace troupe::gateway {
@@ -27,23 +28,6 @@ void run_and_wait(net::event_loop& loop, const std::function<void()>& work) {
   if (const auto status = outcome.get(); !status) throw std::runtime_error(status.error().message);
 }
 
-/// Waits for several operations that each report their end to a callback.
-class completion_group {
- public:
-  /// Returns the callback for one more operation. It may be called on any thread, even after `wait_until`.
-  std::function<void()> add() {
-    const auto finished = std::make_shared<std::promise<void>>();
-    pending_.push_back(finished->get_future());
-    return [finished] { finished->set_value(); };
-  }
-  void wait_until(time_point deadline) {
-    for (const auto& operation : pending_) (void)operation.wait_for(deadline - runtime::now());
-  }
-
- private:
-  std::vector<std::future<void>> pending_;
-};
-
 }  // namespace
 
 server::server(std::vector<listening_port> ports, options config, node_interface node,
@@ -60,9 +44,7 @@ server::server(std::vector<listening_port> ports, options config, node_interface
 void server::start(std::vector<listening_port> ports) {
   for (const auto& port : ports) addresses_.emplace(port.routes, port.socket.bound);
   if (kj_worker::is_needed(config_)) worker_ = std::make_unique<kj_worker>(config_, node_);
-  if (addresses_.contains(route_set::calls) || addresses_.contains(route_set::rpc))
-    run_and_wait(engine_.loop(),
-                 [&] { calls_ = std::make_unique<call_frontend>(engine_, config_, node_, worker_.get()); });
+  if (addresses_.contains(route_set::calls) || addresses_.contains(route_set::rpc)) create_call_frontend();
   for (auto& port : ports) {
     if (port.routes != route_set::monitoring) {
       run_and_wait(engine_.loop(), [&] { calls_->add_port(std::move(port)); });
@@ -76,19 +58,33 @@ void server::start(std::vector<listening_port> ports) {
   }
 }
 
+void server::create_call_frontend() {
+  run_and_wait(engine_.loop(),
+               [&] { calls_ = std::make_unique<call_frontend>(engine_, config_, node_, worker_.get()); });
+  if (!addresses_.contains(route_set::calls)) return;
+  while (calls_->loop_count() < engine_.loop_count())
+    run_and_wait(engine_.loop(calls_->loop_count()), [&] { calls_->add_loop(); });
+}
+
+void server::destroy_call_frontend() {
+  while (calls_->loop_count() > 0)
+    run_and_wait(engine_.loop(calls_->loop_count() - 1), [&] { calls_->remove_last_loop(); });
+  run_and_wait(engine_.loop(), [&] { calls_ = nullptr; });
+}
+
 void server::drain(duration timeout) {
   const auto deadline = runtime::now() + timeout;
   completion_group drained;
   if (monitoring_) run_and_wait(*monitoring_loop_, [&] { monitoring_->drain(); });
   if (worker_) worker_->drain(drained.add());
-  if (calls_) run_and_wait(engine_.loop(), [&] { calls_->drain(drained.add()); });
+  if (calls_) run_and_wait(engine_.loop(), [&] { calls_->drain(drained); });
   drained.wait_until(deadline);
 }
 
 void server::stop(duration timeout) {
   const auto deadline = runtime::now() + timeout;
   completion_group closed;
-  if (calls_) run_and_wait(engine_.loop(), [&] { calls_->close(closed.add()); });
+  if (calls_) run_and_wait(engine_.loop(), [&] { calls_->close(closed); });
   if (monitoring_) run_and_wait(*monitoring_loop_, [&] { monitoring_->close(closed.add()); });
   closed.wait_until(deadline);
 
@@ -96,7 +92,7 @@ void server::stop(duration timeout) {
   if (monitoring_) run_and_wait(*monitoring_loop_, [&] { monitoring_ = nullptr; });
   if (monitoring_loop_) monitoring_loop_->stop();
   if (worker_) worker_->stop(std::max<duration>(deadline - runtime::now(), 0s));
-  if (calls_) run_and_wait(engine_.loop(), [&] { calls_ = nullptr; });
+  if (calls_) destroy_call_frontend();
 }
 
 }  // namespace troupe::gateway

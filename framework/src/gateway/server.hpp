@@ -7,7 +7,7 @@
 //
 // This class starts and stops the gateway's parts, each of which exists only if the options need it:
 //
-//   call_frontend         HTTP and gRPC, on the node's event loop
+//   call_frontend         HTTP and gRPC, on the node's event loops
 //   monitoring_frontend   the port for health checks and metrics, on a loop of its own
 //   kj_worker             Cap'n Proto RPC and outgoing HTTP, on a thread of its own
 #pragma once
@@ -29,7 +29,7 @@
 
 namespace troupe::gateway {
 
-/// Its functions block, so they must not be called on the event loop.
+/// Its functions block, so they must not be called on an event loop.
 class server final : public gateway_handle {
  public:
   /// Returns once the ports are being served. `engine` must remain valid until `stop` has returned. Throws
@@ -49,6 +49,8 @@ class server final : public gateway_handle {
 
  private:
   void start(std::vector<listening_port> ports);
+  void create_call_frontend();
+  void destroy_call_frontend();
 
   const options config_;
   const node_interface node_;

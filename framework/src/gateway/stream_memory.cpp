@@ -19,22 +19,29 @@ router::partial_admission stream_memory::partial_admission() {
 }
 
 bool stream_memory::set_partial(std::size_t bytes) {
+  const std::lock_guard lock(mutex_);
   return update({usage_.queued, usage_.retained, usage_.output, bytes}, false);
 }
 
-void stream_memory::add_head(std::size_t bytes) { update({usage_.queued, usage_.retained, bytes, 0}, true); }
+void stream_memory::add_head(std::size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  update({usage_.queued, usage_.retained, bytes, 0}, true);
+}
 
 bool stream_memory::add_item(std::size_t bytes) {
+  const std::lock_guard lock(mutex_);
   return update({usage_.queued + bytes + sizeof(wire::message), is_resumable_ ? bytes : 0, usage_.output, 0},
                 bytes <= memory_budget::small_bytes);
 }
 
 void stream_memory::release_item(std::size_t bytes) {
+  const std::lock_guard lock(mutex_);
   update({usage_.queued - bytes - sizeof(wire::message), usage_.retained, usage_.output, usage_.partial},
          true);
 }
 
 bool stream_memory::try_resize_output(std::size_t bytes) {
+  const std::lock_guard lock(mutex_);
   return update({usage_.queued, usage_.retained, bytes, usage_.partial},
                 bytes <= usage_.output + memory_budget::small_bytes);
 }

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <mutex>
 #include <utility>
 
 #include <troupe/detail/router/incoming_stream.hpp>
@@ -16,7 +17,8 @@
 namespace troupe::gateway {
 
 /// Counts the memory of one response stream against its client's budget, until this object is destroyed. All
-/// sizes are in bytes. Must be used only on the node's event loop, and created with `std::make_shared`.
+/// sizes are in bytes. Must be created with `std::make_shared`. Thread-safe, because the call's router may
+/// run on another event loop.
 class stream_memory : public std::enable_shared_from_this<stream_memory> {
  public:
   /// Tracks the memory of one stream in the reservation `memory`. If `is_resumable` is true, the latest item
@@ -54,11 +56,12 @@ class stream_memory : public std::enable_shared_from_this<stream_memory> {
   bool add_item(std::size_t bytes);
   bool set_partial(std::size_t bytes);
   /// Resizes the reservation to `next.total()` and stores `next`. Returns false if that would exceed the
-  /// budget, unless `ignore_limits` is set.
+  /// budget, unless `ignore_limits` is set. REQUIRES: `mutex_` is held.
   bool update(const usage& next, bool ignore_limits);
 
   const std::shared_ptr<reservation> memory_;
   const bool is_resumable_;
+  std::mutex mutex_;
   usage usage_;
 };
 

@@ -1,5 +1,6 @@
-// The part of the Cap'n Proto RPC port that runs on the node's event loop. It authenticates clients, looks up
-// schemas and sends calls, with the same objects as the HTTP port. For the other part, see rpc_protocol.hpp.
+// The part of the Cap'n Proto RPC port that runs on the node's first event loop. It authenticates clients,
+// looks up schemas and sends calls, with the same objects as the HTTP port. For the other part, see
+// rpc_protocol.hpp.
 #pragma once
 
 #include <cstddef>

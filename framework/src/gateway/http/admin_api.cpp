@@ -84,11 +84,12 @@ result<void> check_admin_access(const options& config, const std::string& princi
                    "gateway.admin_principals, which by default are the operators"};
 }
 
-admin_api::admin_api(const options& config, const node_interface& node, const async_event& draining)
+admin_api::admin_api(const options& config, const node_interface& node, call_limits& limits,
+                     const async_event& draining)
     : config_(config),
       node_(node),
       draining_(draining),
-      limits_(config),
+      limits_(limits),
       admin_interface_(std::make_shared<reflection::interface_view>(
           reflection::interface_view::load("troupe.Admin", capnp::Schema::from<admin::Admin>()).value())) {}
 

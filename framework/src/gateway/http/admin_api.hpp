@@ -29,11 +29,12 @@ namespace troupe::gateway {
 /// Errors: `unauthenticated` for an anonymous client, and `permission_denied` for any other.
 result<void> check_admin_access(const options& config, const std::string& principal);
 
-/// Must be used on the gateway's executor.
+/// Must be used on one `executor`.
 class admin_api {
  public:
   /// The arguments must outlive this object.
-  admin_api(const options& config, const node_interface& node, const async_event& draining);
+  admin_api(const options& config, const node_interface& node, call_limits& limits,
+            const async_event& draining);
 
   /// Serves a request for a `path` under /api/, or throws `request_failure`. The node that executes the admin
   /// call authorizes it with `principal` as the caller.
@@ -50,7 +51,7 @@ class admin_api {
   const options& config_;
   const node_interface& node_;
   const async_event& draining_;
-  call_limits limits_;  // separate from those of the clients, so that operators can look at a full gateway
+  call_limits& limits_;
   interface_ptr admin_interface_;
 };
 

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include <troupe/sleep.hpp>
 #include <troupe/with_timeout.hpp>
 
 #include "gateway/awaitables.hpp"
@@ -15,6 +16,7 @@ namespace {
 
 constexpr const char* metrics_content_type = "text/plain; version=0.0.4; charset=utf-8";
 constexpr duration health_watch_interval = 1s;
+constexpr duration stuck_poll_interval = 10ms;
 constexpr std::size_t max_health_request_bytes = 1024;
 
 error event_loop_stuck() {
@@ -109,6 +111,9 @@ task<result<void>> health_endpoints::check(condition wanted, const std::string& 
 }
 
 task<result<void>> health_endpoints::query_node(condition wanted, const std::string& service) {
+  // The first loop answers the queries below even if another loop is stuck. In that case, `check` times out
+  // here.
+  while (node_.time_until_stuck() < duration::zero()) co_await sleep(stuck_poll_interval);
   if (service.empty()) {
     if (authenticator_ != nullptr)
       if (auto has_keys = authenticator_->check_ready(); !has_keys) co_return has_keys;

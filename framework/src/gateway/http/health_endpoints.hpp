@@ -7,9 +7,9 @@
 //   GET /metrics            this node's metrics, in the Prometheus text format
 //   grpc.health.v1.Health   the same readiness, in gRPC's standard health checking protocol
 //
-// All of them except /live depend on the node's event loop. The monitoring port has a loop of its own, and
-// responds with 503 if the node's loop is stuck. During a drain, nothing is ready. Neither is the node until
-// the keys that verify JWTs are loaded.
+// All of them except /live depend on the node's event loops. The monitoring port has a loop of its own, and
+// responds with 503 if any of the node's loops is stuck. During a drain, nothing is ready. Neither is the
+// node until the keys that verify JWTs are loaded.
 #pragma once
 
 #include <string>
@@ -32,14 +32,14 @@ class health_endpoints {
   /// If `exposed` is not null, a hidden service is reported like one that does not exist. With minimal
   /// `detail`, a failed check gives no reason. `authenticator` may be null. The arguments must outlive this
   /// object.
-  health_endpoints(const options& config, const node_interface& node, const async_event& draining,
+  health_endpoints(const node_interface& node, call_limits& watch_limits, const async_event& draining,
                    schema_cache* exposed, const http_authenticator* authenticator, error_detail detail)
       : node_(node),
         draining_(draining),
         exposed_(exposed),
         authenticator_(authenticator),
         detail_(detail),
-        watch_limits_(config) {}
+        watch_limits_(watch_limits) {}
 
   /// Returns true for the paths of all endpoints but /metrics.
   static bool is_health_check(std::string_view path);
@@ -55,7 +55,7 @@ class health_endpoints {
   /// replica; `unavailable`.
   task<result<void>> check(condition wanted, const std::string& service);
   task<result<void>> query_node(condition wanted, const std::string& service);
-  /// Returns how long to wait for the node's event loop before it counts as stuck.
+  /// Returns how long to wait for the node's event loops before one counts as stuck.
   duration stuck_timeout() const;
   void send_unavailable(client_request& request, const error& reason) const;
 
@@ -64,8 +64,7 @@ class health_endpoints {
   schema_cache* const exposed_;
   const http_authenticator* const authenticator_;
   const error_detail detail_;
-  /// Watches need no credentials and can last forever, so they share no limit with other requests.
-  call_limits watch_limits_;
+  call_limits& watch_limits_;
 };
 
 }  // namespace troupe::gateway

@@ -51,16 +51,17 @@ class http_server::connection final : public http::connection_handler {
   }
   ~connection() override {
     owner_.connections_.erase(id_);
-    owner_.table_.remove(id_);
+    --owner_.connection_count_;
+    owner_.port_.connections.remove(id_);
   }
 
   const connection_info& info() const { return info_; }
   void begin_request(http::version version) {
     info_.uses_http2 = version == http::version::http_2;
-    if (requests_in_flight_++ == 0) owner_.table_.begin_request(id_);
+    if (requests_in_flight_++ == 0) owner_.port_.connections.begin_request(id_);
   }
   void end_request() {
-    if (--requests_in_flight_ == 0) owner_.table_.end_request(id_, runtime::now());
+    if (--requests_in_flight_ == 0) owner_.port_.connections.end_request(id_, runtime::now());
   }
   /// Admits a request that does not count as a call: it is being authenticated, has been rejected, or is a
   /// health check. With HTTP/2, a client without credentials could keep hundreds of those open on each
@@ -68,7 +69,7 @@ class http_server::connection final : public http::connection_handler {
   /// others.
   result<permit> admit(const client_address& address) {
     if (first_request_.total() == 0) return first_request_.add(address);
-    return owner_.other_requests_.admit_call(address);
+    return owner_.port_.other_requests.admit_call(address);
   }
 
   std::unique_ptr<http::exchange_handler> on_request(http::exchange& new_exchange) override;
@@ -85,7 +86,7 @@ class http_server::connection final : public http::connection_handler {
     certificate_watch_.start();
   }
   void on_tls_failed(const error& reason) override {
-    if (reason.code == code::unauthenticated) owner_.certificate_->log_rejection(reason);
+    if (reason.code == code::unauthenticated) owner_.port_.certificate->log_rejection(reason);
   }
 
  private:
@@ -93,7 +94,7 @@ class http_server::connection final : public http::connection_handler {
   /// clock has reached `expiry` (in seconds since the Unix epoch), or `trust_anchor` has been removed from
   /// `client_ca`.
   task<> close_when_untrusted(std::int64_t expiry, std::string trust_anchor) {
-    while (runtime::wall_time() / 1s < expiry && owner_.certificate_->current()->trusts(trust_anchor))
+    while (runtime::wall_time() / 1s < expiry && owner_.port_.certificate->current()->trusts(trust_anchor))
       co_await sleep(1s);
     // Closing the connection destroys this task, so it must happen afterwards.
     owner_.tasks_.queue()->post([weak_server = std::weak_ptr(owner_.server_), id = id_] {
@@ -116,9 +117,9 @@ class http_server::request_handler final : public http::exchange_handler {
         connection_(source),
         request_(exchange, source.info(),
                  find_client(source.info().peer, exchange.request().headers, owner.trusted_proxies_),
-                 owner.budget_, owner.tasks_) {
+                 owner.port_.budget, owner.tasks_) {
     connection_.begin_request(request_.head().version);
-    if (const auto& head = request_.head(); owner.serves_calls_ && owner.config_.access_log)
+    if (const auto& head = request_.head(); owner.port_.serves_calls && owner.config_.access_log)
       request_line_ = head.method + " " + std::string(without_query(head.target)) + " " +
                       std::string(to_string(head.version));
     auto admitted = source.admit(request_.address());
@@ -155,7 +156,8 @@ class http_server::request_handler final : public http::exchange_handler {
     const auto normalized = http::normalize_path(request_.head().target);
     std::string_view path;
     if (normalized)
-      path = remove_path_prefix(*normalized, owner_.serves_calls_ ? config.path_prefix : std::string_view());
+      path = remove_path_prefix(*normalized,
+                                owner_.port_.serves_calls ? config.path_prefix : std::string_view());
     const auto protocol = select_protocol(request_, path, config);
     if (!normalized) co_return protocol->fail(error{code::not_found, normalized.error().message});
     try {
@@ -167,12 +169,13 @@ class http_server::request_handler final : public http::exchange_handler {
           code::resource_exhausted,
           "the gateway ran out of memory, and the call may have been executed; give the process more "
           "memory or lower gateway.max_buffer_bytes"};
-      owner_.log_error_(failure.message);
+      owner_.port_.log_internal_error(failure.message);
       protocol->fail(failure);
     } catch (...) {
       const error failure{code::internal, "the gateway " + describe_current_exception()};
-      if (config.error_detail == error_detail::full) owner_.log_error_(escape_log_entry(failure.message));
-      protocol->fail(error_filter(config, "", owner_.log_error_).apply(failure));
+      if (config.error_detail == error_detail::full)
+        owner_.port_.log_internal_error(escape_log_entry(failure.message));
+      protocol->fail(error_filter(config, "", owner_.port_.log_internal_error).apply(failure));
     }
   }
 
@@ -187,32 +190,28 @@ std::unique_ptr<http::exchange_handler> http_server::connection::on_request(http
   return std::make_unique<request_handler>(owner_, *this, new_exchange);
 }
 
-http_server::http_server(route_set port, http_routes& routes, executor& tasks, const options& config,
-                         const node_interface& node, connection_table& table,
-                         std::shared_ptr<memory_budget> budget)
-    : serves_calls_(port == route_set::calls),
-      routes_(routes),
-      tasks_(tasks),
-      config_(config),
-      node_(node),
-      table_(table),
-      budget_(std::move(budget)),
-      log_error_(node.make_throttled_log()),
-      other_requests_(config) {
-  if (serves_calls_) {
+http_server::http_server(port_state& port, http_routes& routes, executor& tasks, const options& config,
+                         const node_interface& node)
+    : port_(port), routes_(routes), tasks_(tasks), config_(config), node_(node) {
+  if (port.serves_calls)
     for (const auto& range : config.trusted_proxies)
       trusted_proxies_.push_back(ip_range::parse(range).value());
-    if (!config.listen.empty() && !config.certificate.empty()) certificate_.emplace(config, node);
-  }
   server_ = std::make_shared<http::server>(tasks.loop(), http_limits_of(config));
 }
 
 http_server::~http_server() = default;
 
 void http_server::serve(accepted_connection accepted) {
-  server_->add_connection(accepted.id, std::move(accepted.socket),
-                          certificate_ ? certificate_->current().get() : nullptr,
-                          std::make_unique<connection>(*this, accepted.id, accepted.peer));
+  ++connection_count_;
+  tasks_.dispatch([this, client = std::make_shared<accepted_connection>(std::move(accepted))] {
+    const auto tls = port_.certificate ? port_.certificate->current() : nullptr;
+    server_->add_connection(client->id, std::move(client->socket), tls.get(),
+                            std::make_unique<connection>(*this, client->id, client->peer));
+  });
+}
+
+void http_server::close_connection(connection_id id) {
+  tasks_.dispatch([this, id] { server_->close_connection(id); });
 }
 
 void http_server::drain() {

@@ -1,10 +1,12 @@
-// Serves HTTP on one of the gateway's ports. It runs a coroutine for each request, and destroys it when the
-// response has been sent or the client has gone, which cancels whatever the request was waiting for.
+// Serves HTTP on one of the gateway's ports and one event loop. It runs a coroutine for each request, and
+// destroys it when the response has been sent or the client has gone, which cancels whatever the request was
+// waiting for.
 #pragma once
 
+#include <atomic>
+#include <cstddef>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -16,7 +18,7 @@
 #include "gateway/executor.hpp"
 #include "gateway/http/call_protocol.hpp"
 #include "gateway/http/client_request.hpp"
-#include "gateway/http/server_certificate.hpp"
+#include "gateway/http/port_state.hpp"
 #include "http/server.hpp"
 
 namespace troupe::gateway {
@@ -31,18 +33,20 @@ class http_routes {
   ~http_routes() = default;
 };
 
-/// Must be created, used and destroyed on the event loop of its executor.
+/// Must be created, used and destroyed on the event loop of its executor, unless noted otherwise.
 class http_server {
  public:
-  /// TLS, proxies, the path prefix and the access log apply only if `port` is `route_set::calls`. The
-  /// references must outlive this object. Throws `std::runtime_error` if the certificate cannot be loaded.
-  http_server(route_set port, http_routes& routes, executor& tasks, const options& config,
-              const node_interface& node, connection_table& table, std::shared_ptr<memory_budget> budget);
+  /// The arguments must outlive this object.
+  http_server(port_state& port, http_routes& routes, executor& tasks, const options& config,
+              const node_interface& node);
   ~http_server();
 
+  /// Takes over a connection. Thread-safe; see `executor::dispatch`.
   void serve(accepted_connection accepted);
-  /// Ignores an unknown `id`.
-  void close_connection(connection_id id) { server_->close_connection(id); }
+  /// Ignores an unknown `id`. Thread-safe; see `executor::dispatch`.
+  void close_connection(connection_id id);
+  /// Includes the connections that are still on their way to this loop. Thread-safe.
+  std::size_t connection_count() const { return connection_count_; }
   /// Asks clients to reconnect elsewhere, and sets `connection_info::rejects_calls` for new connections.
   void drain();
   /// Sets `connection_info::rejects_calls` for all connections.
@@ -54,19 +58,14 @@ class http_server {
   class connection;
   class request_handler;
 
-  const bool serves_calls_;
+  port_state& port_;
   http_routes& routes_;
   executor& tasks_;
   const options& config_;
   const node_interface& node_;
-  connection_table& table_;
-  const std::shared_ptr<memory_budget> budget_;
-  const log_function log_error_;
   std::vector<ip_range> trusted_proxies_;
-  std::optional<server_certificate> certificate_;
   bool is_draining_ = false;
-  /// The requests that do not count as calls, apart from one for each connection; see `connection::admit`.
-  call_limits other_requests_;
+  std::atomic<std::size_t> connection_count_{0};
   std::map<connection_id, connection_info*> connections_;
   /// Shared because a posted function may find that it is gone. It is destroyed first, with all requests.
   std::shared_ptr<http::server> server_;

@@ -38,7 +38,7 @@ struct call_spec {
   message_ptr params = nullptr;  // if set, it replaces the request's message
 };
 
-/// Must be used on the gateway's executor.
+/// Must be used on one `executor`.
 class proxied_call {
  public:
   /// A response stream ends when `draining` is set, because it could otherwise run forever. The references

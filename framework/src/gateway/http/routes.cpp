@@ -36,17 +36,18 @@ task<> send_redirect(client_request& request, std::string location) {
 
 }  // namespace
 
-call_routes::call_routes(const options& config, const node_interface& node, schema_cache& schemas,
-                         http_authenticator& authenticator, const async_event& draining)
+call_routes::call_routes(const options& config, const node_interface& node, port_state& port,
+                         schema_cache& schemas, http_authenticator& authenticator,
+                         const async_event& draining)
     : config_(config),
       node_(node),
       schemas_(schemas),
       authenticator_(authenticator),
       draining_(draining),
-      log_error_(node.make_throttled_log()),
-      limits_(config),
-      health_(config, node, draining, &schemas, &authenticator, config.error_detail),
-      admin_(config, node, draining) {}
+      log_error_(port.log_call_error),
+      limits_(port.calls),
+      health_(node, port.health_watches, draining, &schemas, &authenticator, config.error_detail),
+      admin_(config, node, port.admin_calls, draining) {}
 
 task<> call_routes::serve(client_request& request, call_protocol& protocol, std::string_view path) {
   if (const auto origin = request.header("origin"); is_allowed_origin(origin))

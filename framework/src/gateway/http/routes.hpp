@@ -20,15 +20,15 @@
 
 namespace troupe::gateway {
 
-/// Must be used on the gateway's executor.
+/// Must be used on one `executor`.
 class call_routes final : public http_routes {
  public:
   /// The arguments must outlive this object.
-  call_routes(const options& config, const node_interface& node, schema_cache& schemas,
+  call_routes(const options& config, const node_interface& node, port_state& port, schema_cache& schemas,
               http_authenticator& authenticator, const async_event& draining);
 
   task<> serve(client_request& request, call_protocol& protocol, std::string_view path) override;
-  /// Returns true if no call or stream is in flight.
+  /// Returns true if no call or stream is in flight on any event loop.
   bool is_idle() const { return limits_.is_idle(); }
 
  private:
@@ -56,7 +56,7 @@ class call_routes final : public http_routes {
   http_authenticator& authenticator_;
   const async_event& draining_;
   const log_function log_error_;
-  call_limits limits_;
+  call_limits& limits_;
   health_endpoints health_;
   admin_api admin_;
 };
@@ -65,9 +65,9 @@ class call_routes final : public http_routes {
 class monitoring_routes final : public http_routes {
  public:
   /// `authenticator` may be null. The arguments must outlive this object.
-  monitoring_routes(const options& config, const node_interface& node,
-                    const http_authenticator* authenticator, const async_event& draining)
-      : health_(config, node, draining, nullptr, authenticator, error_detail::full) {}
+  monitoring_routes(const node_interface& node, port_state& port, const http_authenticator* authenticator,
+                    const async_event& draining)
+      : health_(node, port.health_watches, draining, nullptr, authenticator, error_detail::full) {}
 
   task<> serve(client_request& request, call_protocol& protocol, std::string_view path) override;
 
