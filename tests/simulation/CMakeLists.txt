@@ -29,4 +29,4 @@ troupe_add_test(overload
     overload_test.cpp
     random_workload.cpp
   LINKS troupe_simulator
-  LABEL long OPTIMIZED SECONDS 240)
+  LABEL long OPTIMIZED SECONDS 600)

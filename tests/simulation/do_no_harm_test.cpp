@@ -34,8 +34,7 @@ TEST_CASE("at most 0.1% of calls fail in workloads that FIFO servers complete wi
   std::uint64_t worse_than_round_robin = 0;
   std::uint64_t seed = 0;
   while (feasible < 5000) {
-    auto workload = test::make_random_workload(++seed);
-    workload.scenario = test::with_event_loops(std::move(workload.scenario), loops);
+    const auto workload = test::make_random_workload(++seed, loops);
     CAPTURE(seed);
     CAPTURE(workload.description);
     const auto metrics = test::simulate(workload.scenario, {"troupe"}, seed).metrics;
