@@ -233,8 +233,8 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
   }
 
   /// Sends the call and passes the response to `callback`. If `then` is called from a handler, the callback
-  /// runs on that handler's actor. Otherwise it runs on the event loop thread, where it must not block; in
-  /// that case it never runs if the node has already stopped.
+  /// runs on that handler's actor. Otherwise it runs on the node's first event loop, where it must not block;
+  /// in that case it never runs if the node has already stopped.
   template <std::invocable<Response> Callback>
   void then(Callback callback)&& {
     unsent().completion_queue = runtime::run_queue::current();

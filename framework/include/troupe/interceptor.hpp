@@ -103,7 +103,7 @@ class server_interceptor {
   virtual task<> intercept(context& ctx, intercepted_request& request) = 0;
 };
 
-/// Wraps outgoing calls. All client interceptors of a node run on its event loop thread, so they must not
+/// Wraps outgoing calls. All client interceptors of a node run on its first event loop, so they must not
 /// block, and they need no locks unless other threads or nodes share them.
 class client_interceptor {
  public:

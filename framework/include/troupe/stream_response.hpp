@@ -102,7 +102,7 @@ class message_awaiter : public lazy_resumable {
     stream_->when_ready([queue, resume = suspend(handler)] { queue->post(resume); });
   }
   /// For integration with other event loops. Runs `callback` once `await_resume` can return, either
-  /// immediately or on the node's event loop.
+  /// immediately or on one of the node's event loops.
   void when_ready(std::function<void()> callback) { stream_->when_ready(std::move(callback)); }
 
  protected:
@@ -143,8 +143,8 @@ class [[nodiscard("use co_await or wait() to receive the next item")]] item_awai
   }
 };
 
-/// Runs functions on the actor that created this object, or on the event loop if it was created outside an
-/// actor.
+/// Runs functions on the actor that created this object, or on the first event loop if it was created outside
+/// an actor.
 class callback_executor {
  public:
   void post(router::channel& channel, std::function<void()> callback) const {
@@ -240,7 +240,7 @@ class [[nodiscard]] stream_response : public response<Results> {
 
   /// Consumes the stream asynchronously, calling `on_item` for each item and then `on_end` once. `on_end`
   /// receives null at a normal end, or the error if the stream broke or `on_item` threw. If `for_each` is
-  /// called from a handler, the callbacks run on the same actor. Otherwise they run on the event loop thread
+  /// called from a handler, the callbacks run on the same actor. Otherwise they run on the first event loop
   /// and must not block.
   template <std::invocable<const typename item::reader&> OnItem, std::invocable<const call_error*> OnEnd>
   void for_each(OnItem on_item, OnEnd on_end) && {

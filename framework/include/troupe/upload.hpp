@@ -62,7 +62,7 @@ class [[nodiscard("an item is not sent until you use co_await or wait()")]] send
     return true;
   }
   /// For integration with other event loops. Runs `callback` once `await_resume` can return, either
-  /// immediately or on the node's event loop.
+  /// immediately or on one of the node's event loops.
   void when_ready(std::function<void()> callback) { writer_->when_ready(std::move(callback)); }
   /// Blocks until the stream has capacity, then sends the item. Throws `call_failed` if it would have to
   /// block in a handler or on the event loop.
@@ -269,8 +269,8 @@ class [[nodiscard]] upload : public outgoing_stream<Sent> {
   /// - It takes no arguments, and returns an optional `Reader` that is empty at the end. The data must stay
   ///   valid until `producer` is called again.
   ///
-  /// Both callbacks run on the current actor or, outside an actor, on the event loop. If `producer` throws,
-  /// the call fails with INTERNAL.
+  /// Both callbacks run on the current actor or, outside an actor, on the first event loop. If `producer`
+  /// throws, the call fails with INTERNAL.
   template <class Producer, std::invocable<response<Results>> OnResponse>
   void send_all(Producer producer, OnResponse on_response) && {
     this->require_open();

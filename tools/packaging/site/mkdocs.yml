@@ -23,6 +23,7 @@ nav:
       - guides/middleware.md
       - guides/coroutines.md
       - guides/blocking-code.md
+      - guides/multicore.md
       - guides/caf.md
       - guides/virtual-actors.md
       - guides/exactly-once.md

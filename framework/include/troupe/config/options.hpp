@@ -139,7 +139,7 @@ struct node_options {
   /// Middleware for the requests that this node executes and the calls that it makes.
   interceptor_options interceptors;
   /// Adjusts the configuration of the node's CAF actor system before it starts, for example to add message
-  /// types. Troupe overrides the scheduler, its number of threads and the middleman. Unused in a simulation.
+  /// types. Troupe overrides the scheduler and its number of threads. Unused in a simulation.
   std::function<void(caf::actor_system_config&)> configure_caf;
   /// The optional protocol features that this node supports. Tests restrict them to emulate an older release.
   wire::feature_set features = wire::feature_set::all();
