@@ -151,6 +151,18 @@ TEST_CASE("hosting a per_loop service fails only if its first constructor throws
   CHECK(eventually([&] { return third_fails.constructions == 5; }));
 }
 
+TEST_CASE("a blocked event loop makes the node's services not ready until it runs again") {
+  two_nodes nodes({}, {.stuck_timeout = 1s});
+  const auto readiness = [&] { return nodes.server.members().at(0).registration.services.at(0).readiness; };
+  CHECK(readiness() == ready_state::ready);
+  node_test_peer(nodes.server).engine().loop(2).post([&] {
+    (void)eventually([&] { return nodes.state.release.load(); });
+  });
+  CHECK(eventually([&] { return readiness() == ready_state::not_ready; }));
+  nodes.state.release = true;
+  CHECK(eventually([&] { return readiness() == ready_state::ready; }));
+}
+
 TEST_CASE("graceful shutdown waits for the requests on all loops") {
   for (const auto runs_on : all_placements) {
     two_nodes nodes({.runs_on = runs_on});

@@ -17,6 +17,9 @@ TEST_CASE("a new connection goes to the event loop with the fewest connections")
   for (const auto& ids : by_loop) CHECK(ids.size() == 2);
   for (const auto id : by_loop[2]) registry.remove(id, "", source);
   for (int i = 0; i < 2; ++i) CHECK(registry.loop_of(registry.add(source)->id) == 2);
+
+  registry.set_blocked(1, true);
+  for (int i = 0; i < 6; ++i) CHECK(registry.loop_of(registry.add(source)->id) != 1);
 }
 
 TEST_CASE("the limits on connections and handshakes apply to all event loops together") {

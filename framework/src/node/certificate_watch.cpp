@@ -29,9 +29,9 @@ certificate_watch::certificate_watch(net::event_loop& loop, tls_contexts& contex
       not_before_(current.not_before),
       not_after_(current.not_after),
       roots_(current.roots),
-      files_version_(current.version) {
+      files_version_(current.version),
+      timer_(std::make_unique<net::timer>(loop, [this] { poll_files(); })) {
   loop_.post([this] {
-    timer_ = std::make_unique<net::timer>(loop_, [this] { poll_files(); });
     timer_->start();
     poll_files();
   });

@@ -183,11 +183,11 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   port->inherited_metadata = options.inherited_metadata;
   create_gossip(std::move(sockets->udp), std::move(*keys));
   create_server(std::move(sockets->tcp));
-  start_actors();
-  if (options.role == membership::role::member) host_admin_service();
   if (*credentials)
     certificate_watch_ = std::make_unique<certificate_watch>(
         runtime_->loop(), *tls_, *shared->log, certificate_files_of(options.trust), **credentials);
+  start_actors();
+  if (options.role == membership::role::member) host_admin_service();
   if (!ports.empty() || !options.gateway.otlp_endpoint.empty()) open_gateway(std::move(ports));
 }
 

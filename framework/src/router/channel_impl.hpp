@@ -7,6 +7,7 @@
 // run concurrently. For the same reason, all calls use the first router if the node has client interceptors.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <variant>
@@ -86,6 +87,8 @@ class channel_impl final : public channel {
 
   /// Returns the inbox of the router on event loop `loop`. Once it is closed, calls fail immediately.
   runtime::inbox<item>& inbox(std::size_t loop) { return inboxes_[loop]; }
+  /// The open streams of all routers. The more there are, the smaller a new stream's flow-control window is.
+  std::atomic<std::size_t> open_stream_count{0};
 
  private:
   /// Keeps the inboxes of different loops on different cache lines.

@@ -114,6 +114,7 @@ void router_actor::begin() {
 
 void router_actor::turn() {
   inbox_.take(inbox_batch_);
+  apply_node_changes();  // A call must not overtake a change that its caller has already seen.
   const auto now = runtime::now();
   for (auto& item : inbox_batch_) {
     if (auto* call = std::get_if<call_ptr>(&item))
@@ -131,7 +132,7 @@ void router_actor::turn() {
   }
   inbox_batch_.clear();
   streams_.flush();
-  arm_timer();
+  end_batch();
   loop_.flush();
 }
 
@@ -278,7 +279,8 @@ void router_actor::stamp_request(outgoing_call& call, const router::send_attempt
        .criticality = call.traits.criticality_or_normal(),
        .redirect_threshold = features.has(wire::feature::redirects) ? command.redirect_threshold : 0,
        .remaining = command.remaining,
-       .stream_credit = call.response_stream ? call.response_stream->initial_credit(streams_.count()) : 0,
+       .stream_credit =
+           call.response_stream ? call.response_stream->initial_credit(channel_->open_stream_count) : 0,
        .sent_micros = static_cast<std::uint32_t>(to_micros(now.time_since_epoch())),
        .chain_age = chain_age_of(call, now),
        .admit_cycle = call.is_reentrant},
@@ -428,14 +430,18 @@ void router_actor::set_liveness_callback(std::function<void(std::vector<identity
 }
 
 void router_actor::update_nodes(std::vector<node_change> changes) {
-  post([this, changes = std::move(changes)] {
-    const auto now = runtime::now();
-    for (const auto& change : changes)
-      if (change.view.self.node == node_context_.self.node())
-        on_node_change(change.view, now);
-      else
-        connections_.update_node(change, now);
-  });
+  for (auto& change : changes) node_changes_.post(std::move(change));
+  post([this] { apply_node_changes(); });
+}
+
+void router_actor::apply_node_changes() {
+  std::vector<node_change> changes;
+  node_changes_.take(changes);
+  for (const auto& change : changes)
+    if (change.view.self.node == node_context_.self.node())
+      on_node_change(change.view, runtime::now());
+    else
+      connections_.update_node(change, runtime::now());
 }
 
 // --- Timers and shutdown ---------------------------------------------------------------------------
@@ -451,10 +457,12 @@ void router_actor::on_timer() {
   }
   if (now >= streams_.next_check()) streams_.check(now);
   delayed_callbacks_.run_due(now, error_log_);
-  arm_timer();
+  end_batch();
 }
 
-void router_actor::arm_timer() {
+void router_actor::end_batch() {
+  if (const auto count = streams_.count(); count != published_stream_count_)
+    channel_->open_stream_count += count - std::exchange(published_stream_count_, count);
   if (!timer_) return;
   timer_->fire_by(std::min(
       {core_.next_deadline(), connections_.next_check(), streams_.next_check(), delayed_callbacks_.next()}));

@@ -116,7 +116,7 @@ class router_actor final : public runtime::pinned_actor,
     core_.on_keepalive_timeout(node, now, actions_);
     unresponsive_nodes_.push_back(node);
   }
-  void on_batch_end(time_point) override { arm_timer(); }
+  void on_batch_end(time_point) override { end_batch(); }
   std::vector<attempt_id> attempts_on(node_id node) const override;
   bool is_in_flight(attempt_id attempt, node_id node) const override;
   void on_connection_replaced(const std::set<attempt_id>& attempts, duration time_left,
@@ -143,8 +143,10 @@ class router_actor final : public runtime::pinned_actor,
   void complete_call(call_ptr call);
   void deliver_to_caller(call_ptr call);
   call_error build_call_error(outgoing_call& call, router::finish& command, time_point now);
+  void apply_node_changes();
   void on_timer();
-  void arm_timer();
+  /// Arms the timer, and updates this router's part of `channel_impl::open_stream_count`.
+  void end_batch();
 
   const runtime::node_context& node_context_;
   net::event_loop& loop_;
@@ -157,6 +159,8 @@ class router_actor final : public runtime::pinned_actor,
   std::shared_ptr<runtime::inbox<wire::frame>> local_requests_;
   connection_pool connections_;
   open_streams streams_;
+  std::size_t published_stream_count_ = 0;
+  runtime::inbox<node_change> node_changes_;
   std::vector<node_id> unresponsive_nodes_;  // nodes whose streams have yet to be moved elsewhere
 
   std::vector<call_ptr> calls_;  // the calls in flight, indexed by `router_core::slot_of(id)`

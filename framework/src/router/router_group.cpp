@@ -143,6 +143,7 @@ void router_group::collect_service_metrics(std::function<void(std::vector<servic
 
 void router_group::apply_to_all(const std::function<void(router_actor&, status_callback)>& command,
                                 status_callback on_applied) {
+  const std::lock_guard lock(command_mutex_);
   runtime::gather<result<void>>(actors_, command, [on_applied = std::move(on_applied)](const auto& results) {
     const bool has_succeeded =
         std::ranges::any_of(results, [](const auto& status) { return static_cast<bool>(status); });
@@ -152,6 +153,12 @@ void router_group::apply_to_all(const std::function<void(router_actor&, status_c
 
 void router_group::set_options(const std::string& service, const service_options& overrides,
                                router_actor::unknown_service_mode unknown_mode, status_callback on_applied) {
+  // If only some routers know the service, the others must get the options too.
+  if (unknown_mode == router_actor::unknown_service_mode::reject)
+    on_applied = [this, service, overrides, on_done = std::move(on_applied)](const result<void>& status) {
+      if (!status) return on_done(status);
+      set_options(service, overrides, router_actor::unknown_service_mode::accept, on_done);
+    };
   apply_to_all([&](router_actor& actor,
                    auto respond) { actor.set_options(service, overrides, unknown_mode, respond); },
                std::move(on_applied));

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -66,6 +67,7 @@ class router_group {
   std::shared_ptr<channel_impl> channel_;
   std::vector<std::shared_ptr<router_actor>> actors_;
   std::atomic<std::uint64_t> membership_version_{0};
+  std::mutex command_mutex_;  // Makes all routers receive concurrent commands in the same order.
 };
 
 }  // namespace troupe::router

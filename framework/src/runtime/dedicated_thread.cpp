@@ -22,10 +22,9 @@ dedicated_thread::~dedicated_thread() {
 }
 
 void dedicated_thread::post(std::function<void()> job) {
-  {
-    const std::lock_guard lock(mutex_);
-    queue_.push_back(std::move(job));
-  }
+  // Notify under the lock, because this object may be destroyed as soon as the job has run.
+  const std::lock_guard lock(mutex_);
+  queue_.push_back(std::move(job));
   work_available_.notify_one();
 }
 

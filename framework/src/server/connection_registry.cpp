@@ -17,7 +17,7 @@ constexpr std::size_t max_excess_connections = 64;
 connection_registry::connection_registry(const server_options& options, std::size_t max_message_bytes,
                                          std::size_t loop_count)
     : options_(options),
-      connections_by_loop_(loop_count),
+      loops_(loop_count),
       // Unauthenticated peers must not use up the file descriptors that legitimate peers need.
       handshakes_(std::min(options.max_pending_handshakes, net::max_descriptors() / 4)),
       peers_(options, max_message_bytes) {}
@@ -25,11 +25,11 @@ connection_registry::connection_registry(const server_options& options, std::siz
 std::optional<connection_registry::assignment> connection_registry::add(const endpoint& source) {
   const std::lock_guard lock(mutex_);
   if (size_ >= options_.max_connections + max_excess_connections) return std::nullopt;
-  const auto fewest = std::ranges::min(connections_by_loop_);
+  const auto lowest = std::ranges::min(loops_);
   auto id = last_id_ + 1;
-  while (connections_by_loop_[loop_of(id)] != fewest) ++id;
+  while (loops_[loop_of(id)] != lowest) ++id;
   last_id_ = id;
-  ++connections_by_loop_[loop_of(id)];
+  ++loops_[loop_of(id)].connections;
   return assignment{id, ++size_ > options_.max_connections, handshakes_.add(id, source)};
 }
 
@@ -44,9 +44,14 @@ result<std::shared_ptr<peer_budget>> connection_registry::complete_handshake(con
 void connection_registry::remove(connection_id id, const std::string& peer, const endpoint& source) {
   const std::lock_guard lock(mutex_);
   --size_;
-  --connections_by_loop_[loop_of(id)];
+  --loops_[loop_of(id)].connections;
   handshakes_.remove(id, source);
   if (!peer.empty()) peers_.remove_connection(peer, source);
+}
+
+void connection_registry::set_blocked(std::size_t loop, bool is_blocked) {
+  const std::lock_guard lock(mutex_);
+  loops_[loop].is_blocked = is_blocked;
 }
 
 void connection_registry::prune() {

@@ -28,7 +28,7 @@ class connection_registry {
  public:
   connection_registry(const server_options& options, std::size_t max_message_bytes, std::size_t loop_count);
 
-  std::size_t loop_of(connection_id id) const { return id % connections_by_loop_.size(); }
+  std::size_t loop_of(connection_id id) const { return id % loops_.size(); }
 
   struct assignment {
     connection_id id = 0;
@@ -38,6 +38,8 @@ class connection_registry {
   /// Assigns a new connection to the loop with the fewest connections; loops with equally few take turns.
   /// Returns nothing if there are too many connections even to send a rejection.
   std::optional<assignment> add(const endpoint& source);
+  /// A blocked loop gets no new connections. REQUIRES: `loop` is not the first loop, which accepts them.
+  void set_blocked(std::size_t loop, bool is_blocked);
   /// Records that a connection belongs to `peer`; see `peer_table::add_connection`.
   result<std::shared_ptr<peer_budget>> complete_handshake(connection_id id, const std::string& peer,
                                                           const endpoint& source);
@@ -59,9 +61,16 @@ class connection_registry {
   connection_id blocking_connection();
 
  private:
+  struct loop_load {
+    bool is_blocked = false;
+    std::size_t connections = 0;
+
+    friend auto operator<=>(const loop_load&, const loop_load&) = default;
+  };
+
   const server_options options_;
   std::mutex mutex_;
-  std::vector<std::size_t> connections_by_loop_;
+  std::vector<loop_load> loops_;
   std::size_t size_ = 0;
   connection_id last_id_ = 0;
   pending_handshakes handshakes_;

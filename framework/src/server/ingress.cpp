@@ -180,7 +180,6 @@ void ingress::close_expired_connections(time_point now) {
   }
   for (const auto& [connection, reason] : expired) connection->close(reason);
   close_blocking_connection();
-  if (loop_.index() == 0) registry_.prune();
 }
 
 void ingress::release_overdue_slots(time_point now) {

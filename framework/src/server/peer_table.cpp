@@ -30,16 +30,18 @@ result<std::shared_ptr<peer_budget>> peer_table::add_connection(const std::strin
                                                                 const endpoint& source) {
   const auto address = connections_by_address_.find(source.address);
   if (address != connections_by_address_.end() && address->second >= options_.max_connections_per_address)
-    return error{code::resource_exhausted,
-                 "address " + host_of(source) + " already has " + std::to_string(address->second) +
-                     " connections to this node; raise server.max_connections_per_address"};
+    return error{code::resource_exhausted, "address " + host_of(source) + " already has " +
+                                               std::to_string(address->second) +
+                                               " connections to this node; lower the callers' event_loops, "
+                                               "or raise server.max_connections_per_address"};
   auto& state = peers_[peer];
   const auto memory_limit = options_.max_peer_bytes / 2 / connection_overhead;
   const auto count_limit = options_.max_connections / 2;
   if (state.connections >= std::max(std::min(memory_limit, count_limit), min_connections_per_peer))
     return error{code::resource_exhausted,
                  "peer " + peer + " already has " + std::to_string(state.connections) +
-                     " connections to this node; give each process its own certificate, or raise " +
+                     " connections to this node; give each process its own certificate, lower its "
+                     "event_loops, or raise " +
                      (memory_limit < count_limit ? "server.max_peer_bytes" : "server.max_connections")};
   if (!state.budget)
     state.budget = std::make_shared<peer_budget>(options_.max_peer_bytes, max_message_bytes_, backlog_);

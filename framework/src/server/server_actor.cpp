@@ -29,6 +29,7 @@ server_actor::server_actor(const runtime::node_context& shared, net::event_loop&
                    .wake_by = [this](time_point time) { timer_->fire_by(time); }}),
       ingress_(shared, loop, options, registry, supervisor_.services(), dispatcher_,
                std::move(callbacks.connections)),
+      on_periodic_check_(std::move(callbacks.on_periodic_check)),
       stuck_timeout_(options.stuck_timeout),
       last_check_(runtime::now()) {}
 
@@ -88,6 +89,7 @@ void server_actor::on_timer() {
     ingress_.release_overdue_slots(now);
     supervisor_.check_health(now, stuck_timeout_);
     last_check_ = now;
+    if (on_periodic_check_) on_periodic_check_(now);
   }
   check_drained();
   arm_timer();

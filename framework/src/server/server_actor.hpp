@@ -41,6 +41,7 @@ class server_actor final : public runtime::pinned_actor {
     ingress::collaborators connections;
     std::function<void(wire::frame)> send_local;    // Receives the frames for callers in this process.
     supervisor::health_listener on_health_changed;  // Called on the event loop.
+    std::function<void(time_point now)> on_periodic_check;  // Called about once a second. May be null.
   };
 
   /// `registry` and `usage` are shared by all loops, and must outlive the actor's exit.
@@ -123,6 +124,7 @@ class server_actor final : public runtime::pinned_actor {
   request_dispatcher dispatcher_;
   ingress ingress_;
   deadline_set<deadline> deadlines_;
+  const std::function<void(time_point)> on_periodic_check_;
   const duration stuck_timeout_;
   std::atomic<time_point> last_check_;
   std::function<void(std::size_t)> on_drained_;  // Set while a drain is in progress.

@@ -13,16 +13,22 @@ namespace troupe::server {
 server_group::server_group(const runtime::node_context& shared, const server_options& options,
                            net::owned_fd listen_socket, collaborators callbacks)
     : engine_(shared.engine),
+      log_(*shared.log),
       registry_(options, shared.connection_limits.frames.max_message_size, engine_.loop_count()),
       health_listener_(std::move(callbacks.on_health_changed)) {
   callbacks.membership.post_to_loop = [this](std::size_t loop, std::function<void(ingress&)> action) {
     actors_[loop]->post_to_ingress(std::move(action));
   };
+  const std::function<void(time_point)> check_node = [this](time_point now) {
+    registry_.prune();
+    check_other_loops(now);
+  };
   for (std::size_t loop = 0; loop < engine_.loop_count(); ++loop)
     actors_.push_back(std::make_shared<server_actor>(
         shared, engine_.loop(loop), options, registry_, usage_,
         server_actor::collaborators{callbacks.membership, callbacks.send_local,
-                                    std::bind_front(&server_group::on_health_changed, this, loop)}));
+                                    std::bind_front(&server_group::on_health_changed, this, loop),
+                                    loop == 0 ? check_node : nullptr}));
   actors_.front()->listen(std::move(listen_socket));
 }
 
@@ -49,6 +55,10 @@ void server_group::host(const service_spec& spec, std::function<void(result<void
   actors_.front()->host(
       records.front(), [this, records, on_ready = std::move(on_ready)](const result<void>& started) {
         if (!started || actors_.size() == 1) return on_ready(started);
+        {
+          const std::lock_guard lock(health_mutex_);
+          health_by_loop_.try_emplace(records.front()->spec.name, actors_.size());
+        }
         const auto count_down = runtime::make_countdown(actors_.size() - 1, [on_ready] { on_ready({}); });
         for (std::size_t loop = 1; loop < actors_.size(); ++loop) {
           if (records[loop] == records.front())
@@ -69,10 +79,37 @@ void server_group::set_fault(const std::string& service, admission::injected_fau
 void server_group::on_health_changed(std::size_t loop, const std::string& service,
                                      const service_health& health) {
   const std::lock_guard lock(health_mutex_);
-  auto& reports = health_by_loop_.try_emplace(service, actors_.size()).first->second;
-  reports[loop] = health;
+  health_by_loop_.try_emplace(service, actors_.size()).first->second[loop] = health;
+  report_health(service);
+}
+
+void server_group::check_other_loops(time_point now) {
+  const std::lock_guard lock(health_mutex_);
+  // Judge by the time of the previous check. After the whole process was paused, the other loops may not have
+  // run yet.
+  const auto previous_check = std::exchange(last_check_, now);
+  std::string blocked;
+  for (std::size_t loop = 1; loop < actors_.size(); ++loop) {
+    const bool is_blocked = actors_[loop]->stuck_at() < previous_check;
+    registry_.set_blocked(loop, is_blocked);
+    if (is_blocked) blocked = "event loop " + std::to_string(loop) + " is blocked";
+  }
+  if (blocked == std::exchange(blocked_loop_, blocked)) return;
+  if (blocked.empty())
+    log_.info("all event loops are running again");
+  else
+    log_.error(
+        "{} (server.stuck_timeout), so this node's services are not ready; look for a per_loop handler or a "
+        "custom policy that blocks",
+        blocked);
+  for (const auto& [service, reports] : health_by_loop_) report_health(service);
+}
+
+void server_group::report_health(const std::string& service) const {
+  if (!blocked_loop_.empty())
+    return health_listener_(service, {{ready_state::not_ready, blocked_loop_}, true});
   service_health worst;
-  for (const auto& report : reports) {
+  for (const auto& report : health_by_loop_.at(service)) {
     worst.stuck |= report.stuck;
     if (worst.status.state == ready_state::ready || report.status.state == ready_state::not_ready)
       worst.status = report.status;

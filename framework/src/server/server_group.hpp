@@ -56,15 +56,23 @@ class server_group {
   /// Returns the service's record for each loop. They are all the same unless it has `placement::per_loop`.
   std::vector<std::shared_ptr<hosted_service>> make_records(const service_spec& spec) const;
   void on_health_changed(std::size_t loop, const std::string& service, const service_health& health);
+  /// REQUIRES: `health_mutex_` is held.
+  void report_health(const std::string& service) const;
+  /// Runs on the first loop. If that loop blocks, gossip stops and the cluster considers the node dead. If
+  /// another one blocks, this function makes all services not ready, because any of them may depend on it.
+  void check_other_loops(time_point now);
 
   runtime::actor_runtime& engine_;
+  spdlog::logger& log_;
   connection_registry registry_;
   node_usage usage_;
   std::vector<std::shared_ptr<server_actor>> actors_;
 
-  std::mutex health_mutex_;  // Guards the next two members.
+  std::mutex health_mutex_;  // Guards the members below.
   std::map<std::string, std::vector<service_health>> health_by_loop_;
   supervisor::health_listener health_listener_;
+  std::string blocked_loop_;  // Describes the blocked event loop. Empty if there is none.
+  time_point last_check_{};
 };
 
 }  // namespace troupe::server

@@ -77,7 +77,7 @@ struct service_state {
     if (settings.has_own_policy(name)) policy_source = balancing::policy_source::options;
   }
 
-  /// Replaces the retry options, and resets the retry and hedge budgets, which depend on them.
+  /// Replaces the retry options, and the retry and hedge budgets, which depend on them.
   void set_retry_options(const retry::options& settings, const retry::budget_factory& make_budget,
                          time_point now) {
     retry_options = settings;
