@@ -20,17 +20,21 @@ namespace {
 using cell_client = client<cells::Cell>;
 constexpr int cell_count = 30;
 
-/// Runs `scenario` against three replicas whose shards have settled.
+/// Runs `scenario` against three replicas whose shards have settled, with one instance each and with three.
 void simulate_cells(std::uint64_t seeds, void (*scenario)(testing::simulation&, const cell_client&)) {
-  const auto outcome = testing::simulate(seeds, [scenario](testing::simulation& sim) {
-    sim.add("cell", 3, [store = sim.store](node& host_node) {
-      host_node.host_virtual<test::cell>({.actors = {.rebalance_window = 200ms}}, store, host_node.name());
+  for (const std::uint32_t instances : {1u, 3u}) {
+    CAPTURE(instances);
+    const service_config config{.instances = instances, .actors = {.rebalance_window = 200ms}};
+    const auto outcome = testing::simulate(seeds, [scenario, config](testing::simulation& sim) {
+      sim.add("cell", 3, [store = sim.store, config](node& host_node) {
+        host_node.host_virtual<test::cell>(config, store, host_node.name());
+      });
+      sim.wait(4s);
+      sim.check(sim.log().find("is not ready") == std::string::npos, "readiness does not flap at startup");
+      scenario(sim, sim.client<cells::Cell>());
     });
-    sim.wait(4s);
-    sim.check(sim.log().find("is not ready") == std::string::npos, "readiness does not flap at startup");
-    scenario(sim, sim.client<cells::Cell>());
-  });
-  CHECK_MESSAGE(outcome, outcome);
+    CHECK_MESSAGE(outcome, outcome);
+  }
 }
 
 void set_cells(testing::simulation& sim, const cell_client& cells, std::uint64_t value,

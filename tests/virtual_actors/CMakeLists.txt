@@ -2,6 +2,7 @@ troupe_add_test(virtual_actors
   SOURCES
     history_test.cpp
     host_test.cpp
+    instance_group_test.cpp
     activation_manager_test.cpp
     call_log_test.cpp
     message_outbox_test.cpp

@@ -48,7 +48,7 @@ TEST_CASE("a stuck turn and a minority partition and another cluster's store are
   world.advance(30s);
   CHECK(world.logged_errors.size() == 2);
   CHECK(world.logged_errors.back().find("can reach only 1 of the 3") != std::string::npos);
-  CHECK(world.machines[0].stats.health_problem.starts_with("this node can reach only 1 of the 3"));
+  CHECK(world.machines[0].stats().health_problem.starts_with("this node can reach only 1 of the 3"));
   world.cluster = "another";
   world.restart();
   CHECK(world.logged_errors.back().starts_with("the actor store is in use by cluster one"));
@@ -79,7 +79,7 @@ TEST_CASE("a row that has gone back to an earlier version is reported as lost da
   world.store->save({earlier}, [](const auto&) {});
   CHECK(world.run(increment) != "");
   world.advance(5s);
-  CHECK(world.owner().stats.store_rollbacks == 1);
+  CHECK(world.owner().stats().store_rollbacks == 1);
   CHECK(world.value() == 1);
 }
 
@@ -104,7 +104,7 @@ TEST_CASE("an owner that cannot reach the store serves no calls and reports the 
     world.advance(2s);
     CHECK(world.run([](auto&) { return do_nothing(); }, 1, world.machines.data()) ==
           "cannot confirm ownership of the key: the actor store is unavailable");
-    const auto& stats = world.machines[0].stats;
+    const auto stats = world.machines[0].stats();
     CHECK(stats.health_problem.ends_with("the store is out of reach"));
     CHECK((stats.store.load.errors > 0 && stats.store.save.latency.sum_seconds > 0));
   }
@@ -194,7 +194,7 @@ TEST_CASE("the least recently used actors are deactivated at the activation or m
     manager_fixture world(limits);
     for (std::uint32_t key = 2; key < 200; ++key) world.value(key), world.value(1);
     world.advance(100ms);
-    CHECK((world.owner().stats.live >= 15 && world.owner().stats.live <= 25));
+    CHECK((world.owner().stats().live >= 15 && world.owner().stats().live <= 25));
     CHECK(world.event_count("-1") == 0);
   }
 }
@@ -208,7 +208,7 @@ TEST_CASE("a frequently called actor stays active while thousands of others are 
   }
   world.advance(1s);
   CHECK(world.event_count("+1") == 1);
-  CHECK(world.machines[0].stats.live == 5000);
+  CHECK(world.machines[0].stats().live == 5000);
 }
 
 TEST_CASE("a draining owner finishes the current turn and the final save and redirects queued calls") {
@@ -243,7 +243,7 @@ TEST_CASE("an owner finishes draining despite long turns and a slow store") {
   }
   world.drain(old_owner, [] {});
   world.advance(4s);
-  CHECK(old_owner.manager == nullptr);
+  CHECK(!old_owner.is_running());
 }
 
 TEST_CASE("an evicted owner redirects queued calls and its successor sees every acknowledged write") {
@@ -295,5 +295,5 @@ TEST_CASE("an owner finishes draining while one actor keeps calling another in t
           [](const auto&) {});
     if (i == 80) world.drain(old_owner, [] {});
   }
-  CHECK(old_owner.manager == nullptr);
+  CHECK(!old_owner.is_running());
 }

@@ -3,16 +3,19 @@
 #include <future>
 #include <list>
 #include <set>
+#include <thread>
 
 #include <doctest/doctest.h>
 
 #include <troupe/admin.troupe.hpp>
+#include <troupe/affinity.hpp>
 #include <troupe/troupe.hpp>
 
 #include "cell.hpp"
 #include "node/ask_actor.hpp"
 #include "runtime/eventually.hpp"
 #include "scratch_directory.hpp"
+#include "virtual_actors/sharding/shard_placement.hpp"
 
 namespace {
 
@@ -36,6 +39,25 @@ struct host_fixture {
   std::list<node> nodes;
 };
 
+/// A cell that reports its thread in place of its node.
+class thread_cell final : public cell {
+ public:
+  thread_cell(const actor_key& key, state<State> actor_state)
+      : cell(key, actor_state, std::to_string(std::hash<std::thread::id>()(std::this_thread::get_id()))) {}
+};
+
+/// Crashes the instance that receives the first request with the metadata key "crash".
+class crashing_interceptor final : public server_interceptor {
+ public:
+  task<> intercept(context& ctx, intercepted_request& request) override {
+    if (!ctx.metadata("crash").empty() && !has_crashed_.exchange(true)) throw restart_service("requested");
+    co_await request.proceed();
+  }
+
+ private:
+  std::atomic<bool> has_crashed_ = false;
+};
+
 std::size_t count_owners(const client<cells::Cell>& cell_client) {
   std::set<std::string> names;
   for (int key = 0; key < 50; ++key) {
@@ -55,6 +77,11 @@ std::uint64_t value_of(const client<cells::Cell>& cell_client, std::int64_t key)
 TEST_CASE("a rolling replacement of all nodes fails no call and neither loses nor repeats a write") {
   host_fixture cluster;
   SUBCASE("actors run on the worker pool with fencing") {}
+  SUBCASE("actors run on four threads with leases") {
+    cluster.config.runs_on = placement::thread;
+    cluster.config.instances = 4;
+    cluster.config.actors.consistency = consistency::lease;
+  }
   SUBCASE("actors run on the event loop with leases") {
     cluster.config.runs_on = placement::event_loop;
     cluster.config.actors.consistency = consistency::lease;
@@ -145,9 +172,50 @@ TEST_CASE("the admin service locates an actor without activating it and lists th
   CHECK(cluster.nodes.back().explain("test.Cell")->policy == "owner");
 }
 
-TEST_CASE("hosting virtual actors fails without a store or with several instances") {
+TEST_CASE("four instances run actors on four threads and the admin service reaches all of them") {
+  node server({.log = {.level = "error"}});
+  server.host_virtual<thread_cell>({.runs_on = placement::thread, .instances = 4}, open_store("memory"));
+  server.mark_ready();
+  const auto cell_client = server.client<cells::Cell>();
+  const auto admin = server.client<admin::Admin>();
+  CHECK(count_owners(cell_client) == 4);
+  REQUIRE(cell_client.set(7, 1).wait());
+  const auto all = admin.actors("test.Cell", 100).wait(), top = admin.actors("test.Cell", 1).wait();
+  CHECK(all.value().getBusiest().size() == 50);
+  REQUIRE(top.value().getBusiest().size() == 1);
+  CHECK(top->getBusiest()[0].getKey() == "7");
+  for (int number = 0; number < 50; ++number) {
+    const auto key = std::to_string(number);
+    const auto before = admin.locate("test.Cell", key).wait();
+    CHECK(admin.deactivateActor("test.Cell", key).wait());
+    const auto after = admin.locate("test.Cell", key).wait();
+    CHECK(before.value().getActor().getLive());
+    CHECK(!after.value().getActor().getLive());
+  }
+}
+
+TEST_CASE("all actors keep their state when one of four instances crashes") {
+  host_fixture cluster;
+  cluster.config.instances = 4;
+  cluster.config.interceptors = {std::make_shared<crashing_interceptor>()};
+  const auto cell_client = cluster.add_node().client<cells::Cell>();
+  std::uint32_t instance = 0;
+  SUBCASE("the instance runs the coordinator") {}
+  SUBCASE("the instance only runs actors") { instance = 1; }
+  std::int64_t crashing_key = 0;
+  while (sharding::shard_of(affinity_of(crashing_key)) % 4 != instance) ++crashing_key;
+  for (int key = 0; key < 20; ++key) REQUIRE(cell_client.set(key, 1).wait());
+  (void)cell_client.get(crashing_key).metadata("crash", "yes").wait();
+  for (int key = 0; key < 20; ++key) {
+    const auto reply = cell_client.swap(key, 2).wait();
+    CHECK(reply.value().getBefore() == 1);
+  }
+}
+
+TEST_CASE("hosting virtual actors fails without a store or with one instance per event loop") {
   node server({.log = {.level = "error"}});
   CHECK_THROWS_AS(server.host_virtual<cell>(nullptr, server.name()), start_error);
-  CHECK_THROWS_AS(server.host_virtual<cell>({.instances = 2}, open_store("memory"), server.name()),
-                  start_error);
+  CHECK_THROWS_AS(
+      server.host_virtual<cell>({.runs_on = placement::per_loop}, open_store("memory"), server.name()),
+      start_error);
 }

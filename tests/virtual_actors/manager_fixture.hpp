@@ -20,6 +20,7 @@ struct hook_log {
   std::set<std::string> hanging_events;  // reminders that never finish
   bool sets_reminder_on_activate = false;
   bool saves_on_deactivate = false;
+  std::function<task<>()> deactivation_delay;
 };
 
 class recording_cell final : public cell {
@@ -33,6 +34,7 @@ class recording_cell final : public cell {
   }
   task<> on_deactivate(context&) override {
     record_event("-" + key_);
+    if (hooks_.deactivation_delay) co_await hooks_.deactivation_delay();
     if (hooks_.saves_on_deactivate) co_await write(value() + 100);
   }
   task<> on_timer(context&, const std::string& name) override { co_return record_event(name); }
@@ -60,8 +62,9 @@ inline task<> sleep_for(world_fixture& world, duration delay) {
 }
 
 struct manager_fixture : hook_log, world_fixture {
-  explicit manager_fixture(sharding::options settings = {}, std::size_t count = 1)
+  explicit manager_fixture(sharding::options settings = {}, std::size_t count = 1, std::size_t instances = 1)
       : world_fixture(count, settings, actor_class::of<recording_cell>(static_cast<hook_log*>(this))) {
+    instance_count = instances;
     start_all();
   }
 

@@ -92,7 +92,7 @@ TEST_CASE("a reminder that keeps failing becomes a dead letter until it is set a
   world.set_reminder("bad", {{1s, 1s}});
   world.advance(2min);
   CHECK(world.event_count("bad") == 3);
-  CHECK(world.owner().stats.dead_letters == 1);
+  CHECK(world.owner().stats().dead_letters == 1);
   CHECK(was_logged(world, "reminder 'bad' of test.Cell '1' is a dead letter after attempt 3"));
   CHECK(stored_row(world).due == 0);
   world.failing_events = {};
@@ -171,5 +171,5 @@ TEST_CASE("an idle actor with state causes no writes") {
   manager_fixture world;
   world.run(increment);
   world.advance(10min);
-  CHECK(world.owner().stats.saves == 1);
+  CHECK(world.owner().stats().saves == 1);
 }

@@ -31,6 +31,7 @@ struct schedule_plan {
   bool checks_reads = mode == consistency::lease;
   double max_clock_rate = mode == consistency::lease ? 1.099 : 3;
   std::shared_ptr<storage::store> store;  // null selects an in-memory store
+  std::size_t instances = 1;
 };
 
 class random_schedule {
@@ -47,6 +48,7 @@ class random_schedule {
     world_.service += std::to_string(plan.seed);
     world_.on_commit = [this](const storage::row& row) { check_commit(row); };
     for (auto& machine : world_.machines) machine.clock_rate = world_.random.between(1, plan.max_clock_rate);
+    world_.instance_count = plan.instances;
     world_.start_all();
   }
 
@@ -54,6 +56,8 @@ class random_schedule {
   std::string run() {
     for (int step = 0; step < 1000; ++step) {
       if (world_.random.below(50) == 0) begin_fault(world_.random.below(node_count));
+      if (plan_.instances > 1 && world_.random.below(10) == 0)
+        disturb_instance(world_.random.below(node_count));
       const auto key = world_.random.below(key_count);
       if (plan_.mode == consistency::lease && world_.owners_of(key).size() > 1)
         return "two owners serve the same key";
@@ -93,7 +97,7 @@ class random_schedule {
       const auto pair = (gossip_cursor_ += 27) % (node_count * node_count), observer = pair / node_count,
                  subject = pair % node_count;
       const auto& subject_machine = world_.machines[subject];
-      const bool is_reachable = subject_machine.manager && world_.now >= subject_machine.frozen_until &&
+      const bool is_reachable = subject_machine.is_running() && world_.now >= subject_machine.frozen_until &&
                                 statuses_[observer].side == statuses_[subject].side;
       const auto unreachable_state = statuses_[subject].has_left   ? member_state::left
                                      : world_.random.below(2) == 0 ? member_state::suspect
@@ -113,7 +117,7 @@ class random_schedule {
     const auto clear_fault = [this, index, &machine] {
       statuses_[index] = {};
       machine.store_failure_rate = 0, machine.store_delay = 1ms;
-      if (!machine.manager) world_.start(machine);
+      if (!machine.is_running()) world_.start(machine);
     };
     switch (random.below(8)) {
       case 0:
@@ -145,6 +149,24 @@ class random_schedule {
         machine.wall_clock_offset = from_seconds(random.between(-3600, 3600));
     }
     world_.run_after(fault_duration, clear_fault);
+  }
+
+  /// Pauses or restarts one instance of a node, also during another fault such as a drain.
+  void disturb_instance(std::uint32_t node_index) {
+    auto& machine = world_.machines[node_index];
+    auto& random = world_.random;
+    if (!machine.is_running()) return;
+    const auto index = random.below(static_cast<std::uint32_t>(plan_.instances));
+    const auto delay = from_seconds(random.between(0, random.below(10) == 0 ? 3 : .2));
+    auto& target = machine.instances[index];
+    if (!target.manager || random.below(5) != 0) {
+      target.frozen_until = world_.now + delay;
+      return;
+    }
+    world_fixture::kill_instance(machine, index);
+    world_.run_after(delay, [this, &machine, index] {
+      if (machine.is_running() && !machine.instances[index].manager) world_.start_instance(machine, index);
+    });
   }
 
   void begin_operation(std::uint32_t key, bool is_write) {
@@ -199,13 +221,16 @@ std::uint64_t env_number(const char* variable, std::uint64_t default_value) {
   return text != nullptr ? std::stoull(text) : default_value;
 }
 
-void run_schedules(std::uint64_t default_count, const std::shared_ptr<storage::store>& store = nullptr) {
+void run_schedules(std::uint64_t default_count, const std::shared_ptr<storage::store>& store = nullptr,
+                   std::size_t instances = 1) {
   const auto first = env_number("TROUPE_FIRST_SCHEDULE", 1),
              count = env_number("TROUPE_SCHEDULES", default_count);
   std::uint64_t completed = 0;
   for (auto seed = first; seed < first + count; ++seed) {
-    random_schedule scenario(
-        {.seed = seed, .mode = seed % 2 == 0 ? consistency::lease : consistency::fence, .store = store});
+    random_schedule scenario({.seed = seed,
+                              .mode = seed % 2 == 0 ? consistency::lease : consistency::fence,
+                              .store = store,
+                              .instances = instances});
     INFO("to reproduce: TROUPE_SCHEDULES=1 TROUPE_FIRST_SCHEDULE=", seed);
     REQUIRE(scenario.run() == "");
     completed += scenario.completed;
@@ -223,6 +248,10 @@ bool some_schedule_fails(schedule_plan plan) {
 
 TEST_CASE("random faults keep writes and leased reads linearizable and all keys recover") {
   run_schedules(is_sanitized ? 50 : 1000);
+}
+
+TEST_CASE("random faults keep histories linearizable with instances that pause and restart independently") {
+  run_schedules(is_sanitized ? 15 : 200, nullptr, 3);
 }
 
 TEST_CASE("random faults keep histories linearizable on SQLite") {

@@ -22,7 +22,7 @@ struct two_clusters : world_fixture {
     set_member_state(machines[first + 1], machines[first], sharding::member_state::alive);
   }
   std::uint64_t shards_of_pair(std::size_t first) const {
-    return machines[first].stats.shards + machines[first + 1].stats.shards;
+    return machines[first].stats().shards + machines[first + 1].stats().shards;
   }
   bool has_logged(const std::string& text) const {
     return std::any_of(logged_errors.begin(), logged_errors.end(),
@@ -40,14 +40,14 @@ TEST_CASE("a second cluster with the same name takes no shards until the first o
   for (int i = 0; i < 40; ++i) {
     world.advance(1s);
     REQUIRE(world.shards_of_pair(0) == world_fixture::total_shards);
-    REQUIRE(world.machines[2].stats.store_ready == 0);
+    REQUIRE(world.machines[2].stats().store_ready == 0);
   }
   CHECK(world.has_logged("which is running but is not a member of this node's cluster"));
-  CHECK(world.machines[0].stats.store_foreign_writes + world.machines[1].stats.store_foreign_writes > 0);
+  CHECK(world.machines[0].stats().store_foreign_writes + world.machines[1].stats().store_foreign_writes > 0);
   world.kill(world.machines[0]), world.kill(world.machines[1]);
   world.advance(8s);
   CHECK(world.shards_of_pair(2) == world_fixture::total_shards);
-  CHECK(world.machines[2].stats.store_ready == 1);
+  CHECK(world.machines[2].stats().store_ready == 1);
 }
 
 TEST_CASE("two clusters that host different services on one store are reported") {

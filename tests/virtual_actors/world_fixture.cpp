@@ -88,19 +88,29 @@ time_point world_fixture::clock_of(const machine& host) const {
 void world_fixture::start(machine& host) {
   ++host.current_epoch.value;
   set_member_state(host, host, sharding::member_state::alive);
-  host.queue = std::make_shared<runtime::run_queue>();
-  host.queue->items().open([this, &host] { run_after(1us, [this, &host] { run_turns(host); }); });
-  const runtime::run_queue::scope queue_scope(host.queue);
+  host.group = std::make_shared<virtual_actors::instance_group>(instance_count, total_shards);
+  host.instances.resize(instance_count);
+  for (std::size_t index = 0; index < instance_count; ++index) start_instance(host, index);
+}
+
+void world_fixture::start_instance(machine& host, std::size_t index) {
+  const auto queue = host.instances[index].queue = std::make_shared<runtime::run_queue>();
+  queue->items().open(
+      [this, &host, index] { run_after(1us, [this, &host, index] { run_turns(host, index); }); });
+  const runtime::run_queue::scope queue_scope(queue);
   virtual_actors::runtime_context host_context{
       service, host.id, actors_, settings_, std::make_shared<remote_store>(*this, host), total_shards};
   host_context.cluster = cluster;
+  host_context.group = host.group;
+  host_context.instance = index;
   host_context.now = [this, &host] { return clock_of(host); };
   host_context.wall_micros = [this, &host] {
     return to_micros(clock_of(host).time_since_epoch() + 1000h + host.wall_clock_offset);
   };
-  host_context.run_after = [this, &host](duration wait, std::function<void()> callback) {
-    run_after(scaled(std::max<duration>(wait, 0s), 1 / host.clock_rate),
-              [queue = host.queue, callback = std::move(callback)] { queue->post(callback); });
+  host_context.run_after = [this, &host, index](duration wait, std::function<void()> callback) {
+    run_after(
+        scaled(std::max<duration>(wait, 0s), 1 / host.clock_rate),
+        [target = host.instances[index].queue, callback = std::move(callback)] { target->post(callback); });
   };
   host_context.fetch_membership = [&host](const auto& on_view) { on_view(host.view); };
   host_context.log_error = [this](const std::string& message) { logged_errors.push_back(message); };
@@ -109,9 +119,8 @@ void world_fixture::start(machine& host) {
   host_context.make_context = [this](background_state& state) {
     return std::make_unique<context>(state, no_channel_, hook_host_);
   };
-  host.queue->timers().set_scheduler(host_context.run_after);
-  host.manager = std::make_unique<virtual_actors::activation_manager>(
-      host_context, [&host](const auto& stats) { host.stats = stats; });
+  queue->timers().set_scheduler(host_context.run_after);
+  host.instances[index].manager = std::make_unique<virtual_actors::activation_manager>(host_context);
 }
 
 void world_fixture::start_all() {
@@ -122,15 +131,22 @@ void world_fixture::start_all() {
 }
 
 void world_fixture::kill(machine& host) {
-  if (!host.manager) return;
-  const runtime::run_queue::scope queue_scope(host.queue);
-  host.queue->items().close();
-  host.manager.reset();
+  for (std::size_t index = 0; index < host.instances.size(); ++index) kill_instance(host, index);
+  host.instances.clear();
+}
+
+void world_fixture::kill_instance(machine& host, std::size_t index) {
+  auto& target = host.instances[index];
+  const runtime::run_queue::scope queue_scope(target.queue);
+  target.queue->items().close();
+  target.manager.reset();
 }
 
 void world_fixture::drain(machine& host, std::function<void()> on_drained) {
   const auto finish = [this, &host, on_drained = std::move(on_drained)] { kill(host), on_drained(); };
-  host.queue->post([this, &host, finish] { host.manager->leave([this, finish] { run_after(0s, finish); }); });
+  host.group->post_to_coordinator([this, finish](virtual_actors::shard_coordinator& coordinator) {
+    coordinator.leave([this, finish] { run_after(0s, finish); });
+  });
 }
 
 void world_fixture::set_member_state(machine& observer, const machine& subject,
@@ -149,11 +165,20 @@ void world_fixture::advance(duration elapsed) {
   now = end;
 }
 
-void world_fixture::run_turns(machine& host) {
-  if (now < host.frozen_until) return run_after(host.frozen_until - now, [this, &host] { run_turns(host); });
-  const runtime::run_queue::scope queue_scope(host.queue);
+world_fixture::instance* world_fixture::instance_for(machine& host, std::uint32_t key) {
+  if (!host.is_running()) return nullptr;
+  auto& target = host.instances[host.group->instance_of(key % total_shards)];
+  return target.manager ? &target : nullptr;
+}
+
+void world_fixture::run_turns(machine& host, std::size_t index) {
+  if (index >= host.instances.size()) return;
+  const auto& target = host.instances[index];
+  if (const auto thaw = std::max(host.frozen_until, target.frozen_until); now < thaw)
+    return run_after(thaw - now, [this, &host, index] { run_turns(host, index); });
+  const runtime::run_queue::scope queue_scope(target.queue);
   std::vector<runtime::run_queue::item> items;
-  host.queue->items().take(items);
+  target.queue->items().take(items);
   for (const auto& item : items) std::get<std::function<void()>>(item)();
 }
 
@@ -163,16 +188,18 @@ void world_fixture::call(machine& host, std::uint32_t key, work turn_work,
       actor_key_of(key),    key % total_shards,
       std::move(turn_work), [deadline = clock_of(host) + 10s](time_point until) { return until < deadline; },
       &mean_turn_duration_, chain_started};
-  host.queue->post([&host, turn_request, on_outcome = std::move(on_outcome)] {
-    host.manager->start_background_task(run_turn_and_report(*host.manager, turn_request, on_outcome));
+  const auto* const target = instance_for(host, key);
+  if (target == nullptr) return;
+  target->queue->post([&manager = *target->manager, turn_request, on_outcome = std::move(on_outcome)] {
+    manager.start_background_task(run_turn_and_report(manager, turn_request, on_outcome));
   });
 }
 
 std::vector<world_fixture::machine*> world_fixture::owners_of(std::uint32_t key) {
   std::vector<machine*> owners;
   for (auto& host : machines)
-    if (host.manager && host.manager->leases().status_of(key % total_shards, clock_of(host)) ==
-                            sharding::shard_status::serving)
+    if (const auto* const target = instance_for(host, key);
+        target != nullptr && target->manager->ownership().serves(key % total_shards, clock_of(host)))
       owners.push_back(&host);
   return owners;
 }

@@ -1,4 +1,4 @@
-// A discrete-event simulation of machines that host virtual actors, each with a real `activation_manager`.
+// A discrete-event simulation of machines that host virtual actors, with real `activation_manager`s.
 // Each machine has its own clocks, its own membership view and its own connection to a shared store. Store
 // requests and responses can be delayed, reordered or lost.
 #pragma once
@@ -23,12 +23,22 @@ class world_fixture {
  public:
   static constexpr std::uint32_t total_shards = 16;
 
+  struct instance {
+    std::shared_ptr<runtime::run_queue> queue;
+    std::unique_ptr<virtual_actors::activation_manager> manager;  // null while the instance is down
+    time_point frozen_until{};
+  };
+
   struct machine {
+    bool is_running() const { return !instances.empty(); }
+    virtual_actors::actor_totals stats() const {
+      return group ? group->counters() : virtual_actors::actor_totals();
+    }
+
     node_id id;
     epoch current_epoch;
-    std::shared_ptr<runtime::run_queue> queue;
-    std::unique_ptr<virtual_actors::activation_manager> manager;  // null while the machine is down
-    virtual_actors::actor_totals stats;
+    std::shared_ptr<virtual_actors::instance_group> group;
+    std::vector<instance> instances;
     sharding::membership_snapshot view;
     double clock_rate = 1;  // may be changed only while the machine is down
     duration wall_clock_offset{0};
@@ -52,6 +62,8 @@ class world_fixture {
   void start(machine& host);
   void start_all();
   void kill(machine& host);
+  void start_instance(machine& host, std::size_t index);
+  static void kill_instance(machine& host, std::size_t index);
   void drain(machine& host, std::function<void()> on_drained);
   /// Sets the state of `subject` in the membership view of `observer`.
   static void set_member_state(machine& observer, const machine& subject, sharding::member_state new_state);
@@ -71,6 +83,7 @@ class world_fixture {
   time_point now{1000s};
   random_source random;
   std::vector<machine> machines;
+  std::size_t instance_count = 1;  // of each machine that starts from now on
   std::string service = "test.Cell", cluster = "one";
   std::shared_ptr<storage::store> store;
   std::function<void(const storage::row&)> on_commit;
@@ -87,7 +100,9 @@ class world_fixture {
   };
 
   time_point clock_of(const machine& host) const;
-  void run_turns(machine& host);
+  /// Returns the instance of `host` that runs the actor `key`, or null if it is down.
+  static instance* instance_for(machine& host, std::uint32_t key);
+  void run_turns(machine& host, std::size_t index);
 
   sharding::options settings_;
   duration mean_turn_duration_{0};

@@ -15,6 +15,7 @@ namespace troupe {
 namespace {
 
 using virtual_actors::activation_manager;
+using virtual_actors::instance_group;
 using virtual_actors::operator_command;
 
 template <class Result, class Callback>
@@ -22,21 +23,40 @@ task<> deliver_result(task<Result> pending, Callback on_result) {
   on_result(co_await std::move(pending));
 }
 
-/// Runs `query` on the `activation_manager` that holds the in-memory virtual actors of `service`, and returns
-/// the result. Throws `application_error` if this node does not host `service` as virtual actors.
+/// Throws `application_error` if this node does not host `service` as virtual actors.
+std::shared_ptr<instance_group> require_group(managed_node& node, capnp::Text::Reader service) {
+  if (auto group = node.find_virtual_actors(wire::view_of(service))) return group;
+  throw application_error(
+      code::not_found,
+      "node " + node.shared->name + " hosts no virtual actors of service " + wire::text_of(service));
+}
+
+/// Returns the instance of `service` that runs the actor `key`. Throws `application_error` if either is
+/// invalid.
+std::size_t instance_of_key(managed_node& node, capnp::Text::Reader service, capnp::Text::Reader key) {
+  const auto group = require_group(node, service);
+  const auto parsed =
+      virtual_actors::parse_actor_key(*node.interface_of(wire::view_of(service)), wire::text_of(key));
+  if (!parsed) throw application_error(parsed.error().code, parsed.error().message);
+  return group->instance_of(parsed->second);
+}
+
+/// Runs `query` on the `activation_manager` of one instance of `service`, and returns the result. Throws
+/// `application_error` if this node does not host `service` as virtual actors, or if the instance is down.
 template <class Result>
-task<Result> query_activation_manager(managed_node& node, capnp::Text::Reader service,
-                                      const std::function<task<Result>(activation_manager&)>& query) {
-  const auto handle = node.find_virtual_actors(wire::view_of(service));
-  if (!handle)
-    throw application_error(
-        code::not_found,
-        "node " + node.shared->name + " hosts no virtual actors of service " + wire::text_of(service));
-  co_return co_await await_callback<Result>([&](auto on_result) {
-    handle->post([query, on_result](activation_manager& manager) {
+task<Result> query_instance(managed_node& node, capnp::Text::Reader service, std::size_t instance,
+                            const std::function<task<Result>(activation_manager&)>& query) {
+  const auto group = require_group(node, service);
+  auto answer = co_await await_callback<std::optional<Result>>([&](auto on_result) {
+    const bool is_running = group->post(instance, [query, on_result](activation_manager& manager) {
       manager.start_background_task(deliver_result(query(manager), on_result));
     });
+    if (!is_running) on_result(std::nullopt);
   });
+  if (answer) co_return std::move(*answer);
+  throw application_error(code::unavailable, "instance " + std::to_string(instance) + " of service " +
+                                                 wire::text_of(service) +
+                                                 " is starting or restarting; try again");
 }
 
 /// Finds the actor with the given key. Throws `application_error` if the lookup fails.
@@ -46,7 +66,8 @@ task<virtual_actors::actor_location> locate_actor(managed_node& node, capnp::Tex
                                key = wire::text_of(key)](activation_manager& manager) {
     return locate(manager, *interface, key);
   };
-  auto location = co_await query_activation_manager(node, service, query);
+  const auto instance = instance_of_key(node, service, key);
+  auto location = co_await query_instance(node, service, instance, query);
   if (!location) throw application_error(location.error().code, location.error().message);
   co_return std::move(*location);
 }
@@ -60,7 +81,7 @@ task<virtual_actors::actor_page> read_actor_page(managed_node& node, capnp::Text
                                only_key](activation_manager& manager) {
     return list_actors(manager.runtime(), *interface, position, only_key);
   };
-  auto page = co_await query_activation_manager(node, service, query);
+  auto page = co_await query_instance(node, service, instance_group::coordinator_instance, query);
   if (!page) throw application_error(page.error().code, page.error().message);
   co_return std::move(*page);
 }
@@ -78,7 +99,8 @@ task<> command_actor(managed_node& node, context& ctx, Params params, operator_c
                                command](activation_manager& manager) {
     return run_operator_command(manager, *interface, command);
   };
-  const auto outcome = co_await query_activation_manager(node, params.getService(), query);
+  const auto instance = instance_of_key(node, params.getService(), params.getKey());
+  const auto outcome = co_await query_instance(node, params.getService(), instance, query);
   if (!outcome) ctx.fail(outcome.error());
 }
 
@@ -123,9 +145,9 @@ void write_actors(capnp::List<admin::LiveActor>::Builder list,
 }  // namespace
 
 void admin_service::write_actor_totals(admin::ServiceInfo::Builder service_info) const {
-  const auto handle = node_.find_virtual_actors(wire::view_of(service_info.getName()));
-  if (!handle) return;
-  const auto totals = handle->counters();
+  const auto group = node_.find_virtual_actors(wire::view_of(service_info.getName()));
+  if (!group) return;
+  const auto totals = group->counters();
   auto builder = service_info.initActors();
   builder.setLive(totals.live);
   builder.setBytes(totals.bytes);
@@ -146,7 +168,12 @@ task<> admin_service::actors(context& ctx, ActorsParams::Reader params, ActorsRe
                                limit = params.getLimit()](activation_manager& manager) {
     return collect_activation_stats(manager, *interface, limit);
   };
-  const auto stats = co_await query_activation_manager(node_, params.getService(), query);
+  virtual_actors::activation_stats stats;
+  const auto instances = require_group(node_, params.getService())->size();
+  for (std::size_t instance = 0; instance < instances; ++instance) {
+    const auto instance_stats = co_await query_instance(node_, params.getService(), instance, query);
+    stats.merge(instance_stats, params.getLimit());
+  }
   write_actors(results.initBusiest(static_cast<capnp::uint>(stats.busiest.size())), stats.busiest);
   write_actors(results.initLargest(static_cast<capnp::uint>(stats.largest.size())), stats.largest);
 }

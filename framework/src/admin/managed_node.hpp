@@ -38,9 +38,9 @@ class managed_node {
 
   /// Returns the interface descriptor of `service`, or null if the node does not host the service.
   virtual const interface_descriptor* interface_of(std::string_view service) const = 0;
-  /// Returns a handle to the manager of the virtual actors of `service`. Returns null if the node does not
+  /// Returns the instances that run the virtual actors of `service`. Returns null if the node does not
   /// host `service` as virtual actors.
-  virtual std::shared_ptr<virtual_actors::activation_manager_handle> find_virtual_actors(
+  virtual std::shared_ptr<virtual_actors::instance_group> find_virtual_actors(
       std::string_view service) const = 0;
   /// Returns whether the authorization rules allow `principal` to call `method`, and why.
   virtual access_explanation explain_access(std::string_view principal, const std::string& service,

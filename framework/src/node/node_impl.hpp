@@ -56,7 +56,7 @@ class node_impl final : public managed_node {
   membership::gossip_actor& gossip() override { return *gossip_; }
 
   const interface_descriptor* interface_of(std::string_view service) const override;
-  std::shared_ptr<virtual_actors::activation_manager_handle> find_virtual_actors(
+  std::shared_ptr<virtual_actors::instance_group> find_virtual_actors(
       std::string_view service) const override {
     return actors.find(service);
   }

@@ -48,7 +48,8 @@ sharding::membership_snapshot make_snapshot(const std::string& service,
   return snapshot;
 }
 
-/// Returns a context that is connected to `node`. The caller fills in `actors`, `options` and `store`.
+/// Returns a context that is connected to `node`. The caller fills in `actors`, `options`, `store` and
+/// `group`.
 virtual_actors::runtime_context make_runtime_context(node_impl& node, const std::string& service) {
   return {.service = service,
           .self = node.shared->self.node(),
@@ -83,10 +84,12 @@ result<void> virtual_actor_registry::host(node_impl& host_node, const interface_
   const auto config = effective_service_config(host_node.options, name, base_config);
   if (!store)
     return error{code::invalid_argument, name + " requires a store; create one with troupe::open_store"};
-  if (config.instances != 1)
-    return error{code::invalid_argument, name +
-                                             ": hosting.instances must be 1 for virtual actors; to use more "
-                                             "cores, run more nodes or offload computation with on_pool"};
+  if (config.runs_on == placement::per_loop)
+    return error{
+        code::invalid_argument,
+        name +
+            ": hosting.runs_on cannot be per_loop for virtual actors, because all calls for a key must "
+            "reach the same instance; to use more cores, use the pool and raise hosting.instances"};
   if (config.canary_percent)
     return error{code::invalid_argument,
                  name +
@@ -98,38 +101,42 @@ result<void> virtual_actor_registry::host(node_impl& host_node, const interface_
   actor_context.options = config.actors;
   if (actor_context.options.max_memory_bytes == 0)
     actor_context.options.max_memory_bytes = os::usable_memory() / 2;
-  const auto handle = std::make_shared<virtual_actors::activation_manager_handle>();
-  auto hosted = host_node.host(
-      interface, base_config, [&interface, actor_context = std::move(actor_context), handle](std::size_t) {
-        return std::make_unique<virtual_actors::host>(interface, actor_context, handle);
-      });
+  const auto group = actor_context.group = std::make_shared<virtual_actors::instance_group>(config.instances);
+  const auto make_instance = [&interface, actor_context = std::move(actor_context)](std::size_t instance) {
+    auto instance_context = actor_context;
+    instance_context.instance = instance;
+    return std::make_unique<virtual_actors::host>(interface, std::move(instance_context));
+  };
+  const auto choose_instance = [&interface, group](const server::incoming_request& request) {
+    return virtual_actors::choose_instance(*group, interface, request);
+  };
+  auto hosted = host_node.host(interface, base_config, make_instance, {}, choose_instance);
   const std::lock_guard lock(mutex_);
-  if (hosted) managers_.emplace(name, handle);
+  if (hosted) groups_.emplace(name, group);
   return hosted;
 }
 
-std::shared_ptr<virtual_actors::activation_manager_handle> virtual_actor_registry::find(
-    std::string_view service) const {
+std::shared_ptr<virtual_actors::instance_group> virtual_actor_registry::find(std::string_view service) const {
   const std::lock_guard lock(mutex_);
-  const auto found = managers_.find(service);
-  return found != managers_.end() ? found->second : nullptr;
+  const auto found = groups_.find(service);
+  return found != groups_.end() ? found->second : nullptr;
 }
 
 bool virtual_actor_registry::hand_off_all(duration timeout) const {
   const auto remaining = std::make_shared<std::atomic<std::size_t>>();
   {
     const std::lock_guard lock(mutex_);
-    *remaining = managers_.size();
-    for (const auto& [name, handle] : managers_)
-      handle->post([remaining](virtual_actors::activation_manager& manager) {
-        manager.leave([remaining] { --*remaining; });
+    *remaining = groups_.size();
+    for (const auto& [name, group] : groups_)
+      group->post_to_coordinator([remaining](virtual_actors::shard_coordinator& coordinator) {
+        coordinator.leave([remaining] { --*remaining; });
       });
   }
   return runtime::poll_until([&] { return *remaining == 0; }, timeout);
 }
 
 void virtual_actor_registry::wait_for_late_redirects() const {
-  if (const std::lock_guard lock(mutex_); managers_.empty()) return;
+  if (const std::lock_guard lock(mutex_); groups_.empty()) return;
   runtime::sleep_for(retry::options{}.max_unavailable_backoff + 100ms);
 }
 

@@ -1,5 +1,5 @@
 // The virtual actor services that a node hosts. For each service, the registry builds its dependencies
-// (`runtime_context`) from the node. It also keeps a handle to the object that runs the service's actors, for
+// (`runtime_context`) from the node. It also keeps the group of instances that run the service's actors, for
 // use by the admin service and during shutdown.
 #pragma once
 
@@ -19,13 +19,13 @@ namespace troupe {
 class virtual_actor_registry {
  public:
   /// Hosts a virtual actor service on `host_node`. Fails with `invalid_argument` if `store` is null or
-  /// `base_config` asks for more than one instance of the service. Also returns any error from
+  /// `base_config` asks for `placement::per_loop` or a canary. Also returns any error from
   /// `node_impl::host`.
   result<void> host(node_impl& host_node, const interface_descriptor& interface,
                     const service_config& base_config, std::shared_ptr<storage::store> store,
                     actor_class actors);
   /// Returns null if this node does not host `service` as virtual actors.
-  std::shared_ptr<virtual_actors::activation_manager_handle> find(std::string_view service) const;
+  std::shared_ptr<virtual_actors::instance_group> find(std::string_view service) const;
   /// Hands off the actors of all services to other replicas. Blocks for at most `timeout`, and returns true
   /// if the handoff finished.
   bool hand_off_all(duration timeout) const;
@@ -36,7 +36,7 @@ class virtual_actor_registry {
 
  private:
   mutable std::mutex mutex_;
-  std::map<std::string, std::shared_ptr<virtual_actors::activation_manager_handle>, std::less<>> managers_;
+  std::map<std::string, std::shared_ptr<virtual_actors::instance_group>, std::less<>> groups_;
 };
 
 }  // namespace troupe

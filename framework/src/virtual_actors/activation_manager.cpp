@@ -25,31 +25,35 @@ constexpr int background_batch_size = 256;          // the most tasks to start a
 
 }  // namespace
 
-activation_manager::activation_manager(runtime_context actor_context,
-                                       std::function<void(const actor_totals&)> on_totals)
+activation_manager::activation_manager(runtime_context actor_context)
     : runtime_(std::move(actor_context)),
-      on_totals_(std::move(on_totals)),
       table_(runtime_, counters_),
-      coordinator_(runtime_,
-                   [this](const std::vector<sharding::shard>& lost, const char* reason) {
-                     for (const auto shard : lost) handoffs_.drop_all(shard, reason);
-                     schedule_tick_by(runtime_.now());
-                   }),
-      handoffs_(runtime_, counters_, table_, coordinator_,
+      coordinator_(runtime_.instance == instance_group::coordinator_instance
+                       ? std::make_unique<shard_coordinator>(runtime_, [this] { ownership_.update(); })
+                       : nullptr),
+      ownership_(runtime_,
+                 [this](const std::vector<sharding::shard>& lost, const char* reason) {
+                   for (const auto shard : lost) handoffs_.drop_all(shard, reason);
+                   schedule_tick_by(runtime_.now());
+                 }),
+      handoffs_(runtime_, counters_, table_, ownership_,
                 [this](activation_ptr actor) { start_background_task(deactivate(std::move(actor))); }),
       reminders_(
-          runtime_, coordinator_, [this](const storage::row& row) { on_reminder_due(row); },
+          runtime_, ownership_, [this](const storage::row& row) { on_reminder_due(row); },
           [this] { return has_capacity(); }) {
   runtime_.reminder_time = [this] {
     return reminder_clock_.read(to_micros(runtime_.now().time_since_epoch()), runtime_.wall_micros());
   };
   runtime_.on_alarm_changed = [this](activation& actor) { update_alarm(actor, runtime_.now()); };
   schedule_tick_by(runtime_.now());
+  runtime_.group->attach(runtime_.instance, *this);
+  ownership_.update();  // a snapshot may have been published before `attach`
 }
 
+activation_manager::~activation_manager() { runtime_.group->detach(runtime_.instance); }
+
 task<turn_outcome> activation_manager::run_turn(const turn& request, time_point now) {
-  auto actor =
-      coordinator_.serves(request.shard, now) ? table_.find(request.shard, request.key.text) : nullptr;
+  auto actor = ownership_.serves(request.shard, now) ? table_.find(request.shard, request.key.text) : nullptr;
   const bool must_wait = !actor || handoffs_.blocks_turn(*actor, request.chain_started) ||
                          std::exchange(actor->scheduling.is_busy, true);
   if (must_wait) {
@@ -94,13 +98,13 @@ task<turn_outcome> activation_manager::run_turn(const turn& request, time_point 
          !actor->end_reason()) {
     if (!request.is_awaited || !request.is_awaited(runtime_.now()))
       actor->end("the owner could not renew its lease with the store");
-    co_await coordinator_.wait_for_update();
+    co_await ownership_.wait_for_update();
   }
   const bool is_abandoned = actor->end_reason() != nullptr;
   if (must_restart || !actor->is_loaded()) actor->end("the activation failed");
   release(actor);
   if (is_abandoned) {
-    coordinator_.refresh_directory();
+    ownership_.refresh_directory();
     co_return abandoned{actor->name() + ": " + *actor->end_reason()};
   }
   if (thrown) std::rethrow_exception(thrown);
@@ -112,8 +116,8 @@ task<std::variant<activation_ptr, redirection>> activation_manager::acquire(cons
   for (;; now = runtime_.now()) {
     if (request.is_awaited && !request.is_awaited(now))
       co_return redirection{runtime_.self, caller_gone_reason};
-    if (!coordinator_.serves(request.shard, now)) {
-      auto redirect = co_await coordinator_.admit(request.shard);
+    if (!ownership_.serves(request.shard, now)) {
+      auto redirect = co_await ownership_.admit(request.shard);
       if (!redirect) continue;
       counters_.redirected += request.is_awaited != nullptr;
       co_return std::move(*redirect);
@@ -121,11 +125,11 @@ task<std::variant<activation_ptr, redirection>> activation_manager::acquire(cons
     auto actor = table_.find(request.shard, request.key.text);
     if (!actor) actor = table_.add(request.key, request.shard, leases().term_of(request.shard), now);
     if (handoffs_.blocks_turn(*actor, request.chain_started))
-      co_return coordinator_.redirect(request.shard, now);
+      co_return ownership_.redirect(request.shard, now);
     if (!std::exchange(actor->scheduling.is_busy, true)) co_return actor;
     const bool has_turn = co_await wait_for_turn(actor, request, now);
     if (!has_turn) continue;
-    if (coordinator_.serves(request.shard, runtime_.now()) &&
+    if (ownership_.serves(request.shard, runtime_.now()) &&
         !handoffs_.blocks_turn(*actor, request.chain_started))
       co_return actor;
     release(actor);
@@ -181,7 +185,7 @@ void activation_manager::release(const activation_ptr& actor) {
   table_.update(*actor, actor->next_alarm());
   schedule_tick_by(actor->scheduling.alarm);
   actor->scheduling.is_busy = actor->scheduling.waiters.wake_one();
-  if (leases().phase_of(actor->shard()) != sharding::phase::open) schedule_tick_by(runtime_.now());
+  if (ownership_.phase_of(actor->shard()) != sharding::phase::open) schedule_tick_by(runtime_.now());
 }
 
 void activation_manager::schedule_tick_by(time_point deadline) {
@@ -196,8 +200,9 @@ void activation_manager::tick() {
   const auto now = runtime_.now();
   next_tick_ = never;
   background_tasks_.remove_if([](const task<>& work) { return work.done(); });
-  const bool is_handing_off = handoffs_.tick(now);
-  coordinator_.tick(now);
+  if (coordinator_) coordinator_->tick(now);
+  const bool is_handing_off = handoffs_.tick(now) || (coordinator_ && coordinator_->is_handing_off());
+  ownership_.tick();
   check_stream_lease(now);
   for (int i = 0; i < background_batch_size && table_.next_alarm() <= now && has_capacity(); ++i)
     if (auto& due = table_.pop_alarm(); !std::exchange(due.scheduling.is_firing, true))
@@ -205,11 +210,10 @@ void activation_manager::tick() {
   collect_idle(now);
   reminders_.tick(now);
   activate_resident(now);
-  coordinator_.update_totals(counters_, now);
-  if (on_totals_) on_totals_(counters_);
-  if (on_left_ && coordinator_.has_left()) std::exchange(on_left_, nullptr)();
-  const bool is_busy =
-      is_handing_off || on_left_ || !has_capacity() || table_.next_to_deactivate(now) != nullptr;
+  counters_.store = runtime_.store_metrics;
+  if (coordinator_) coordinator_->update_totals(counters_, now);
+  runtime_.group->set_counters(runtime_.instance, counters_);
+  const bool is_busy = is_handing_off || !has_capacity() || table_.next_to_deactivate(now) != nullptr;
   const auto next_tick = now + (is_busy ? busy_tick_interval : tick_interval);
   schedule_tick_by(std::min(next_tick, has_capacity() ? table_.next_alarm() : never));
 }
@@ -220,12 +224,6 @@ void activation_manager::start_background_task(task<> work) {
 }
 
 bool activation_manager::has_capacity() const { return background_tasks_.size() < max_background_tasks; }
-
-void activation_manager::leave(std::function<void()> on_left) {
-  on_left_ = std::move(on_left);
-  coordinator_.leases().leave();
-  coordinator_.refresh_directory();
-}
 
 void activation_manager::collect_idle(time_point now) {
   for (int i = 0; i < background_batch_size && has_capacity(); ++i) {
@@ -278,7 +276,7 @@ void activation_manager::activate_resident(time_point now) {
   const auto& key = runtime_.actors.resident_key;
   if (!key || now < next_resident_attempt_) return;
   const auto shard = sharding::shard_of(affinity_of(capnp::Text::Reader(key->text.c_str())));
-  if (!coordinator_.serves(shard, now) || table_.find(shard, key->text)) return;
+  if (!ownership_.serves(shard, now) || table_.find(shard, key->text)) return;
   next_resident_attempt_ = now + 1s;  // in case the activation fails
   start_background_task(fire_timer(*key, shard));
 }

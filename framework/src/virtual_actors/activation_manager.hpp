@@ -1,7 +1,7 @@
-// The activation manager runs the virtual actors of one service on one node. It is single-threaded: all of
-// its code runs on the run queue of the service that hosts the actors. See concepts/virtual-actors.md.
+// The activation manager runs the virtual actors of one service instance (instance_group.hpp). It is
+// single-threaded: all of its code runs on that instance's run queue. See concepts/virtual-actors.md.
 //
-// A call waits until this replica serves the target actor's shard (shard_coordinator.hpp) and the actor is
+// A call waits until this replica serves the target actor's shard (shard_ownership.hpp) and the actor is
 // free. The actor is activated (loaded into memory) if necessary. The response is sent only if that in-memory
 // instance is still valid, and so is this replica's lease on the shard. A periodic tick fires timers,
 // deactivates idle actors, and drives the `handoff_manager` and the `reminder_service`.
@@ -9,6 +9,7 @@
 
 #include <functional>
 #include <list>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -18,6 +19,7 @@
 #include "virtual_actors/reminder_clock.hpp"
 #include "virtual_actors/reminder_service.hpp"
 #include "virtual_actors/shard_coordinator.hpp"
+#include "virtual_actors/shard_ownership.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -55,10 +57,10 @@ using turn_outcome = std::variant<done, redirection, abandoned>;
 
 class activation_manager {
  public:
-  /// `on_totals` is called with the current statistics at least every 50 ms.
-  explicit activation_manager(runtime_context actor_context,
-                              std::function<void(const actor_totals&)> on_totals = {});
+  /// REQUIRES: the first manager of `actor_context.group` is that of the coordinator's instance.
+  explicit activation_manager(runtime_context actor_context);
   activation_manager(const activation_manager&) = delete;
+  ~activation_manager();
 
   /// Runs `request.work` with exclusive access to the virtual actor, first loading (activating) the actor if
   /// it is not in memory. `request` must outlive the task. Commits the work's changes unless it throws, and
@@ -68,8 +70,6 @@ class activation_manager {
   /// reported as `abandoned` if the actor's in-memory instance ends, or if it is a stream and this replica's
   /// lease expires. Otherwise like `run_turn`.
   task<turn_outcome> run_interleaved(const turn& request, bool is_stream);
-  /// Hands off all actors to other replicas, and then calls `on_left`.
-  void leave(std::function<void()> on_left);
   /// Starts `work` and keeps it alive until it completes. The task must not throw.
   void start_background_task(task<> work);
 
@@ -82,11 +82,11 @@ class activation_manager {
   }
 
   const runtime_context& runtime() const { return runtime_; }
-  const sharding::shard_lease_manager& leases() const { return coordinator_.leases(); }
+  const sharding::shard_lease_manager& leases() const { return ownership_.leases(); }
   const activation_table& table() const { return table_; }
-  /// Waits until this replica serves `shard`. If it cannot serve the shard, returns a `redirection` that
-  /// tells the caller which node to try next. See `shard_coordinator::admit`.
-  auto admit(sharding::shard shard) { return coordinator_.admit(shard); }
+  shard_ownership& ownership() { return ownership_; }
+  /// REQUIRES: this is the coordinator's instance.
+  shard_coordinator& coordinator() { return *coordinator_; }
 
  private:
   /// Waits for exclusive access to the actor and returns it marked as busy. If this replica cannot run the
@@ -125,14 +125,13 @@ class activation_manager {
   void on_reminder_due(const storage::row& row);
 
   runtime_context runtime_;
-  std::function<void(const actor_totals&)> on_totals_;
   reminder_clock reminder_clock_;
   actor_totals counters_;
   activation_table table_;
-  shard_coordinator coordinator_;
+  std::unique_ptr<shard_coordinator> coordinator_;  // null except in `instance_group::coordinator_instance`
+  shard_ownership ownership_;
   handoff_manager handoffs_;
   async_event lease_expired_;
-  std::function<void()> on_left_;
   time_point next_tick_ = never;
   time_point next_resident_attempt_{};
   std::list<task<>> background_tasks_;

@@ -79,6 +79,11 @@ examined_row examine_row(const runtime_context& runtime, const storage::row& row
   return {std::move(*parsed), type_check ? std::nullopt : std::optional(type_check.error())};
 }
 
+void activation_stats::merge(const activation_stats& other, std::size_t limit) {
+  for (const auto& candidate : other.busiest) insert_ranked(busiest, candidate, &entry::calls, limit);
+  for (const auto& candidate : other.largest) insert_ranked(largest, candidate, &entry::bytes, limit);
+}
+
 task<activation_stats> collect_activation_stats(const activation_manager& manager,
                                                 const interface_descriptor& interface, std::size_t limit) {
   activation_stats stats;
@@ -102,7 +107,7 @@ task<result<actor_location>> locate(activation_manager& manager, const interface
   if (!parsed) co_return parsed.error();
   const auto& [key, shard] = *parsed;
   // If this replica does not serve the shard, `admit` refreshes the cached table of shard owners.
-  co_await manager.admit(shard);
+  co_await manager.ownership().admit(shard);
   storage::row query{manager.runtime().service, key};
   const auto stored_row = co_await manager.runtime().load(query);
   if (!stored_row)

@@ -33,8 +33,11 @@ struct activation_stats {
     std::uint64_t bytes = 0;  // size of the stored record
   };
   std::vector<entry> busiest, largest;  // the top actors by `calls` and by `bytes`, in descending order
+
+  /// Adds the actors of another instance, and keeps the top `limit` of each ranking.
+  void merge(const activation_stats& other, std::size_t limit);
 };
-/// Returns the `limit` busiest and the `limit` largest active actors on this node. Yields between shards so
+/// Returns the `limit` busiest and the `limit` largest active actors of `manager`. Yields between shards so
 /// that calls keep running.
 task<activation_stats> collect_activation_stats(const activation_manager& manager,
                                                 const interface_descriptor& interface, std::size_t limit);

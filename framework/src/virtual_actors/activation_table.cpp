@@ -32,7 +32,13 @@ struct activation_table::shard_table
 activation_table::activation_table(const runtime_context& runtime, actor_totals& counters)
     : runtime_(runtime), counters_(counters), shards_(runtime.shards) {}
 
-activation_table::~activation_table() = default;
+activation_table::~activation_table() {
+  auto& group = *runtime_.group;
+  group.usage().live -= counters_.live;
+  group.usage().bytes -= counters_.bytes;
+  for (sharding::shard shard = 0; shard < runtime_.shards; ++shard)
+    if (has_any(shard)) group.report_of(shard).has_actors = false;
+}
 
 bool activation_table::has_any(sharding::shard shard) const { return !shards_[shard].empty(); }
 
@@ -48,10 +54,12 @@ std::vector<activation_ptr> activation_table::list_shard(sharding::shard shard) 
 activation_ptr activation_table::add(const actor_key& key, sharding::shard shard, sharding::term owner_term,
                                      time_point now) {
   auto actor = std::make_shared<activation>(runtime_, counters_, key, shard, owner_term);
+  if (!has_any(shard)) runtime_.group->report_of(shard).has_actors = true;
   shards_[shard].insert(actor);
   actor->scheduling.lru_position = lru_.insert(lru_.end(), actor.get());
   actor->scheduling.last_used = actor->scheduling.lru_updated = now;
   ++counters_.live;
+  ++runtime_.group->usage().live;
   return actor;
 }
 
@@ -75,8 +83,16 @@ void activation_table::update(activation& actor, time_point alarm) {
   if (!actor.scheduling.is_listed) return;
   const auto bytes = sizeof(activation) + overhead_bytes + runtime_.actors.object_bytes +
                      actor.key().text.size() + actor.state_bytes();
-  counters_.bytes += bytes - std::exchange(actor.scheduling.accounted_bytes, bytes);
+  account_bytes(actor, bytes);
   set_alarm(actor, alarm);
+}
+
+void activation_table::account_bytes(activation& actor, std::size_t bytes) {
+  // A decrease wraps around, and so do the additions.
+  const auto growth = std::uint64_t{bytes} - std::exchange(actor.scheduling.accounted_bytes, bytes);
+  if (growth == 0) return;
+  counters_.bytes += growth;
+  runtime_.group->usage().bytes += growth;
 }
 
 void activation_table::unlist(activation& actor) {
@@ -84,18 +100,29 @@ void activation_table::unlist(activation& actor) {
   lru_.erase(actor.scheduling.lru_position);
   set_alarm(actor, never);
   --counters_.live;
-  counters_.bytes -= actor.scheduling.accounted_bytes;
+  --runtime_.group->usage().live;
+  account_bytes(actor, 0);
 }
 
 void activation_table::remove(const activation_ptr& actor) {
   unlist(*actor);
   actor->scheduling.waiters.wake_all();
   if (find(actor->shard(), actor->key().text) == actor) shards_[actor->shard()].erase(actor);
+  if (!has_any(actor->shard())) runtime_.group->report_of(actor->shard()).has_actors = false;
+}
+
+// If the node exceeds a limit, at least one instance exceeds an equal share of it. Only such instances evict
+// actors, so an instance that is nearly empty does not lose its few actors to the others.
+bool activation_table::must_shrink() const {
+  auto& group = *runtime_.group;
+  const auto exceeds = [&](std::uint64_t local, const std::atomic<std::uint64_t>& total,
+                           std::uint64_t limit) { return local * group.size() > limit && total > limit; };
+  return exceeds(counters_.live, group.usage().live, runtime_.options.max_activations) ||
+         exceeds(counters_.bytes, group.usage().bytes, runtime_.options.max_memory_bytes);
 }
 
 activation_ptr activation_table::next_to_deactivate(time_point now) {
-  const bool is_full = counters_.live > runtime_.options.max_activations ||
-                       counters_.bytes > runtime_.options.max_memory_bytes;
+  const bool is_full = must_shrink();
   // When the table is full, up to this many actors are spared eviction because they have been used since
   // their position in the LRU list was last updated.
   int second_chances = 64;

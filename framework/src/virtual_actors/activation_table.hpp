@@ -1,4 +1,4 @@
-// The activation table indexes the in-memory actors (activations) of one service on one node in three ways:
+// The activation table indexes the in-memory actors (activations) of one service instance in three ways:
 // by shard and key, by last use (LRU) and by the time of the next timer (alarm). Each shard has its own hash
 // table, which keeps rehashing pauses short.
 //
@@ -49,8 +49,8 @@ class activation_table {
   void remove(const activation_ptr& actor);
 
   /// Returns the least recently used virtual actor that is not busy, provided that it has exceeded the idle
-  /// timeout or that the table is over its limits. Otherwise returns null. An actor that has an open
-  /// stream or an interleaved call counts as used now.
+  /// timeout or that the table must shrink to meet the node's limits. Otherwise returns null. An actor that
+  /// has an open stream or an interleaved call counts as used now.
   activation_ptr next_to_deactivate(time_point now);
   time_point next_alarm() const { return alarms_.empty() ? never : alarms_.begin()->first; }
   /// Removes the earliest scheduled wake-up (alarm), and returns the in-memory actor that it belongs to.
@@ -67,6 +67,8 @@ class activation_table {
 
   struct shard_table;
 
+  bool must_shrink() const;
+  void account_bytes(activation& actor, std::size_t bytes);
   void move_to_lru_back(activation& actor);
   void set_alarm(activation& actor, time_point alarm);
 

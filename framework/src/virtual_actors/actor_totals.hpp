@@ -22,6 +22,10 @@ struct duration_histogram {
                                       bounds.begin())];
     sum_seconds += to_seconds(value);
   }
+  void add(const duration_histogram& other) {
+    for (std::size_t i = 0; i < counts.size(); ++i) counts[i] += other.counts[i];
+    sum_seconds += other.sum_seconds;
+  }
 
   std::array<std::uint64_t, bounds.size() + 1> counts{};
   double sum_seconds = 0;
@@ -55,6 +59,29 @@ struct actor_totals {
   std::uint64_t store_foreign_writes = 0;  // writes by another cluster that this replica has noticed
   duration_histogram reminder_lateness;    // from a reminder's due time to the start of its handler
   store_totals store;
+
+  /// Adds the gauges of another instance. Only the coordinator's instance reports shards and health.
+  void add_gauges(const actor_totals& other) {
+    live += other.live;
+    bytes += other.bytes;
+    shards += other.shards;
+    store_ready += other.store_ready;
+    health_problem += other.health_problem;
+  }
+  /// Adds the counts and histograms of another instance.
+  void add_counts(const actor_totals& other) {
+    for (const auto count :
+         {&actor_totals::activations, &actor_totals::saves, &actor_totals::save_conflicts,
+          &actor_totals::failed_saves, &actor_totals::reminders, &actor_totals::handoffs,
+          &actor_totals::redirected, &actor_totals::dead_letters, &actor_totals::duplicate_calls,
+          &actor_totals::messages_sent, &actor_totals::store_rollbacks, &actor_totals::store_foreign_writes})
+      this->*count += other.*count;
+    reminder_lateness.add(other.reminder_lateness);
+    for (const auto operation : {&store_totals::load, &store_totals::save, &store_totals::scan}) {
+      (store.*operation).latency.add((other.store.*operation).latency);
+      (store.*operation).errors += (other.store.*operation).errors;
+    }
+  }
 };
 
 }  // namespace troupe::virtual_actors

@@ -6,23 +6,25 @@
 namespace troupe::virtual_actors {
 
 handoff_manager::handoff_manager(const runtime_context& runtime, actor_totals& counters,
-                                 activation_table& table, shard_coordinator& coordinator,
+                                 activation_table& table, shard_ownership& ownership,
                                  std::function<void(activation_ptr)> deactivate)
     : runtime_(runtime),
       counters_(counters),
       table_(table),
-      coordinator_(coordinator),
+      ownership_(ownership),
       deactivate_(std::move(deactivate)),
       waiting_since_(runtime.shards, never) {}
 
 bool handoff_manager::tick(time_point now) {
-  auto& leases = coordinator_.leases();
-  const bool is_moving = leases.pace_handoffs(now, [this](auto shard) { return table_.has_any(shard); });
-  counters_.shards = 0;
-  for (sharding::shard shard = 0; shard < runtime_.shards; ++shard) {
-    counters_.shards += leases.term_of(shard) != 0;
-    hand_off(shard, now);
+  if (ownership_.revision() == idle_revision_) return false;
+  bool is_moving = false;
+  std::vector<sharding::shard> drained;
+  for (const auto shard : ownership_.shards()) {
+    if (hand_off(shard, now)) drained.push_back(shard);
+    is_moving = is_moving || ownership_.phase_of(shard) != sharding::phase::open;
   }
+  ownership_.confirm_drained(drained);
+  if (!is_moving) idle_revision_ = ownership_.revision();
   return is_moving;
 }
 
@@ -33,8 +35,7 @@ bool handoff_manager::blocks_turn(const activation& actor, time_point chain_star
   // An actor that is about to move to another replica accepts no new calls (`is_held`). The exception is a
   // nested call whose outermost call started before the actor was blocked, because a running call that the
   // move is waiting for may depend on it.
-  return actor.scheduling.is_held &&
-         coordinator_.leases().phase_of(actor.shard()) == sharding::phase::closing &&
+  return actor.scheduling.is_held && ownership_.phase_of(actor.shard()) == sharding::phase::closing &&
          chain_started - transit_time > waiting_since_[actor.shard()];
 }
 
@@ -45,26 +46,23 @@ void handoff_manager::drop_all(sharding::shard shard, const char* reason) {
   }
 }
 
-void handoff_manager::hand_off(sharding::shard shard, time_point now) {
+bool handoff_manager::hand_off(sharding::shard shard, time_point now) {
   using sharding::phase;
   // After this timeout, the shard is handed off even if `on_deactivate` hooks are still running.
   constexpr duration deactivation_timeout = 5s;
-  auto& leases = coordinator_.leases();
-  if (leases.phase_of(shard) == phase::open) waiting_since_[shard] = never;
-  if (leases.phase_of(shard) == phase::closing && quiesce(shard, now)) {
-    leases.advance_phase(shard);
+  if (ownership_.phase_of(shard) == phase::open) waiting_since_[shard] = never;
+  if (ownership_.phase_of(shard) == phase::closing && quiesce(shard, now)) {
+    ownership_.start_emptying(shard);
     waiting_since_[shard] = now;
     for (auto& actor : table_.list_shard(shard)) {
       ++counters_.handoffs;
       deactivate_(std::move(actor));
     }
   }
-  if (leases.phase_of(shard) != phase::emptying) return;
+  if (ownership_.phase_of(shard) != phase::emptying) return false;
   if (now >= waiting_since_[shard] + deactivation_timeout)
     drop_all(shard, "deactivation timed out during a handoff");
-  if (table_.has_any(shard)) return;
-  leases.advance_phase(shard);
-  coordinator_.refresh_directory_soon();
+  return !table_.has_any(shard);
 }
 
 // Brings the shard's actors to rest for a handoff to another node, and returns true once none is busy.
@@ -83,7 +81,7 @@ bool handoff_manager::quiesce(sharding::shard shard, time_point now) {
     for (const auto& actor : actors)
       actor->scheduling.is_held = actor->scheduling.is_busy || (actor->scheduling.is_held && !is_first_round);
   }
-  coordinator_.leases().allow_turns_while_closing(shard, now - waiting_since_[shard] >= long_turn);
+  ownership_.allow_turns_while_closing(shard, now - waiting_since_[shard] >= long_turn);
   return std::none_of(actors.begin(), actors.end(),
                       [](const auto& actor) { return actor->scheduling.is_busy; });
 }

@@ -9,7 +9,7 @@
 
 #include "virtual_actors/activation_table.hpp"
 #include "virtual_actors/runtime_context.hpp"
-#include "virtual_actors/shard_coordinator.hpp"
+#include "virtual_actors/shard_ownership.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -17,10 +17,9 @@ class handoff_manager {
  public:
   /// The references must outlive this object. `deactivate` starts the deactivation of an actor.
   handoff_manager(const runtime_context& runtime, actor_totals& counters, activation_table& table,
-                  shard_coordinator& coordinator, std::function<void(activation_ptr)> deactivate);
+                  shard_ownership& ownership, std::function<void(activation_ptr)> deactivate);
 
-  /// Advances the handoff of every shard that is moving to another replica, and updates the count of shards
-  /// that this replica owns. Returns true if any shard still has to move.
+  /// Advances the handoffs of this instance's shards. Returns true if any of them is in progress.
   bool tick(time_point now);
   /// Returns true if a new call or timer of `actor` must not start, because its shard is being handed off to
   /// another replica. For a call made by another handler, `chain_started` is when the outermost call started.
@@ -31,7 +30,8 @@ class handoff_manager {
   void drop_all(sharding::shard shard, const char* reason);
 
  private:
-  void hand_off(sharding::shard shard, time_point now);
+  /// Returns true if the shard has just been drained.
+  bool hand_off(sharding::shard shard, time_point now);
   /// Blocks new calls to the busy actors of a shard that is being handed off. Returns true once none of the
   /// shard's actors is busy.
   bool quiesce(sharding::shard shard, time_point now);
@@ -39,9 +39,10 @@ class handoff_manager {
   const runtime_context& runtime_;
   actor_totals& counters_;
   activation_table& table_;
-  shard_coordinator& coordinator_;
+  shard_ownership& ownership_;
   std::function<void(activation_ptr)> deactivate_;
   std::vector<time_point> waiting_since_;  // per shard: when the wait for running calls or hooks began
+  std::uint64_t idle_revision_ = 0;        // a revision of ownership that leaves nothing to do
 };
 
 }  // namespace troupe::virtual_actors

@@ -82,6 +82,10 @@ std::optional<call_identity> identify_call(const context& ctx, const runtime_con
   return identity;
 }
 
+sharding::shard shard_of_request(const method_descriptor& method, const server::incoming_request& request) {
+  return sharding::shard_of(method.affinity(request.params()));
+}
+
 task<> skip_handler() { co_return; }
 
 task<> run_handler(activation& actor, context& ctx, const method_descriptor& method) {
@@ -120,29 +124,20 @@ task<> run_handler_once(activation& actor, context& ctx, const method_descriptor
 
 }  // namespace
 
-void activation_manager_handle::post(std::function<void(activation_manager&)> callback) const {
-  const std::lock_guard lock(mutex_);
-  if (run_queue_)
-    run_queue_->post([manager = manager_, callback = std::move(callback)] { callback(*manager); });
+std::size_t choose_instance(const instance_group& group, const interface_descriptor& interface,
+                            const server::incoming_request& request) {
+  if (group.size() == 1) return 0;  // saves reading the key
+  const auto* const method = interface.find(request.method().interface_id, request.method().ordinal);
+  sharding::shard shard = 0;
+  if (method != nullptr)
+    (void)wire::catch_kj_errors("invalid key", [&] { shard = shard_of_request(*method, request); });
+  return group.instance_of(shard);
 }
 
-actor_totals activation_manager_handle::counters() const {
-  const std::lock_guard lock(mutex_);
-  return counters_;
-}
-
-host::host(const interface_descriptor& descriptor, runtime_context actor_context,
-           const std::shared_ptr<activation_manager_handle>& handle)
+host::host(const interface_descriptor& descriptor, runtime_context actor_context)
     : interface_(descriptor),
       mean_durations_(descriptor.methods.size()),
-      manager_(std::move(actor_context), [handle](const actor_totals& counters) {
-        const std::lock_guard lock(handle->mutex_);
-        handle->counters_ = counters;
-      }) {
-  const std::lock_guard lock(handle->mutex_);
-  handle->run_queue_ = runtime::run_queue::current();
-  handle->manager_ = &manager_;
-}
+      manager_(std::move(actor_context)) {}
 
 task<> host::on_start(context& ctx) {
   const auto& channel = internal::context_access::channel(ctx);
@@ -171,7 +166,7 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
   };
   const turn call{
       .key = method.key(request.params()),
-      .shard = sharding::shard_of(method.affinity(request.params())),
+      .shard = shard_of_request(method, request),
       .work = std::cref(work),
       .is_awaited = [&ctx](time_point now) { return !ctx.cancelled() && now < ctx.deadline(); },
       .mean_duration = &mean_durations_[static_cast<std::size_t>(&method - interface_.methods.data())],

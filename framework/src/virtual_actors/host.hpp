@@ -3,39 +3,21 @@
 // statistics and thread placement all apply.
 #pragma once
 
-#include <functional>
-#include <memory>
-#include <mutex>
+#include <cstddef>
 #include <vector>
 
 #include "virtual_actors/activation_manager.hpp"
 
 namespace troupe::virtual_actors {
 
-/// A thread-safe handle to the activation manager of a virtual actor service. If the service restarts, the
-/// handle refers to the new manager.
-class activation_manager_handle {
- public:
-  /// Posts `callback` to the service's run queue. The callback is dropped if the service is not running.
-  void post(std::function<void(activation_manager&)> callback) const;
-  /// Returns the statistics of the service's virtual actors. They are a snapshot that is refreshed
-  /// periodically.
-  actor_totals counters() const;
-
- private:
-  friend class host;
-
-  mutable std::mutex mutex_;
-  /// The service's run queue. It is closed before `manager_` is destroyed.
-  std::shared_ptr<runtime::run_queue> run_queue_;
-  activation_manager* manager_ = nullptr;
-  actor_totals counters_;
-};
+/// Returns the instance that runs the actor that `request` calls. If the request is invalid, returns the
+/// first instance, which reports the error. Thread-safe.
+std::size_t choose_instance(const instance_group& group, const interface_descriptor& interface,
+                            const server::incoming_request& request);
 
 class host final : public service {
  public:
-  host(const interface_descriptor& descriptor, runtime_context actor_context,
-       const std::shared_ptr<activation_manager_handle>& handle);
+  host(const interface_descriptor& descriptor, runtime_context actor_context);
 
   const interface_descriptor& interface() const override { return interface_; }
   /// Connects the actors' hooks to the service's actor. It does not suspend, so it runs before any turn.

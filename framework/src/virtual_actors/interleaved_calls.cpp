@@ -62,8 +62,8 @@ task<> activation_manager::wait_until_stale(activation& actor, bool is_stream) {
 
 task<std::variant<activation_ptr, redirection>> activation_manager::find_active(const turn& request) {
   for (bool has_activated = false;;) {
-    if (!coordinator_.serves(request.shard, runtime_.now())) {
-      auto redirect = co_await coordinator_.admit(request.shard);
+    if (!ownership_.serves(request.shard, runtime_.now())) {
+      auto redirect = co_await ownership_.admit(request.shard);
       if (redirect) co_return std::move(*redirect);
     }
     auto actor = table_.find(request.shard, request.key.text);
@@ -71,7 +71,7 @@ task<std::variant<activation_ptr, redirection>> activation_manager::find_active(
       table_.record_call(*actor, runtime_.now());
       co_return actor;
     }
-    if (has_activated) co_return coordinator_.redirect(request.shard, runtime_.now());
+    if (has_activated) co_return ownership_.redirect(request.shard, runtime_.now());
     // If another turn is activating the actor, wait for the activation, but not for the rest of that turn.
     if (actor && actor->scheduling.is_busy && !actor->end_reason()) {
       if (request.call_context != nullptr) reject_call_cycle(*actor, *request.call_context);
@@ -118,7 +118,7 @@ task<turn_outcome> activation_manager::run_interleaved(const turn& request, bool
     if (actor->end_reason()) co_return abandoned{actor->name() + ": " + *actor->end_reason()};
     if (leases().may_respond(sharding::access_mode::read, runtime_.now())) break;
     if (!request.is_awaited(runtime_.now())) co_return abandoned{actor->name() + ": " + expired_lease_reason};
-    co_await coordinator_.wait_for_update();
+    co_await ownership_.wait_for_update();
   }
   if (thrown) std::rethrow_exception(thrown);
   co_return done{};

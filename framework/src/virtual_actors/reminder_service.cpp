@@ -11,11 +11,11 @@ constexpr duration scan_interval = 1s;
 
 }  // namespace
 
-reminder_service::reminder_service(const runtime_context& runtime, shard_coordinator& coordinator,
+reminder_service::reminder_service(const runtime_context& runtime, shard_ownership& ownership,
                                    std::function<void(const storage::row&)> on_due,
                                    std::function<bool()> has_capacity)
     : runtime_(runtime),
-      coordinator_(coordinator),
+      ownership_(ownership),
       on_due_(std::move(on_due)),
       has_capacity_(std::move(has_capacity)) {}
 
@@ -31,7 +31,7 @@ task<> reminder_service::scan() {
       .due = {{runtime_.service, runtime_.reminder_time() + to_micros(2 * scan_interval)}}};
   const auto now = runtime_.now();
   for (sharding::shard shard = 0; shard < runtime_.shards; ++shard)
-    query.due->shards += coordinator_.serves(shard, now) ? '1' : '0';
+    query.due->shards += ownership_.serves(shard, now) ? '1' : '0';
   for (;;) {
     const auto page = co_await runtime_.scan(query);
     if (!page) co_return;
@@ -39,7 +39,7 @@ task<> reminder_service::scan() {
       if (row.shard < runtime_.shards) on_due_(row);
     if (page->size() < query.limit) co_return;
     query.after = page->back();
-    while (!has_capacity_()) co_await coordinator_.wait_for_update();
+    while (!has_capacity_()) co_await ownership_.wait_for_update();
   }
 }
 

@@ -8,16 +8,16 @@
 #include <functional>
 
 #include "virtual_actors/runtime_context.hpp"
-#include "virtual_actors/shard_coordinator.hpp"
+#include "virtual_actors/shard_ownership.hpp"
 
 namespace troupe::virtual_actors {
 
 class reminder_service {
  public:
   /// Creates a service that scans the store for reminders (persistent timers) that are due soon. `on_due` is
-  /// called with the stored row of each such actor whose shard this replica serves. A scan pauses between
-  /// pages of rows while `has_capacity` returns false. `runtime` and `coordinator` must outlive this object.
-  reminder_service(const runtime_context& runtime, shard_coordinator& coordinator,
+  /// called with the stored row of each such actor whose shard this instance serves. A scan pauses between
+  /// pages of rows while `has_capacity` returns false. `runtime` and `ownership` must outlive this object.
+  reminder_service(const runtime_context& runtime, shard_ownership& ownership,
                    std::function<void(const storage::row&)> on_due, std::function<bool()> has_capacity);
   reminder_service(const reminder_service&) = delete;
 
@@ -29,7 +29,7 @@ class reminder_service {
   task<> scan();
 
   const runtime_context& runtime_;
-  shard_coordinator& coordinator_;
+  shard_ownership& ownership_;
   std::function<void(const storage::row&)> on_due_;
   std::function<bool()> has_capacity_;
   time_point next_scan_{};

@@ -1,4 +1,4 @@
-// The dependencies of one service's virtual actors on one node: configuration, clocks, scheduling,
+// The dependencies of the virtual actors of one service instance: configuration, clocks, scheduling,
 // membership, storage and logging. They are injected so that a simulation can replace them.
 #pragma once
 
@@ -14,6 +14,7 @@
 
 #include "api/callback_awaiter.hpp"
 #include "virtual_actors/actor_totals.hpp"
+#include "virtual_actors/instance_group.hpp"
 #include "virtual_actors/sharding/directory.hpp"
 #include "virtual_actors/sharding/membership_snapshot.hpp"
 #include "virtual_actors/sharding/shard_placement.hpp"
@@ -32,6 +33,8 @@ struct runtime_context {
   std::shared_ptr<storage::store> store;
   std::uint32_t shards = sharding::shard_count;
   std::string cluster;
+  std::shared_ptr<instance_group> group;
+  std::size_t instance = 0;  // the index in `group`
 
   std::function<time_point()> now;
   std::function<std::uint64_t()> wall_micros;  // microseconds since the Unix epoch
@@ -57,14 +60,14 @@ struct runtime_context {
   /// Called if an actor's `next_alarm` has changed outside a turn.
   std::function<void(activation&)> on_alarm_changed;
 
-  // The `shard_coordinator` sets the next three functions.
+  // The `shard_ownership` sets the next three functions.
 
   /// Called after a store operation has failed.
   std::function<void()> on_store_error;
   /// Reports that an actor's row has a higher term than the one under which this replica owns the shard.
   std::function<void(sharding::shard, sharding::term)> report_newer_term;
   /// Reports proof that the store has lost committed data. Logs `detail`, and makes all replicas drop their
-  /// actors. This replica's actors have ended when the function returns.
+  /// actors. This instance's actors have ended when the function returns.
   std::function<void(const std::string& detail)> report_rollback;
 
   // The store's operations. They move from their argument when they are awaited, and record metrics. A

@@ -1,32 +1,41 @@
 #include "virtual_actors/shard_coordinator.hpp"
 
 #include <algorithm>
-#include <numeric>
+#include <memory>
 #include <utility>
 
 #include "virtual_actors/records.hpp"
 
 namespace troupe::virtual_actors {
 
-using sharding::shard_status;
-
-shard_coordinator::shard_coordinator(runtime_context& runtime, change_listener on_change)
+shard_coordinator::shard_coordinator(const runtime_context& runtime, std::function<void()> on_published)
     : runtime_(runtime),
-      on_change_(std::move(on_change)),
       leases_(runtime.self, runtime.wall_micros(), runtime.options, runtime.shards),
-      monitor_(runtime, leases_, [this] { refresh_directory(); }) {
-  runtime.on_store_error = [this] { monitor_.request_heartbeat(); };
-  runtime.report_newer_term = [this](sharding::shard shard, sharding::term saved_term) {
-    leases_.observe_term(shard, saved_term);
-    refresh_directory_soon();
-  };
-  runtime.report_rollback = [this](const std::string& detail) { handle_rollback(detail); };
+      monitor_(runtime, leases_,
+               {.on_writable = [this] { refresh_directory(); },
+                .on_health_changed = [this] { publish(); },
+                .on_rollback =
+                    [this](const std::string& detail) { handle_rollback(detail, revisions_.current); }}) {
+  const auto previous = runtime.group->fetch_snapshot(runtime.instance);
+  const auto first = previous ? previous->revisions.current + 1 : 1;
+  revisions_ = {first, first, "the service restarted", std::vector<std::uint64_t>(runtime.shards, first)};
+  publish();
+  on_published_ = std::move(on_published);
+}
+
+void shard_coordinator::publish() {
+  const auto now = runtime_.now();
+  published_ = std::make_shared<const ownership_snapshot>(ownership_snapshot{
+      leases_, revisions_, store_problem(now), monitor_.writable_until(), last_read_started_, is_writing_});
+  runtime_.group->publish(published_);
+  if (on_published_) on_published_();
 }
 
 void shard_coordinator::tick(time_point now) {
+  pace_handoffs(now);
   monitor_.publish(now);
-  waiters_.wake_all();
   if (needs_refresh_) refresh_directory();
+  if (on_left_ && has_left(now)) std::exchange(on_left_, nullptr)();
   if (now < next_poll_ || !polling_.done()) return;
   next_poll_ = now + std::min<duration>(runtime_.options.lease / 5, leases_.is_enrolled() ? 200ms : 50ms);
   polling_ = poll_membership();
@@ -38,6 +47,7 @@ task<> shard_coordinator::poll_membership() {
       [this](auto on_snapshot) { runtime_.fetch_membership(std::move(on_snapshot)); });
   leases_.update_membership(std::move(snapshot), runtime_.now());
   log_persistent_problem(runtime_.now());
+  if (!refreshing_.done()) publish();  // the end of a read publishes too, but this read may hang
   refresh_directory();
 }
 
@@ -55,7 +65,9 @@ std::string shard_coordinator::store_problem(time_point now) const {
 }
 
 void shard_coordinator::update_totals(actor_totals& totals, time_point now) const {
-  totals.store = runtime_.store_metrics;
+  totals.shards = 0;
+  for (sharding::shard shard = 0; shard < runtime_.shards; ++shard)
+    totals.shards += leases_.term_of(shard) != 0;
   totals.store_ready = monitor_.is_ready();
   totals.store_rollbacks = rollbacks_;
   totals.store_foreign_writes = monitor_.foreign_writes();
@@ -66,17 +78,54 @@ void shard_coordinator::update_totals(actor_totals& totals, time_point now) cons
     totals.health_problem += "; its last error was: " + runtime_.last_store_error;
 }
 
-void shard_coordinator::handle_rollback(const std::string& detail) {
+void shard_coordinator::observe_term(sharding::shard shard, sharding::term saved_term) {
+  leases_.observe_term(shard, saved_term);
+  refresh_directory_soon();
+}
+
+void shard_coordinator::handle_rollback(const std::string& detail, std::uint64_t found_at) {
+  if (found_at < revisions_.last_reset && rollbacks_ > 0) return;  // several instances found the same loss
   if (leases_.record_rollback(runtime_.now())) {
     ++rollbacks_;
     runtime_.log_incident("the actor store has lost data, probably in a restore or a failover (" + detail +
                           "); dropping all actors, which will be loaded again from the store's older state");
   }
   monitor_.forget_heartbeat();
-  std::vector<sharding::shard> all_shards(runtime_.shards);
-  std::iota(all_shards.begin(), all_shards.end(), 0u);
-  on_change_(all_shards, "the actor store has lost data");
+  revisions_.last_reset = ++revisions_.current;
+  revisions_.reset_reason = store_rollback_message;
+  publish();
   refresh_directory_soon();
+}
+
+// --- Handoffs ------------------------------------------------------------------------------------------
+
+void shard_coordinator::pace_handoffs(time_point now) {
+  const auto has_actors = [this](sharding::shard shard) {
+    return runtime_.group->report_of(shard).has_actors.load();
+  };
+  const bool had_moves = std::exchange(has_moves_, leases_.pace_handoffs(now, has_actors));
+  if (!had_moves && !has_moves_) return;
+  for (sharding::shard shard = 0; shard < runtime_.shards; ++shard) {
+    if (leases_.phase_of(shard) == published_->leases.phase_of(shard)) continue;
+    ++revisions_.current;
+    return publish();
+  }
+}
+
+void shard_coordinator::release_drained_shards() {
+  for (sharding::shard shard = 0; shard < runtime_.shards; ++shard)
+    if (runtime_.group->report_of(shard).drained_tenure == revisions_.tenures[shard]) leases_.release(shard);
+  refresh_directory();
+}
+
+void shard_coordinator::leave(std::function<void()> on_left) {
+  on_left_ = std::move(on_left);
+  leases_.leave();
+  refresh_directory();
+}
+
+bool shard_coordinator::has_left(time_point now) const {
+  return (leases_.has_left() && writing_.done()) || monitor_.has_lost_store(now);
 }
 
 // --- The directory -------------------------------------------------------------------------------------
@@ -106,7 +155,7 @@ task<> shard_coordinator::refresh_while_needed() {
     // Do not await the write. Reading the shard directory renews this replica's lease on its shards, so the
     // reads must continue even if a write hangs.
     if (status && writing_.done()) (writing_ = write_directory()).start();
-    waiters_.wake_all();
+    publish();
   }
 }
 
@@ -115,8 +164,9 @@ storage::row shard_coordinator::directory_row() const {
 }
 
 void shard_coordinator::adopt_directory(sharding::directory stored, time_point request_started) {
-  on_change_(leases_.update_directory(std::move(stored), request_started, runtime_.now()),
-             "its shard was reassigned to another owner");
+  ++revisions_.current;
+  for (const auto lost : leases_.update_directory(std::move(stored), request_started, runtime_.now()))
+    revisions_.tenures[lost] = revisions_.current;
 }
 
 task<result<void>> shard_coordinator::read_directory() {
@@ -142,9 +192,9 @@ task<result<void>> shard_coordinator::read_directory() {
                           "; if that cluster no longer exists, delete the store's row for " +
                           stored_row->service};
     if (stored_row->version < version_)
-      handle_rollback("the shard directory is missing or has an older version");
+      handle_rollback("the shard directory is missing or has an older version", revisions_.current);
     else if (leases_.announces_rollback(*stored))
-      handle_rollback("another replica has detected the loss");
+      handle_rollback("another replica has detected the loss", revisions_.current);
     version_ = stored_row->version;
     adopt_directory(std::move(*stored), started);
   }
@@ -164,54 +214,18 @@ task<> shard_coordinator::write_directory() {
     // After a rollback, the clock keeps a version from being reused for different contents.
     const auto new_version = update.new_row.version = std::max(expected_version + 1, runtime_.wall_micros());
     update.new_row.bytes = serialize_directory(*proposed);
+    is_writing_ = true;
     const auto outcome = co_await runtime_.save(update);
+    is_writing_ = false;
     write_error_ = outcome ? "" : outcome.error().message;
-    if (!outcome) co_return;
+    if (!outcome) co_return publish();
     if (*outcome == storage::save_result::conflict || version_ != expected_version)
       co_return refresh_directory();
     version_ = new_version;
   }
   adopt_directory(std::move(*proposed), started);
-  waiters_.wake_all();
+  publish();
   refresh_directory();  // the new directory may require a further change
-}
-
-// --- Calls ---------------------------------------------------------------------------------------------
-
-task<std::optional<redirection>> shard_coordinator::admit(sharding::shard shard) {
-  // A call waits at most this long for this replica to serve its shard. It is then sent back to the caller to
-  // be retried, so that it does not tie up this service's capacity.
-  constexpr duration max_wait = 100ms;
-  const auto arrived = runtime_.now();
-  for (auto now = arrived; !serves(shard, now); now = runtime_.now()) {
-    if (now - arrived >= max_wait || !store_problem(now).empty()) co_return redirect(shard, now);
-    if (leases_.status_of(shard, now) != shard_status::waiting) {
-      // The shard's previous owner may have just sent the caller here, so this replica's copy of the shard
-      // directory may be stale. Send the caller elsewhere only if the directory was read again after the call
-      // arrived.
-      if ((last_read_started_ >= arrived && writing_.done()) ||
-          runtime_.options.consistency == consistency::none)
-        co_return redirect(shard, now);
-      if (last_read_started_ < arrived) refresh_directory();
-    }
-    co_await wait_for_update();
-  }
-  co_return std::nullopt;
-}
-
-redirection shard_coordinator::redirect(sharding::shard shard, time_point now) const {
-  const auto owner = leases_.current_directory().shards[shard].owner;
-  const auto status = leases_.status_of(shard, now);
-  const std::string uncertain_prefix = "cannot confirm ownership of the key: ";
-  if (const auto problem = store_problem(now); !problem.empty())
-    return {status == shard_status::owned_elsewhere ? owner : node_id{}, uncertain_prefix + problem};
-  if (status == shard_status::owned_elsewhere)
-    return {owner, leases_.is_in_minority(now) ? uncertain_prefix + leases_.uncertainty_reason(now)
-                                               : "moved: the key is owned by " + leases_.name_of(owner)};
-  if (status == shard_status::uncertain) return {{}, uncertain_prefix + leases_.uncertainty_reason(now)};
-  if (!leases_.may_respond(sharding::access_mode::read, now))
-    return {{}, uncertain_prefix + "this node could not renew its lease with the store"};
-  return {owner, "the key is being handed off"};
 }
 
 }  // namespace troupe::virtual_actors

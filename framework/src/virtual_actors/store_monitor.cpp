@@ -8,10 +8,10 @@
 namespace troupe::virtual_actors {
 
 store_monitor::store_monitor(const runtime_context& runtime, sharding::shard_lease_manager& leases,
-                             std::function<void()> on_writable)
+                             listener callbacks)
     : runtime_(runtime),
       leases_(leases),
-      on_writable_(std::move(on_writable)),
+      callbacks_(std::move(callbacks)),
       health_(runtime.options.lease),
       claim_(runtime.cluster, runtime.self) {
   leases_.update_store_status(health_.status(runtime_.now()));
@@ -45,6 +45,8 @@ std::string store_monitor::problem(time_point now) const {
 
 void store_monitor::publish(time_point now) {
   leases_.update_store_status(health_.status(now));
+  if (const auto until = health_.writable_until(now); std::exchange(writable_until_, until) != until)
+    callbacks_.on_health_changed();
   const bool is_waiting = leases_.waits_for_unknown_replica(now);
   waiting_since_ = is_waiting ? std::min(waiting_since_, now) : never;
   if (health_.is_unknown()) return;
@@ -79,7 +81,7 @@ task<> store_monitor::write_heartbeat() {
   failure_.clear();
   health_.record_success(started, now);
   publish(now);
-  if (!could_write) on_writable_();
+  if (!could_write) callbacks_.on_writable();
 }
 
 task<result<storage::save_result>> store_monitor::advance_heartbeat_row() {
@@ -100,8 +102,8 @@ task<result<storage::save_result>> store_monitor::advance_heartbeat_row() {
     if (!stored_row) co_return stored_row.error();
     if (is_version_forgotten_) continue;
     if (stored_row->version < version_)
-      runtime_.report_rollback("this replica's heartbeat went back from version " + std::to_string(version_) +
-                               " to " + std::to_string(stored_row->version));
+      callbacks_.on_rollback("this replica's heartbeat went back from version " + std::to_string(version_) +
+                             " to " + std::to_string(stored_row->version));
     version_ = stored_row->version;
   }
   co_return storage::save_result::conflict;

@@ -20,9 +20,14 @@ namespace troupe::virtual_actors {
 
 class store_monitor {
  public:
-  /// `on_writable` is called when the replica becomes able to write. The references must outlive this object.
-  store_monitor(const runtime_context& runtime, sharding::shard_lease_manager& leases,
-                std::function<void()> on_writable);
+  struct listener {
+    std::function<void()> on_writable;                           // the replica has become able to write
+    std::function<void()> on_health_changed;                     // `writable_until` has changed
+    std::function<void(const std::string& detail)> on_rollback;  // the store has lost data
+  };
+
+  /// The references must outlive this object.
+  store_monitor(const runtime_context& runtime, sharding::shard_lease_manager& leases, listener callbacks);
 
   /// Starts the heartbeat and the checks that are due. Call it after each successful read of the shard
   /// directory, so that a replica that cannot read the directory also stops being ready.
@@ -41,6 +46,8 @@ class store_monitor {
   bool has_lost_store(time_point now) const { return !health_.is_ready(now) && !health_.is_unknown(); }
   /// Returns a message for callers that explains why the replica cannot write, or an empty string.
   std::string problem(time_point now) const;
+  /// Returns `store_health::writable_until` as of the last `publish`.
+  time_point writable_until() const { return writable_until_; }
   std::uint64_t foreign_writes() const { return foreign_writes_; }
 
  private:
@@ -53,7 +60,7 @@ class store_monitor {
 
   const runtime_context& runtime_;
   sharding::shard_lease_manager& leases_;
-  std::function<void()> on_writable_;
+  listener callbacks_;
   sharding::store_health health_;
   sharding::cluster_claim claim_;
   std::uint32_t slot_ = 0;
@@ -63,6 +70,7 @@ class store_monitor {
   std::string unready_reason_ = "it has not written to the actor store yet";
   std::uint64_t foreign_writes_ = 0;
   time_point waiting_since_ = never;  // for an unknown replica to exit
+  time_point writable_until_{};
   time_point next_watch_{}, next_claim_check_{}, next_foreign_log_{};
   task<> writing_, watching_, checking_claim_;
 };

@@ -23,6 +23,7 @@ void simulate_topics(std::uint64_t seeds, const simulation::test& test) {
 topic_client host_topics(simulation& sim, const troupe::topic_options& options, std::size_t nodes = 1) {
   troupe::service_config config;
   if (nodes == 1) config.actors.lease = 1min;  // makes long waits cheaper to simulate
+  if (nodes > 1) config.instances = 3;
   sim.add("host", nodes, [store = sim.store, options, config](troupe::node& node) {
     node.host_topics(store, options, config);
   });

@@ -53,8 +53,7 @@ struct lease_fixture {
         replica.manager.observe_heartbeat(unknown.id, to_micros(now.time_since_epoch()), now);
     replica.manager.pace_handoffs(now, [](shard) { return true; });
     for (shard index = 0; index < shards && !replica.is_busy; ++index)
-      if (replica.manager.phase_of(index) == phase::closing)
-        replica.manager.advance_phase(index), replica.manager.advance_phase(index);
+      if (replica.manager.phase_of(index) == phase::closing) replica.manager.release(index);
     if (auto next = replica.manager.propose_directory(now, 0))
       replica.manager.update_directory(*replica.store = *next, now, now);
   }

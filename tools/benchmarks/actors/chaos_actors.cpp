@@ -208,13 +208,13 @@ void inject_store_faults(const test::postgres_fixture& server, std::uint64_t see
 
 /// Returns the definitions of the cluster's nodes. Each node gets a different `CLOCK_SKEW` environment
 /// variable, so their clocks run at different speeds (see skewed_clock.cpp).
-std::vector<local::node_group> skewed_nodes() {
+std::vector<local::node_group> skewed_nodes(unsigned instances) {
   std::vector<local::node_group> groups;
   for (unsigned i = 0; i < node_count; ++i)
     groups.push_back({"branch" + std::to_string(i),
                       "chaos_actors_server",
                       1,
-                      {"--connections.unix-sockets", "false"},
+                      {"--connections.unix-sockets", "false", "--instances", std::to_string(instances)},
                       {"CLOCK_SKEW=" + std::to_string(i)}});
   return groups;
 }
@@ -224,6 +224,7 @@ std::vector<local::node_group> skewed_nodes() {
 int main(int argc, char** argv) {
   double minutes = 1;
   std::uint64_t seed = 1;
+  unsigned instances = 1;
   bool on_postgres = false;
   CLI::App parser(
       "Kill, freeze, drain and partition nodes that host virtual actors. The exit code is 0 if the actors "
@@ -232,12 +233,15 @@ int main(int argc, char** argv) {
       ->check(CLI::Range(.05, 600.))
       ->capture_default_str();
   parser.add_option("--seed", seed, "random seed for the sequence of faults")->capture_default_str();
+  parser.add_option("--instances", instances, "instances of each service on each node")
+      ->check(CLI::Range(1, 256))
+      ->capture_default_str();
   parser.add_flag("--postgres", on_postgres, "store state in PostgreSQL instead of SQLite");
   CLI11_PARSE(parser, argc, argv);
   std::printf("Store: %s, %s\n", on_postgres ? "PostgreSQL" : "SQLite", durability.c_str());
   try {
     const auto network = value_or_throw(load_balancing::network_namespace::enter());
-    fixture testbed(skewed_nodes(), on_postgres ? store_kind::postgres : store_kind::sqlite);
+    fixture testbed(skewed_nodes(instances), on_postgres ? store_kind::postgres : store_kind::sqlite);
     register_workload leased(*testbed.caller, "test.Cell", true),
         fenced(*testbed.caller, "test.Fenced", false);
     bank_workload bank(*testbed.caller);

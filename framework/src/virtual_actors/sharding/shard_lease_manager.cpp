@@ -292,10 +292,9 @@ bool shard_lease_manager::pace_handoffs(time_point now, const std::function<bool
   return has_pending_moves;
 }
 
-void shard_lease_manager::advance_phase(shard shard_id) {
-  auto& current = shard_states_[shard_id].phase;
-  TROUPE_INVARIANT(current == phase::closing || current == phase::emptying);
-  current = current == phase::closing ? phase::emptying : phase::released;
+void shard_lease_manager::release(shard shard_id) {
+  TROUPE_INVARIANT(shard_states_[shard_id].term != 0);
+  shard_states_[shard_id].phase = phase::released;
 }
 
 // --- Queries -------------------------------------------------------------------------------------------
@@ -310,7 +309,7 @@ bool shard_lease_manager::is_in_minority(time_point now) const {
          settings_.minority == minority_policy::reject && settings_.consistency != consistency::none;
 }
 
-shard_status shard_lease_manager::status_of(shard shard_id, time_point now) const {
+shard_status shard_lease_manager::status_of(shard shard_id, time_point now, bool serves_while_closing) const {
   const auto& state = shard_states_[shard_id];
   const auto owner = directory_.shards[shard_id].owner;
   if (state.term == 0)
@@ -318,7 +317,7 @@ shard_status shard_lease_manager::status_of(shard shard_id, time_point now) cons
   if (is_in_minority(now) || (!store_.can_write && needs_lease(access_mode::save)))
     return shard_status::uncertain;
   const bool admits_turns =
-      state.phase == phase::open || (state.phase == phase::closing && state.allows_turns);
+      state.phase == phase::open || (state.phase == phase::closing && serves_while_closing);
   const bool is_open =
       admits_turns && now >= std::max(state.usable_at, paused_until_) && may_respond(access_mode::read, now);
   return is_open ? shard_status::serving : shard_status::waiting;

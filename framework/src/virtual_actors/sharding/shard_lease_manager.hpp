@@ -12,6 +12,9 @@
 //   open --due to move--> closing --no turn running--> emptying --no actor left--> released
 //     ^----turn too slow-----'
 //
+// Only the service instance that runs the shard's actors tracks the phase `emptying`. It reports the result
+// through `release`.
+//
 // Leases (Gray and Cheriton 1989) are renewed by reading. If a read of the directory starts at time t and
 // shows that the replica owns a shard, the replica may respond until t + lease. After an eviction, the next
 // owner waits for 1.1 * lease from the moment it learns of the change. Clocks of different nodes are never
@@ -90,16 +93,15 @@ class shard_lease_manager {
   /// running calls do not finish in time is reopened and tried again later. Returns true if any shard still
   /// has to move.
   bool pace_handoffs(time_point now, const std::function<bool(shard)>& has_actors);
-  /// Moves a shard that is being handed off to another replica one step further: from `closing` to
-  /// `emptying`, or from `emptying` to `released`.
-  /// REQUIRES: the shard's phase is `closing` or `emptying`.
-  void advance_phase(shard shard_id);
-  /// Sets whether new calls and timers may still start in a shard whose handoff has begun.
-  void allow_turns_while_closing(shard shard_id, bool allow) { shard_states_[shard_id].allows_turns = allow; }
+  /// Records that the shard has no actors and will start none, so that the next proposal gives it up. The
+  /// shard may have reopened while its actors were being deactivated. REQUIRES: the shard has been `closing`
+  /// under its current term.
+  void release(shard shard_id);
 
   // --- Queries -------------------------------------------------------------------------------------
 
-  shard_status status_of(shard shard_id, time_point now) const;
+  /// If `serves_while_closing` is true, the phase `closing` counts as `open`.
+  shard_status status_of(shard shard_id, time_point now, bool serves_while_closing = false) const;
   /// Returns true if a call's response may be sent, because this replica's lease on its shards is valid or is
   /// not needed. A successful save does not replace the lease: if the lease has expired, the shard's next
   /// owner may have loaded the actor's state before the save.
@@ -145,7 +147,6 @@ class shard_lease_manager {
   struct shard_state {
     sharding::term term = 0;
     sharding::phase phase = phase::open;
-    bool allows_turns = false;
     std::uint8_t reopen_count = 0;
     time_point usable_at{};  // when the previous owner's lease has certainly expired
     // In phase `open`, the earliest time to start handing the shard off. In phase `closing`, the time at

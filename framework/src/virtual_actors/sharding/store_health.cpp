@@ -33,4 +33,8 @@ store_status store_health::status(time_point now) const {
   return {can_write, can_write && *last_success_ - uninterrupted_since_ >= stable_after, last_started_};
 }
 
+time_point store_health::writable_until(time_point now) const {
+  return last_success_ && status(now).can_write ? *last_success_ + timeout_ : time_point{};
+}
+
 }  // namespace troupe::sharding

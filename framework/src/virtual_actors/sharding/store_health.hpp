@@ -39,6 +39,9 @@ class store_health {
   /// Returns true until the first heartbeat has succeeded or failed.
   bool is_unknown() const { return !last_success_ && !has_failed_; }
   store_status status(time_point now) const;
+  /// Returns when `store_status::can_write` turns false unless another heartbeat succeeds. Returns the zero
+  /// time if it already is false.
+  time_point writable_until(time_point now) const;
 
  private:
   duration timeout_;

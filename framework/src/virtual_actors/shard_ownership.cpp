@@ -1,0 +1,138 @@
+#include "virtual_actors/shard_ownership.hpp"
+
+#include <utility>
+
+#include "virtual_actors/shard_coordinator.hpp"
+
+namespace troupe::virtual_actors {
+
+using sharding::phase;
+using sharding::shard_status;
+
+shard_ownership::shard_ownership(runtime_context& runtime, change_listener on_change)
+    : runtime_(runtime),
+      on_change_(std::move(on_change)),
+      snapshot_(runtime.group->fetch_snapshot(runtime.instance)),
+      states_(runtime.shards) {
+  TROUPE_INVARIANT(snapshot_ != nullptr);
+  auto& group = *runtime.group;
+  for (sharding::shard shard = 0; shard < runtime.shards; ++shard) {
+    if (group.instance_of(shard) != runtime.instance) continue;
+    shards_.push_back(shard);
+    states_[shard].is_local = true;
+    // This instance may have given up the shard just before it restarted.
+    if (group.report_of(shard).drained_tenure == snapshot_->revisions.tenures[shard])
+      states_[shard].final_phase = phase::released;
+  }
+  runtime.on_store_error = [&group] { group.post_to_coordinator(&shard_coordinator::request_heartbeat); };
+  runtime.report_newer_term = [&group](sharding::shard shard, sharding::term saved_term) {
+    group.post_to_coordinator(
+        [shard, saved_term](shard_coordinator& coordinator) { coordinator.observe_term(shard, saved_term); });
+  };
+  runtime.report_rollback = [this](const std::string& detail) { report_rollback(detail); };
+}
+
+void shard_ownership::update() {
+  const auto previous = std::exchange(snapshot_, runtime_.group->fetch_snapshot(runtime_.instance));
+  has_requested_refresh_ = false;
+  if (revision() != previous->revisions.current) apply_changes(previous->revisions);
+  waiters_.wake_all();
+}
+
+void shard_ownership::apply_changes(const ownership_revisions& previous) {
+  const auto& latest = snapshot_->revisions;
+  std::vector<sharding::shard> lost;
+  for (const auto shard : shards_) {
+    if (latest.tenures[shard] == previous.tenures[shard]) continue;
+    states_[shard] = {.is_local = true};
+    lost.push_back(shard);
+  }
+  if (latest.last_reset == previous.last_reset)
+    return on_change_(lost, "its shard was reassigned to another owner");
+  awaits_reset_ = false;
+  on_change_(shards_, latest.reset_reason);
+}
+
+void shard_ownership::refresh_directory() {
+  if (!std::exchange(has_requested_refresh_, true))
+    runtime_.group->post_to_coordinator(&shard_coordinator::refresh_directory);
+}
+
+void shard_ownership::report_rollback(const std::string& detail) {
+  awaits_reset_ = true;
+  on_change_(shards_, store_rollback_message);
+  runtime_.group->post_to_coordinator([detail, found_at = revision()](shard_coordinator& coordinator) {
+    coordinator.handle_rollback(detail, found_at);
+  });
+}
+
+// --- Handoffs ------------------------------------------------------------------------------------------
+
+phase shard_ownership::phase_of(sharding::shard shard) const {
+  return states_[shard].final_phase.value_or(leases().phase_of(shard));
+}
+
+void shard_ownership::start_emptying(sharding::shard shard) {
+  states_[shard].final_phase = phase::emptying;
+  runtime_.group->report_of(shard).has_actors = false;  // so that slow hooks do not delay other shards
+}
+
+void shard_ownership::confirm_drained(const std::vector<sharding::shard>& drained) {
+  for (const auto shard : drained) {
+    TROUPE_INVARIANT(phase_of(shard) == phase::emptying);
+    states_[shard].final_phase = phase::released;
+    runtime_.group->report_of(shard).drained_tenure = snapshot_->revisions.tenures[shard];
+  }
+  if (!drained.empty()) runtime_.group->post_to_coordinator(&shard_coordinator::release_drained_shards);
+}
+
+// --- Calls ---------------------------------------------------------------------------------------------
+
+bool shard_ownership::is_heartbeat_overdue(time_point now) const {
+  return now >= snapshot_->writable_until && leases().needs_lease(sharding::access_mode::save);
+}
+
+shard_status shard_ownership::status_of(sharding::shard shard, time_point now) const {
+  const auto& state = states_[shard];
+  const auto status = leases().status_of(shard, now, state.allows_turns);
+  const bool is_blocked = !state.is_local || state.final_phase || awaits_reset_ || is_heartbeat_overdue(now);
+  return status == shard_status::serving && is_blocked ? shard_status::waiting : status;
+}
+
+task<std::optional<redirection>> shard_ownership::admit(sharding::shard shard) {
+  // A call waits at most this long for this replica to serve its shard. It is then sent back to the caller to
+  // be retried, so that it does not tie up this service's capacity.
+  constexpr duration max_wait = 100ms;
+  const auto arrived = runtime_.now();
+  for (auto now = arrived; !serves(shard, now); now = runtime_.now()) {
+    if (now - arrived >= max_wait || !snapshot_->store_problem.empty()) co_return redirect(shard, now);
+    if (status_of(shard, now) != shard_status::waiting) {
+      // The shard's previous owner may have just sent the caller here, so this replica's copy of the shard
+      // directory may be stale. Send the caller elsewhere only if the directory was read again after the call
+      // arrived.
+      if ((snapshot_->last_read_started >= arrived && !snapshot_->is_writing) ||
+          runtime_.options.consistency == consistency::none)
+        co_return redirect(shard, now);
+      if (snapshot_->last_read_started < arrived) refresh_directory();
+    }
+    co_await wait_for_update();
+  }
+  co_return std::nullopt;
+}
+
+redirection shard_ownership::redirect(sharding::shard shard, time_point now) const {
+  const auto owner = leases().current_directory().shards[shard].owner;
+  const auto status = status_of(shard, now);
+  const std::string uncertain_prefix = "cannot confirm ownership of the key: ";
+  if (const auto& problem = snapshot_->store_problem; !problem.empty())
+    return {status == shard_status::owned_elsewhere ? owner : node_id{}, uncertain_prefix + problem};
+  if (status == shard_status::owned_elsewhere)
+    return {owner, leases().is_in_minority(now) ? uncertain_prefix + leases().uncertainty_reason(now)
+                                                : "moved: the key is owned by " + leases().name_of(owner)};
+  if (status == shard_status::uncertain) return {{}, uncertain_prefix + leases().uncertainty_reason(now)};
+  if (!leases().may_respond(sharding::access_mode::read, now) || is_heartbeat_overdue(now))
+    return {{}, uncertain_prefix + "this node could not renew its lease with the store"};
+  return {owner, "the key is being handed off"};
+}
+
+}  // namespace troupe::virtual_actors
