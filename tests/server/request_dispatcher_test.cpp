@@ -90,6 +90,17 @@ TEST_CASE("methods with the same sum of interface id and ordinal have separate s
   CHECK(fixture.take_queued().at(0)->as_queued(0).method != methods.number_of(*methods.find(UINT64_MAX, 1)));
 }
 
+TEST_CASE("a request that only a stuck instance could serve is rejected instead of queued") {
+  dispatcher_fixture fixture({.instances = 2});
+  fixture.echo.spec.choose_instance = [](const incoming_request&) { return 0u; };
+  fixture.echo.instances[0].stuck = true;
+  fixture.send();
+  REQUIRE(fixture.responses.size() == 1);
+  CHECK(fixture.last_reply().isFailure());
+  CHECK_FALSE(fixture.last_reply().getFailure().getExecuted());
+  CHECK(fixture.dispatcher.in_flight() == 0);
+}
+
 TEST_CASE("a queued request counts as in flight and its response carries a load report") {
   dispatcher_fixture fixture;
   fixture.send({.attempt = 3});

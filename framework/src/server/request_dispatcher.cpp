@@ -191,6 +191,14 @@ void request_dispatcher::deliver(std::unique_ptr<incoming_request> request) {
     request->reject({admission::reject_reason::starting});
     return respond(std::move(request));
   }
+  if (choose_instance && instance->stuck) {
+    // Its queue would otherwise use up the in-flight limit that it shares with the healthy instances.
+    guard = {};
+    request->fail(code::unavailable,
+                  "the service instance for this key is stuck; see the log of node " + shared_.name,
+                  incoming_request::executed::no);
+    return respond(std::move(request));
+  }
   ++instance->in_flight;
   request->dispatch.instance = instance;
   runtime::run_queue::item item = request_ptr(request.release());

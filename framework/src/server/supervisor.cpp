@@ -260,7 +260,8 @@ void supervisor::check_health(time_point now, duration threshold) {
       live += is_live ? 1 : 0;
       stuck += instance.stuck ? 1 : 0;
     }
-    service->stuck = stuck > 0 && stuck == live;
+    // If each request needs a particular instance, the others cannot stand in for a stuck one.
+    service->stuck = stuck > 0 && (stuck == live || service->spec.choose_instance);
     update_health(*service, now);
   }
 }
