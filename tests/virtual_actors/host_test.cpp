@@ -9,6 +9,7 @@
 
 #include <troupe/admin.troupe.hpp>
 #include <troupe/affinity.hpp>
+#include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/troupe.hpp>
 
 #include "cell.hpp"
@@ -46,16 +47,18 @@ class thread_cell final : public cell {
       : cell(key, actor_state, std::to_string(std::hash<std::thread::id>()(std::this_thread::get_id()))) {}
 };
 
-/// Crashes the instance that receives the first request with the metadata key "crash".
+/// Crashes the instance that receives a request with the metadata key "crash".
 class crashing_interceptor final : public server_interceptor {
  public:
   task<> intercept(context& ctx, intercepted_request& request) override {
-    if (!ctx.metadata("crash").empty() && !has_crashed_.exchange(true)) throw restart_service("requested");
-    co_await request.proceed();
+    if (ctx.metadata("crash").empty()) {
+      co_await request.proceed();
+      co_return;
+    }
+    // An exception from the interceptor itself would only fail the request.
+    runtime::run_queue::current()->post([] { throw restart_service("requested"); });
+    ctx.fail(code::failed_precondition, "the instance is about to crash");
   }
-
- private:
-  std::atomic<bool> has_crashed_ = false;
 };
 
 std::size_t count_owners(const client<cells::Cell>& cell_client) {
@@ -202,14 +205,18 @@ TEST_CASE("all actors keep their state when one of four instances crashes") {
   std::uint32_t instance = 0;
   SUBCASE("the instance runs the coordinator") {}
   SUBCASE("the instance only runs actors") { instance = 1; }
-  std::int64_t crashing_key = 0;
+  std::int64_t crashing_key = 100;
   while (sharding::shard_of(affinity_of(crashing_key)) % 4 != instance) ++crashing_key;
   for (int key = 0; key < 20; ++key) REQUIRE(cell_client.set(key, 1).wait());
-  (void)cell_client.get(crashing_key).metadata("crash", "yes").wait();
+  const auto admin = cluster.nodes.back().client<admin::Admin>();
+  REQUIRE(cell_client.get(crashing_key).wait());
+  REQUIRE(!cell_client.get(crashing_key).metadata("crash", "yes").wait());
   for (int key = 0; key < 20; ++key) {
     const auto reply = cell_client.swap(key, 2).wait();
     CHECK(reply.value().getBefore() == 1);
   }
+  const auto location = admin.locate("test.Cell", std::to_string(crashing_key)).wait();
+  CHECK(!location.value().getActor().getLive());  // proves that the instance has restarted
 }
 
 TEST_CASE("hosting virtual actors fails without a store or with one instance per event loop") {
