@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -137,6 +139,17 @@ bool is_readable(int fd) {
 }
 
 }  // namespace
+
+TEST_CASE("a TCP transport does not hold back small messages") {
+  for (const auto role : {side::dialing, side::accepting}) {
+    const owned_fd fd(::socket(AF_INET, SOCK_STREAM, 0));
+    const auto transport = connector::make_tcp_transport(fd.get(), role, {});
+    int no_delay = 0;
+    socklen_t size = sizeof no_delay;
+    REQUIRE(::getsockopt(fd.get(), IPPROTO_TCP, TCP_NODELAY, &no_delay, &size) == 0);
+    CHECK(no_delay != 0);
+  }
+}
 
 TEST_CASE("frames arrive intact over a transport that transfers one byte at a time") {
   loop_fixture fixture;

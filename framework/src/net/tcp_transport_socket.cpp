@@ -11,6 +11,7 @@
 
 #include "net/clock.hpp"
 #include "net/socket.hpp"
+#include "net/tcp_options.hpp"
 #include "net/unix_socket.hpp"
 
 namespace troupe::net {
@@ -49,6 +50,8 @@ tcp_transport_socket::tcp_transport_socket(int fd, state initial_state, timestam
       state_(initial_state),
       timestamps_(is_unix_ ? timestamps::disabled : timestamp_mode) {
   if (is_unix_) return;
+  // With Nagle's algorithm, a small message can wait 40 ms for the peer's delayed acknowledgement.
+  (void)set_no_delay(fd);
   // Keep the kernel's send queue short, because small messages cannot overtake data that is already in it.
   (void)::setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &max_unsent_bytes, sizeof max_unsent_bytes);
   const int enabled = 1;
