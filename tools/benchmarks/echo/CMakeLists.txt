@@ -1,4 +1,4 @@
-# Echo benchmark: a client and a server for each RPC system, and the driver bench_echo, which runs them all.
+# Echo benchmark: a client and a server for each RPC system. The driver bench_echo.py runs them.
 add_library(echo_measurement STATIC measurement.cpp)
 troupe_set_warnings(echo_measurement)
 
@@ -12,11 +12,12 @@ troupe_add_tool(troupe_echo_client SOURCES troupe_echo_client.cpp LINKS echo_idl
 troupe_add_tool(capnp_rpc_echo_server SOURCES capnp_rpc_echo_server.cpp LINKS echo_idl CapnProto::capnp-rpc)
 troupe_add_tool(capnp_rpc_echo_client
   SOURCES capnp_rpc_echo_client.cpp LINKS echo_idl echo_measurement CapnProto::capnp-rpc)
-troupe_add_tool(bench_echo SOURCES bench_echo.cpp LINKS troupe_security)
+troupe_add_tool(troupe_replay_client SOURCES troupe_replay_client.cpp LINKS echo_idl echo_measurement troupe_wire)
 troupe_add_tool(tcp_echo_server SOURCES tcp_echo_server.cpp)
 troupe_add_tool(tcp_echo_client SOURCES tcp_echo_client.cpp LINKS echo_measurement)
+add_custom_target(bench_echo)
 add_dependencies(benchmarks bench_echo)
-add_dependencies(bench_echo troupe_echo_server troupe_echo_client capnp_rpc_echo_server
+add_dependencies(bench_echo troupe_echo_server troupe_echo_client troupe_replay_client capnp_rpc_echo_server
   capnp_rpc_echo_client tcp_echo_server tcp_echo_client)
 
 if(NOT TROUPE_GRPC)

@@ -1,30 +1,32 @@
-// Cap'n Proto RPC client of the echo benchmark. It runs on a single-threaded KJ event loop.
-#include <cstdio>
+// Cap'n Proto RPC client of the echo benchmark. It runs on a single-threaded KJ event loop, and supports only
+// a closed loop.
+#include <deque>
 #include <vector>
 
 #include <capnp/ez-rpc.h>
 
+#include "capnp_size_hint.hpp"
 #include "echo.capnp.h"
 #include "measurement.hpp"
 
 namespace {
 
 struct echo_load {
-  echo_load(const bench::client_options& config, bench::Echo::Client echo_client)
-      : options(config), recorder(config), echo(std::move(echo_client)), body(config.request_bytes()) {}
+  explicit echo_load(const bench::client_options& config)
+      : options(config), recorder(config), body(config.request_bytes()) {}
 
   // Sends one call and, when it completes, starts the next. The next call is added to `tasks` instead of
   // being chained to this promise, because an ever-growing chain would never release its memory.
-  kj::Promise<void> call(bench::instant start_time) {
-    auto request = echo.echoRequest();
+  kj::Promise<void> call(bench::Echo::Client& echo, bench::instant start_time) {
+    auto request = echo.echoRequest(bench::size_hint(body.size()));
     request.setId(++last_id);
     request.setBody(kj::arrayPtr(body.data(), body.size()));
     request.setWanted(options.wanted_field());
-    return request.send().then([this, start_time](capnp::Response<bench::Echo::EchoResults> reply) {
+    return request.send().then([this, &echo, start_time](capnp::Response<bench::Echo::EchoResults> reply) {
       if (reply.getBody().size() != options.response_bytes())
         recorder.record_failure("the response has an unexpected size");
       if (const auto next_start = recorder.complete_call(start_time))
-        tasks->add(call(*next_start));
+        tasks->add(call(echo, *next_start));
       else if (recorder.is_finished())
         finished.fulfiller->fulfill();
     });
@@ -32,7 +34,6 @@ struct echo_load {
 
   const bench::client_options options;
   bench::measurement recorder;
-  bench::Echo::Client echo;
   std::vector<kj::byte> body;
   std::uint64_t last_id = 0;
   kj::PromiseFulfillerPair<void> finished = kj::newPromiseAndFulfiller<void>();
@@ -55,12 +56,18 @@ class failure_handler final : public kj::TaskSet::ErrorHandler {
 
 int main(int argc, char** argv) {
   const auto config = bench::parse_client_options(argc, argv);
-  capnp::EzRpcClient client(config.address.c_str());
-  echo_load load(config, client.getMain<bench::Echo>());
+  std::deque<capnp::EzRpcClient> connections;
+  std::deque<bench::Echo::Client> stubs;
+  for (unsigned i = 0; i < config.connections; ++i) {
+    auto& connection = connections.emplace_back(config.addresses.front().c_str());
+    stubs.emplace_back(connection.getMain<bench::Echo>()).whenResolved().wait(connection.getWaitScope());
+  }
+  echo_load load(config);
   failure_handler on_failure(load);
   kj::TaskSet tasks(on_failure);
   load.tasks = &tasks;
-  for (unsigned i = 0; i < config.concurrency; ++i) tasks.add(load.call(load.recorder.start_first_call()));
-  load.finished.promise.wait(client.getWaitScope());
+  load.recorder.start(
+      [&](unsigned index, bench::instant start_time) { tasks.add(load.call(stubs[index], start_time)); });
+  load.finished.promise.wait(connections.front().getWaitScope());
   return load.recorder.report();
 }

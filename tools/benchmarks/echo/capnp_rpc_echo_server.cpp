@@ -4,6 +4,7 @@
 #include <capnp/ez-rpc.h>
 #include <kj/async-io.h>
 
+#include "capnp_size_hint.hpp"
 #include "echo.capnp.h"
 
 namespace {
@@ -12,7 +13,7 @@ class echo_service final : public bench::Echo::Server {
  protected:
   kj::Promise<void> echo(EchoContext call) override {
     const auto params = call.getParams();
-    auto results = call.getResults();
+    auto results = call.getResults(bench::size_hint(params.getBody().size() + params.getWanted()));
     results.setId(params.getId());
     if (params.getWanted() > 0)
       results.initBody(params.getWanted());

@@ -1,4 +1,4 @@
-// Credentials for the gRPC echo client and server. They use TLS if `bench_echo` has set the environment
+// Credentials for the gRPC echo client and server. They use TLS if the driver has set the environment
 // variable `BENCH_ECHO_TLS`, and plaintext otherwise.
 #pragma once
 
@@ -12,7 +12,7 @@
 
 namespace bench {
 
-/// Returns the directory that contains certificate.pem and key.pem, or null if TLS is disabled.
+/// Returns the directory that contains authority.crt, server.crt and server.key, or null if TLS is disabled.
 inline const char* tls_directory() { return std::getenv("BENCH_ECHO_TLS"); }
 
 inline std::string read_pem(const std::string& name) {
@@ -23,18 +23,13 @@ inline std::string read_pem(const std::string& name) {
 inline std::shared_ptr<grpc::ServerCredentials> server_credentials() {
   if (tls_directory() == nullptr) return grpc::InsecureServerCredentials();
   grpc::SslServerCredentialsOptions options;
-  options.pem_key_cert_pairs.push_back({read_pem("key.pem"), read_pem("certificate.pem")});
+  options.pem_key_cert_pairs.push_back({read_pem("server.key"), read_pem("server.crt")});
   return grpc::SslServerCredentials(options);
 }
 
-inline std::shared_ptr<grpc::Channel> create_channel(const std::string& address) {
-  grpc::ChannelArguments arguments;
-  arguments.SetMaxReceiveMessageSize(-1);
-  if (tls_directory() == nullptr)
-    return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
-  arguments.SetSslTargetNameOverride("localhost");
-  return grpc::CreateCustomChannel(address, grpc::SslCredentials({read_pem("certificate.pem"), "", ""}),
-                                   arguments);
+inline std::shared_ptr<grpc::ChannelCredentials> channel_credentials() {
+  if (tls_directory() == nullptr) return grpc::InsecureChannelCredentials();
+  return grpc::SslCredentials({read_pem("authority.crt"), "", ""});
 }
 
 }  // namespace bench

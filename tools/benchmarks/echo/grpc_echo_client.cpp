@@ -12,17 +12,35 @@
 
 namespace {
 
+using stub = bench::EchoService::Stub;
+
+/// Returns a stub that has its own connection to each address, and uses round robin if there are several.
+std::unique_ptr<stub> connect_stub(const std::vector<std::string>& addresses) {
+  grpc::ChannelArguments arguments;
+  arguments.SetMaxReceiveMessageSize(-1);
+  arguments.SetSslTargetNameOverride("localhost");
+  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // Otherwise, channels share their connections.
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);  // The retry layer costs time even if no call fails.
+  if (addresses.size() > 1) arguments.SetLoadBalancingPolicyName("round_robin");
+  std::string target;
+  for (const auto& address : addresses) target += (target.empty() ? "ipv4:" : ",") + address;
+  const auto channel = grpc::CreateCustomChannel(target, bench::channel_credentials(), arguments);
+  // If this times out, the first call fails and reports the reason.
+  channel->WaitForConnected(std::chrono::system_clock::now() + std::chrono::seconds(5));
+  return bench::EchoService::NewStub(channel);
+}
+
 /// Generates background traffic by reading a server stream of items of size `bytes` as fast as possible. The
 /// stream is not measured. Does nothing if `bytes` is 0.
 class background_stream {
  public:
-  background_stream(const std::shared_ptr<grpc::Channel>& channel, std::size_t bytes)
-      : stub_(bench::EchoService::NewStub(channel)) {
+  background_stream(stub& service, std::size_t bytes) {
     if (bytes == 0) return;
-    reader_ = std::thread([this, bytes] {
+    reader_ = std::thread([this, &service, bytes] {
       bench::EchoMessage item;
       item.set_wanted(static_cast<std::uint32_t>(bytes));
-      const auto stream = stub_->Flow(&context_, item);
+      const auto stream = service.Flow(&context_, item);
       while (stream->Read(&item)) {
       }
     });
@@ -35,7 +53,6 @@ class background_stream {
   }
 
  private:
-  std::unique_ptr<bench::EchoService::Stub> stub_;
   grpc::ClientContext context_;
   std::thread reader_;
 };
@@ -43,90 +60,79 @@ class background_stream {
 class echo_load {
  public:
   explicit echo_load(const bench::client_options& options)
-      : options_(options),
-        recorder_(options),
-        channel_(bench::create_channel(options.address)),
-        stub_(bench::EchoService::NewStub(channel_)),
-        body_(options.request_bytes(), '\0') {
-    calls_.resize(options.concurrency);
-    for (auto& slot : calls_) start_call(slot, recorder_.start_first_call());
-    if (options.background_bytes > 0) start_background_call();
+      : options_(options), body_(options.request_bytes(), '\0'), recorder_(options) {
+    for (unsigned i = 0; i < options.connections; ++i) stubs_.push_back(connect_stub(options.addresses));
   }
 
   int run() {
-    const background_stream background(channel_, options_.background_stream_bytes);
+    const background_stream background(*stubs_.front(), options_.background_stream_bytes);
+    if (options_.background_bytes > 0) start_background_call();
+    recorder_.start(
+        [this](unsigned index, bench::instant start_time) { start_call(*stubs_[index], start_time); });
     void* tag = nullptr;
-    bool ok = false;
-    while (!recorder_.is_finished() && queue_.Next(&tag, &ok)) {
-      if (tag == &background_call_) {
-        if (!background_call_->status.ok())
-          recorder_.record_failure(background_call_->status.error_message());
-        start_background_call();
-        continue;
-      }
-      auto& completed = *static_cast<std::unique_ptr<call>*>(tag);
-      if (!completed->status.ok())
-        recorder_.record_failure(completed->status.error_message());
-      else if (completed->reply.body().size() != options_.response_bytes())
-        recorder_.record_failure("the response has an unexpected size");
-      if (const auto next_start = recorder_.complete_call(completed->start_time))
-        start_call(completed, *next_start);
-    }
+    for (bool ok = false; !recorder_.is_finished() && queue_.Next(&tag, &ok);)
+      complete(*std::unique_ptr<call>(static_cast<call*>(tag)));
     return recorder_.report();
   }
 
  private:
   struct call {
-    bench::instant start_time;
+    stub* service = nullptr;
+    std::optional<bench::instant> start_time;  // Empty for a background call.
     grpc::ClientContext context;
     bench::EchoMessage reply;
     grpc::Status status;
-    std::unique_ptr<grpc::ClientAsyncResponseReader<bench::EchoMessage>> reader;
   };
 
-  void start_call(std::unique_ptr<call>& slot, bench::instant start_time) {
+  void start_call(stub& service, bench::instant start_time) {
     request_.set_id(++last_id_);
     request_.set_body(body_);
     request_.set_wanted(options_.wanted_field());
-    send(slot, start_time);
+    send(service, request_, start_time);
   }
 
-  /// Requests one large response as background traffic, which is not measured. `run` repeats the request
-  /// whenever the response arrives.
+  /// Requests one large response as background traffic, which is not measured.
   void start_background_call() {
-    request_.clear_body();
-    request_.set_wanted(static_cast<std::uint32_t>(options_.background_bytes));
-    send(background_call_, bench::now());
+    bench::EchoMessage request;
+    request.set_wanted(static_cast<std::uint32_t>(options_.background_bytes));
+    send(*stubs_.front(), request, std::nullopt);
   }
 
-  void send(std::unique_ptr<call>& slot, bench::instant start_time) {
-    slot = std::make_unique<call>();
-    slot->start_time = start_time;
-    slot->reader = stub_->AsyncEcho(&slot->context, request_, &queue_);
-    slot->reader->Finish(&slot->reply, &slot->status, &slot);
+  void send(stub& service, const bench::EchoMessage& request, std::optional<bench::instant> start_time) {
+    auto* const started = new call;  // `run` takes ownership when the completion queue returns it.
+    started->service = &service;
+    started->start_time = start_time;
+    service.AsyncEcho(&started->context, request, &queue_)
+        ->Finish(&started->reply, &started->status, started);
+  }
+
+  void complete(const call& completed) {
+    if (!completed.status.ok()) recorder_.record_failure(completed.status.error_message());
+    if (!completed.start_time) return start_background_call();
+    if (completed.status.ok() && completed.reply.body().size() != options_.response_bytes())
+      recorder_.record_failure("the response has an unexpected size");
+    if (const auto next_start = recorder_.complete_call(*completed.start_time))
+      start_call(*completed.service, *next_start);
   }
 
   const bench::client_options options_;
-  bench::measurement recorder_;
-  std::shared_ptr<grpc::Channel> channel_;
-  std::unique_ptr<bench::EchoService::Stub> stub_;
+  std::vector<std::unique_ptr<stub>> stubs_;
   grpc::CompletionQueue queue_;
-  std::vector<std::unique_ptr<call>> calls_;
   bench::EchoMessage request_;
-  std::unique_ptr<call> background_call_;
   const std::string body_;
   std::uint64_t last_id_ = 0;
+  bench::measurement recorder_;  // Declared last, because its thread uses the other members.
 };
 
 /// Measures how fast the items of one server stream arrive, and returns the exit code. Uses the blocking API,
 /// which is gRPC's fastest for streams.
 int read_stream(const bench::client_options& options) {
-  const auto stub = bench::EchoService::NewStub(bench::create_channel(options.address));
+  const auto service = connect_stub(options.addresses);
   bench::measurement recorder(options);
   grpc::ClientContext context;
   bench::EchoMessage item;
   item.set_wanted(static_cast<std::uint32_t>(options.bytes));
-  const auto stream = stub->Flow(&context, item);
+  const auto stream = service->Flow(&context, item);
   for (std::optional start_time = recorder.start_first_call(); start_time;
        start_time = recorder.complete_call(*start_time))
     if (!stream->Read(&item) || item.body().size() != options.bytes)

@@ -1,68 +1,76 @@
-// Plain TCP client of the echo benchmark. It pipelines `concurrency` requests on one connection.
+// Raw TCP client of the echo benchmark. It pipelines its requests, and batches them into few writes.
 #include <algorithm>
-#include <cstdio>
-#include <cstdlib>
 #include <deque>
-#include <string>
-
-#include <arpa/inet.h>
-#include <fcntl.h>
-#include <netinet/tcp.h>
-#include <poll.h>
-#include <sys/socket.h>
+#include <vector>
 
 #include "measurement.hpp"
+#include "sockets.hpp"
 #include "tcp_echo.hpp"
 
 namespace {
 
-int connect_to(const std::string& host_port) {
-  const auto colon = host_port.find(':');
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(static_cast<std::uint16_t>(std::atoi(host_port.c_str() + colon + 1)));
-  inet_pton(AF_INET, host_port.substr(0, colon).c_str(), &address.sin_addr);
-  const int fd = socket(AF_INET, SOCK_STREAM, 0);
-  if (connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
-    std::perror("tcp_echo_client"), std::exit(1);
-  const int enabled = 1;
-  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &enabled, sizeof enabled);
+struct connection {
+  bench::tcp_pipeline pipeline;
+  std::deque<bench::instant> start_times{};  // Of the calls in flight, oldest first.
+
+  void start_call(bench::instant start_time) {
+    start_times.push_back(start_time);
+    pipeline.queue_message();
+  }
+};
+
+int connect_to_server(const bench::client_options& options) {
+  const int fd = bench::connect_to(options.addresses.front());
+  const bench::tcp_message_sizes sizes{options.request_bytes(), options.response_bytes()};
+  bench::send_all(fd, std::as_bytes(std::span(&sizes, 1)));
   return fd;
+}
+
+void run_closed_loop(const bench::client_options& options, bench::measurement& recorder) {
+  std::deque<connection> connections;
+  bench::poller<connection> poller;
+  for (unsigned i = 0; i < options.connections; ++i) {
+    const int fd = connect_to_server(options);
+    connections.push_back({{fd, options.response_bytes(), options.request_bytes()}});
+    poller.watch(fd, bench::tcp_pipeline::events, &connections.back());
+  }
+  recorder.start(
+      [&](unsigned index, bench::instant start_time) { connections[index].start_call(start_time); });
+  auto buffer = bench::make_tcp_buffer();
+  while (!recorder.is_finished())
+    poller.poll([&](connection* ready) {
+      ready->pipeline.transfer(buffer, [&] {
+        const auto next_start = recorder.complete_call(ready->start_times.front());
+        ready->start_times.pop_front();
+        if (next_start) ready->start_call(*next_start);
+      });
+    });
+}
+
+void run_open_loop(const bench::client_options& options, bench::measurement& recorder) {
+  const int fd = connect_to_server(options);
+  recorder.start([fd, request = std::vector<std::byte>(options.request_bytes())](unsigned, bench::instant) {
+    bench::send_all(fd, request);
+  });
+  auto buffer = bench::make_tcp_buffer();
+  for (std::uint64_t received_bytes = 0, completed = 0; !recorder.is_finished();) {
+    received_bytes += bench::receive_some(fd, buffer);
+    for (; completed < received_bytes / options.response_bytes(); ++completed)
+      recorder.complete_call(recorder.scheduled_time(completed));
+  }
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
   auto options = bench::parse_client_options(argc, argv);
-  if (options.mode == "stream") options.concurrency *= 16;  // Deep pipelining approximates a stream.
-  const int fd = connect_to(options.address);
-  const bench::tcp_message_sizes sizes{options.request_bytes(), options.response_bytes()};
-  if (send(fd, &sizes, sizeof sizes, MSG_NOSIGNAL) != sizeof sizes) return std::perror("tcp_echo_client"), 1;
-  fcntl(fd, F_SETFL, O_NONBLOCK);
-
+  // Requesting at least 1 MiB ahead approximates a stream with a flow-control window.
+  if (options.mode == "stream")
+    options.concurrency *= std::max(16u, static_cast<unsigned>((1u << 20) / options.bytes));
   bench::measurement recorder(options);
-  std::deque<bench::instant> in_flight;
-  for (unsigned i = 0; i < options.concurrency; ++i) in_flight.push_back(recorder.start_first_call());
-  auto buffer = bench::make_tcp_buffer();
-  auto unsent_bytes = options.concurrency * options.request_bytes();
-  std::size_t received_bytes = 0;
-  while (!recorder.is_finished()) {
-    pollfd poll_fd{fd, static_cast<short>(unsent_bytes > 0 ? POLLIN | POLLOUT : POLLIN), 0};
-    poll(&poll_fd, 1, -1);
-    if (unsent_bytes > 0) {
-      const auto bytes_written = send(fd, buffer.data(), std::min(unsent_bytes, buffer.size()), MSG_NOSIGNAL);
-      if (bytes_written > 0) unsent_bytes -= static_cast<std::size_t>(bytes_written);
-    }
-    const auto bytes_read = recv(fd, buffer.data(), buffer.size(), 0);
-    if (bytes_read == 0) return std::fputs("tcp_echo_client: the server closed the connection\n", stderr), 1;
-    if (bytes_read > 0) received_bytes += static_cast<std::size_t>(bytes_read);
-    for (; received_bytes >= options.response_bytes(); received_bytes -= options.response_bytes()) {
-      const auto next_start = recorder.complete_call(in_flight.front());
-      in_flight.pop_front();
-      if (!next_start) continue;
-      in_flight.push_back(*next_start);
-      unsent_bytes += options.request_bytes();
-    }
-  }
+  if (options.is_open_loop())
+    run_open_loop(options, recorder);
+  else
+    run_closed_loop(options, recorder);
   return recorder.report();
 }

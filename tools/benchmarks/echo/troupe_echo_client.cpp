@@ -1,8 +1,8 @@
-// The Troupe client of the echo benchmark. It joins the server's cluster and keeps `concurrency` calls in
-// flight. It receives the responses either in `then` callbacks on the event loop, or with `co_await` in an
-// actor that runs on the event loop or on the thread pool.
+// The Troupe client of the echo benchmark. It joins the servers' cluster, and receives the responses either
+// in `then` callbacks on the event loop, or with `co_await` in an actor.
 #include <cstdio>
 #include <future>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -27,7 +27,7 @@ struct echo_load {
           params.setBody(kj::arrayPtr(body.data(), body.size()));
           params.setWanted(options.wanted_field());
         })
-        .timeout(call_timeout);
+        .timeout(bench::call_timeout);
   }
   std::optional<bench::instant> complete_call(bench::instant start_time, const echo_response& reply) {
     if (!reply)
@@ -37,8 +37,6 @@ struct echo_load {
     return recorder.complete_call(start_time);
   }
 
-  // The timeout is long enough never to expire, because the clients of the other RPC systems have none.
-  static constexpr std::chrono::seconds call_timeout{60};
   const bench::client_options options;
   bench::measurement recorder;
   troupe::client<bench::Echo> echo;
@@ -121,11 +119,11 @@ class driver final : public bench::DriverService {
   echo_load& load_;
 };
 
-void run_chains(echo_load& load, unsigned concurrency) {
-  // Start the measured calls from the callback of an initial call, so that `load` is accessed only on the
-  // event loop thread.
-  load.call().then([&load, concurrency](const echo_response&) {
-    for (unsigned i = 0; i < concurrency; ++i) run_call_chain(load, load.recorder.start_first_call());
+void run_chains(echo_load& load) {
+  // Start the measured calls from the callback of an initial call, so that the connection is open and the
+  // recorder is accessed only on the event loop thread.
+  load.call().then([&load](const echo_response&) {
+    load.recorder.start([&load](unsigned, bench::instant start_time) { run_call_chain(load, start_time); });
     if (load.options.background_bytes > 0) run_background_calls(load);
     if (load.options.background_stream_bytes > 0) run_background_stream(load);
   });
@@ -149,10 +147,13 @@ int main(int argc, char** argv) {
   try {
     troupe::node_options options{.log = {.level = "error"}};
     if (!config.certificate.empty()) options.name = "caller", options.trust.certificate = config.certificate;
-    auto node = troupe::node::join(config.address, options);
+    auto node = troupe::node::join(config.addresses.front(), options);
+    // Wait until this node knows every replica.
+    while (node.members().size() <= config.addresses.size())
+      std::this_thread::sleep_for(std::chrono::milliseconds(5));
     echo_load load(config, node.client<bench::Echo>());
     if (config.client_mode == "then" && config.mode != "stream" && config.mode != "upload")
-      run_chains(load, config.concurrency);
+      run_chains(load);
     else
       run_actor(load, config.concurrency, node,
                 config.client_mode == "pool" ? troupe::placement::pool : troupe::placement::event_loop);

@@ -1,6 +1,7 @@
 // Troupe server of the echo benchmark. It prints the address of its gateway, if it has one, or else its own.
 //
-//   troupe_echo_server [event_loop|pool|thread] [node options]
+//   troupe_echo_server [--busy-time DURATION] [--service bench.Echo:hosting.runs_on=PLACEMENT] [node options]
+#include <chrono>
 #include <cstdio>
 #include <vector>
 
@@ -10,9 +11,18 @@
 
 namespace {
 
+void keep_thread_busy(troupe::duration time) {
+  const auto end = std::chrono::steady_clock::now() + time;
+  while (std::chrono::steady_clock::now() < end) {
+  }
+}
+
 class echo_service final : public bench::EchoService {
  public:
+  explicit echo_service(troupe::duration busy_time) : busy_time_(busy_time) {}
+
   troupe::task<> echo(troupe::context&, EchoParams::Reader params, EchoResults::Builder results) override {
+    if (busy_time_.count() > 0) keep_thread_busy(busy_time_);
     results.setId(params.getId());
     if (params.getWanted() > 0)
       results.initBody(params.getWanted());
@@ -33,21 +43,19 @@ class echo_service final : public bench::EchoService {
     while (const auto body = co_await bodies.next()) bytes += body->size();
     results.setBytes(bytes);
   }
-};
 
-troupe::placement parse_placement(const std::vector<std::string>& arguments) {
-  const std::string name = arguments.empty() ? "event_loop" : arguments.front();
-  for (const auto placement :
-       {troupe::placement::event_loop, troupe::placement::pool, troupe::placement::thread})
-    if (name == to_string(placement)) return placement;
-  throw std::invalid_argument("unknown placement '" + name + "'; use event_loop, pool or thread");
-}
+ private:
+  troupe::duration busy_time_;
+};
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  return troupe::run(argc, argv, {.log = {.level = "error"}}, [](troupe::node& node) {
-    node.host<echo_service>({.runs_on = parse_placement(node.arguments()), .max_in_flight = 100'000});
+  troupe::duration busy_time{0};
+  troupe::program_options options("Serve bench.Echo.");
+  options.add("busy_time", busy_time, "How long each echo keeps its thread busy.");
+  return troupe::run(argc, argv, options, {.log = {.level = "error"}}, [&](troupe::node& node) {
+    node.host<echo_service>({}, busy_time);
     const auto* const gateway = node.gateway_address();
     std::printf("%s\n", to_string(gateway != nullptr ? *gateway : node.address()).c_str());
     std::fflush(stdout);

@@ -60,6 +60,7 @@ gateway=(--gateway.listen 127.0.0.1:0 --gateway.expose bench.Echo.echo)
 printf '%-34s %26s %26s\n' 'Calls/s over TCP on loopback' '1 connection x 64 calls' '64 connections x 1 call'
 for round in 1 2 3; do
   run_server "round $round, gRPC C++" /bench.EchoService/Echo grpc_echo_server unary
-  run_server "round $round, Troupe, event loop" /bench.Echo/Echo troupe_echo_server event_loop "${gateway[@]}"
-  run_server "round $round, Troupe, thread pool" /bench.Echo/Echo troupe_echo_server pool "${gateway[@]}"
+  run_server "round $round, Troupe, event loop" /bench.Echo/Echo troupe_echo_server "${gateway[@]}" \
+    --service bench.Echo:hosting.runs_on=event_loop
+  run_server "round $round, Troupe, thread pool" /bench.Echo/Echo troupe_echo_server "${gateway[@]}"
 done
