@@ -14,7 +14,7 @@ struct node_usage {
 
 /// One event loop's part of a shared byte count. The loop publishes its part in multiples of 64 KiB, so that
 /// small requests rarely write to shared memory. The count is therefore too low by up to 64 KiB for each
-/// loop. Linux's `percpu_counter` works in a similar way.
+/// loop. Linux's per-CPU counters work in a similar way.
 class batched_bytes {
  public:
   explicit batched_bytes(std::atomic<std::size_t>& total) : total_(total) {}

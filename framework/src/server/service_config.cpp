@@ -59,7 +59,8 @@ constexpr std::array hosting_option_table = {
         "rate_limit, rounded up."),
     option_of<&service_config::instances>("instances", between(1, 256),
                                           "The number of service objects that run concurrently, each with "
-                                          "its own state. On the event loop, all of them share one thread."),
+                                          "its own state. On the event loop, all of them share one thread. "
+                                          "For virtual actors, the key selects the instance."),
     option_of<&service_config::weight>("weight", between(1, 10'000),
                                        "The relative weight of this replica, for weighted load balancing "
                                        "policies and the placement of virtual actors."),
