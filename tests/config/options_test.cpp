@@ -134,7 +134,7 @@ TEST_CASE("errors in an options file report the line and column") {
   CHECK(file_error("[node]\n\n  naem = \"x\"\n")
             .find(", line 3, column 10: unknown option 'naem'; did you mean 'name'?") == 0);
   CHECK(file_error("[node]\npool_threads = \"many\"\n") ==
-        ", line 2, column 16: option pool_threads is 'many': it must be an integer, 1 to 256");
+        ", line 2, column 16: option pool_threads is 'many': it must be an integer, 0 to 256");
   CHECK(file_error("[node]\njoin = \"a:1\"\n").find(", line 2, column 8: join must be a list") == 0);
   CHECK(file_error("[node]\njoin = [1]\n").find("join must be a list of strings") != std::string::npos);
   CHECK(file_error("[node]\nname = 1.5\n").find("expected a string, an integer, true or false") !=
@@ -181,8 +181,8 @@ TEST_CASE("a command-line error names the option with its value and bounds") {
     return parsed.error().message;
   };
   CHECK(error_message({"--pool-threads", "x"}) ==
-        "option pool-threads is 'x': it must be an integer, 1 to 256");
-  CHECK(error_message({"--pool-threads", "0"}) == "option pool-threads is '0': it must be 1 to 256");
+        "option pool-threads is 'x': it must be an integer, 0 to 256");
+  CHECK(error_message({"--pool-threads", "257"}) == "option pool-threads is '257': it must be 0 to 256");
   CHECK(error_message({"--log-level", "loud"}).find("option log-level is 'loud': it must be trace") == 0);
   CHECK(error_message({"--listen", "localhost:1"}).find("option listen is 'localhost:1'") == 0);
   CHECK(error_message({"--listen", "0.0.0.0:0"}).find("set the 'advertise' option") != std::string::npos);

@@ -277,7 +277,11 @@ TEST_CASE("store health: a save whose reply is lost is still committed") {
   simulate_cells(1, [](testing::simulation& sim, const cell_client& cells) {
     set_cells(sim, cells, 1);
     sim.impair_whole_store({.delay = 20ms, .lost_reply_percent = 100});
-    sim.check(!cells.swap(1, 7).timeout(3s).wait(), "the caller gets an error");
+    // A retry gets the committed result if it arrives before the replica notices that the store is failing.
+    const auto swapped = cells.swap(1, 7).timeout(3s).wait();
+    sim.check(count_in_log(sim, "simulated loss of a commit's reply") > 0, "a reply was lost");
+    sim.check(swapped ? swapped->getBefore() == 1 : swapped.error().may_have_executed,
+              "the caller gets the first attempt's result, or learns that the outcome is unknown");
     sim.wait(3s);
     sim.impair_whole_store({});
     const auto reply = cells.get(1).wait();

@@ -95,7 +95,7 @@ struct hosted_service {
   std::vector<service_instance> instances;  // Never empty.
   method_metrics method_stats;              // Keyed by `incoming_request::method_number`.
   server::caller_metrics_table callers;
-  bool stuck = false;           // True if no running instance of the service is making progress.
+  bool stuck = false;           // True if some requests have no instance that is making progress.
   service_health reported;      // The health that was last reported to the node.
   time_point next_report_at{};  // The earliest time at which the reported readiness may change again.
   std::function<void(result<void>)> on_ready;  // Set until the first instance has started or failed to start.

@@ -65,6 +65,10 @@ void server_actor::attach(std::shared_ptr<hosted_service> service, std::function
   });
 }
 
+void server_actor::detach(std::shared_ptr<hosted_service> service) {
+  post([this, service = std::move(service)] { supervisor_.detach(service); });
+}
+
 void server_actor::post_to_ingress(std::function<void(ingress&)> action) {
   post([this, action = std::move(action)] { action(ingress_); });
 }

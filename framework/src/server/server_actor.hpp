@@ -58,8 +58,9 @@ class server_actor final : public runtime::pinned_actor {
   /// Starts a service and passes the result to `on_ready`. Fails if a service with this name is already
   /// hosted, if its constructor throws, or if the node is stopping.
   void host(std::shared_ptr<hosted_service> service, std::function<void(result<void>)> on_ready);
-  /// Starts delivering requests to a service that another loop has started.
+  // See the functions of `supervisor` with the same names.
   void attach(std::shared_ptr<hosted_service> service, std::function<void()> on_attached);
+  void detach(std::shared_ptr<hosted_service> service);
   void post_to_ingress(std::function<void(ingress&)> action);
   std::size_t loop_index() const { return loop_.index(); }
   /// The inbox into which this loop's router puts requests for this node.

@@ -50,23 +50,36 @@ std::vector<std::shared_ptr<hosted_service>> server_group::make_records(const se
 }
 
 void server_group::host(const service_spec& spec, std::function<void(result<void>)> on_ready) {
+  if (!reserve_name(spec.name)) return on_ready(duplicate_service_error(spec.name));
   const auto records = make_records(spec);
-  // The first loop finds out whether the service can start, so a failure leaves nothing to undo.
-  actors_.front()->host(
-      records.front(), [this, records, on_ready = std::move(on_ready)](const result<void>& started) {
-        if (!started || actors_.size() == 1) return on_ready(started);
-        {
-          const std::lock_guard lock(health_mutex_);
-          health_by_loop_.try_emplace(records.front()->spec.name, actors_.size());
-        }
-        const auto count_down = runtime::make_countdown(actors_.size() - 1, [on_ready] { on_ready({}); });
-        for (std::size_t loop = 1; loop < actors_.size(); ++loop) {
-          if (records[loop] == records.front())
-            actors_[loop]->attach(records[loop], count_down);
-          else  // This fails only if the node is stopping, which also stops the first instance.
-            actors_[loop]->host(records[loop], [count_down](const result<void>&) { count_down(); });
-        }
+  // All loops learn of the service first, so that they treat its requests alike while it starts.
+  const auto count_down =
+      runtime::make_countdown(actors_.size(), [this, records, on_ready = std::move(on_ready)] {
+        actors_.front()->host(records.front(), [this, records, on_ready](const result<void>& started) {
+          finish_hosting(records, started, on_ready);
+        });
       });
+  for (const auto& actor : actors_) actor->attach(records[actor->loop_index()], count_down);
+}
+
+bool server_group::reserve_name(const std::string& service) {
+  const std::lock_guard lock(health_mutex_);
+  return health_by_loop_.try_emplace(service, actors_.size()).second;
+}
+
+void server_group::finish_hosting(const std::vector<std::shared_ptr<hosted_service>>& records,
+                                  const result<void>& started,
+                                  const std::function<void(result<void>)>& on_ready) {
+  if (!started) {
+    for (const auto& actor : actors_) actor->detach(records[actor->loop_index()]);
+    const std::lock_guard lock(health_mutex_);
+    health_by_loop_.erase(records.front()->spec.name);
+  }
+  if (!started || records.back() == records.front()) return on_ready(started);
+  const auto count_down = runtime::make_countdown(actors_.size() - 1, [on_ready] { on_ready({}); });
+  // These fail only if the node is stopping, which also stops the first instance.
+  for (std::size_t loop = 1; loop < actors_.size(); ++loop)
+    actors_[loop]->host(records[loop], [count_down](const result<void>&) { count_down(); });
 }
 
 void server_group::set_fault(const std::string& service, admission::injected_fault fault,

@@ -55,6 +55,11 @@ class server_group {
  private:
   /// Returns the service's record for each loop. They are all the same unless it has `placement::per_loop`.
   std::vector<std::shared_ptr<hosted_service>> make_records(const service_spec& spec) const;
+  /// Returns false if a service with this name is hosted or starting.
+  bool reserve_name(const std::string& service);
+  /// Continues `host` once the first loop has tried to start the service.
+  void finish_hosting(const std::vector<std::shared_ptr<hosted_service>>& records,
+                      const result<void>& started, const std::function<void(result<void>)>& on_ready);
   void on_health_changed(std::size_t loop, const std::string& service, const service_health& health);
   /// REQUIRES: `health_mutex_` is held.
   void report_health(const std::string& service) const;

@@ -20,6 +20,11 @@ error stopping_error() { return {code::unavailable, "the node is stopping"}; }
 
 }  // namespace
 
+error duplicate_service_error(const std::string& name) {
+  return {code::already_exists,
+          "this node already hosts a service named " + name + "; service names must be unique within a node"};
+}
+
 supervisor::supervisor(const runtime::node_context& shared, net::event_loop& loop, runtime::poster post,
                        collaborators callbacks)
     : shared_(shared), loop_(loop), post_(std::move(post)), callbacks_(std::move(callbacks)) {}
@@ -30,9 +35,7 @@ void supervisor::host(const std::shared_ptr<hosted_service>& service,
                       std::function<void(result<void>)> on_ready) {
   const auto& spec = service->spec;
   if (stopping_) return on_ready(stopping_error());
-  if (services_.contains(spec.name))
-    return on_ready(error{code::already_exists, "this node already hosts a service named " + spec.name +
-                                                    "; service names must be unique within a node"});
+  if (services_.contains(spec.name)) return on_ready(duplicate_service_error(spec.name));
   service->on_ready = std::move(on_ready);
   attach(service);
   auto& hosted = *services_.emplace(spec.name, service).first->second;

@@ -25,6 +25,8 @@
 
 namespace troupe::server {
 
+error duplicate_service_error(const std::string& name);
+
 class supervisor {
  public:
   /// Receives each change of a service's health. A service is healthy until the first call.
@@ -42,9 +44,13 @@ class supervisor {
 
   /// The services to which this loop delivers requests.
   const service_table& services() const { return reachable_; }
-  /// Adds a service that another loop supervises to `services()`.
+  /// Adds `service` to `services()` without supervising it, unless its name is taken.
   void attach(const std::shared_ptr<hosted_service>& service) {
     reachable_.emplace(service->spec.name, service);
+  }
+  /// Undoes `attach`. REQUIRES: the service has never started.
+  void detach(const std::shared_ptr<hosted_service>& service) {
+    std::erase_if(reachable_, [&](const auto& entry) { return entry.second == service; });
   }
 
   /// Starts a service, and calls `on_ready` once its first instance has been constructed. Fails if a service
