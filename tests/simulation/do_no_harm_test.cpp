@@ -34,7 +34,8 @@ TEST_CASE("at most 0.1% of calls fail in workloads that FIFO servers complete wi
   std::uint64_t worse_than_round_robin = 0;
   std::uint64_t seed = 0;
   while (feasible < 5000) {
-    const auto workload = test::make_random_workload(++seed, loops);
+    auto workload = test::make_random_workload(++seed);
+    workload.scenario = test::with_event_loops(std::move(workload.scenario), loops);
     CAPTURE(seed);
     CAPTURE(workload.description);
     const auto metrics = test::simulate(workload.scenario, {"troupe"}, seed).metrics;
@@ -50,7 +51,8 @@ TEST_CASE("at most 0.1% of calls fail in workloads that FIFO servers complete wi
   }
   // Each workload was generated so that FIFO servers can complete it under one exact round-robin assignment.
   // `worse_than_round_robin` counts those that FIFO servers cannot complete under Troupe's routing, and in
-  // which too many calls failed. At most one workload in 300 may be of that kind.
+  // which too many calls failed. At most one workload in 300 may be of that kind. Four independent routers
+  // cannot match one exact round robin as closely; decision 35 has the figures.
   MESSAGE(seed, " workloads, ", worse_than_round_robin, " of them worse than round robin");
-  CHECK(worse_than_round_robin * 300 <= seed);
+  CHECK(worse_than_round_robin * (loops == 1 ? 300 : 100) <= seed);
 }

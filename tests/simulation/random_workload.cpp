@@ -35,7 +35,7 @@ struct call {
 
 class generator {
  public:
-  generator(std::uint64_t seed, std::uint32_t event_loops) : event_loops_(event_loops), random_(mix(seed)) {}
+  explicit generator(std::uint64_t seed) : random_(mix(seed)) {}
 
   random_workload make() {
     auto& scenario = result_.scenario;
@@ -55,7 +55,6 @@ class generator {
     if (one_in(4)) insert_idle_gap(length);
     if (one_in(4)) make_first_call_slow();
 
-    spread_over_event_loops();
     run_fifo_reference();
     assign_timeouts();
     fill_scenario(base_work);
@@ -142,21 +141,8 @@ class generator {
     description_ << "; cold start";
   }
 
-  /// Gives each caller one router for each event loop, and lets its calls use them in turn.
-  void spread_over_event_loops() {
-    auto& scenario = result_.scenario;
-    scenario.routers *= event_loops_;
-    scenario.servers.routers_per_caller = event_loops_;
-    std::uint32_t position = 0;
-    const auto spread = [&](recorded_request& request) {
-      request.router = request.router * event_loops_ + position++ % event_loops_;
-    };
-    for (auto& request : scenario.arrivals.recorded) spread(request);
-    for (auto& generated_call : calls_) spread(generated_call.request);
-  }
-
   /// Simulates FIFO servers that reject nothing, and records the highest latency of each series of calls
-  /// (flow). On each event loop, each flow uses round robin over its own random order of the servers.
+  /// (flow). Each flow uses round robin over its own random order of the servers.
   void run_fifo_reference() {
     const auto& scenario = result_.scenario;
     using arrival = std::pair<duration, std::size_t>;
@@ -164,8 +150,7 @@ class generator {
     for (std::size_t i = 0; i < calls_.size(); ++i)
       if (!calls_[i].is_follow_up) arrivals.emplace(calls_[i].request.arrival_time, i);
     std::vector<duration> free_at(scenario.servers.count);
-    std::vector<std::vector<std::size_t>> orders(flows_.size() * event_loops_,
-                                                 std::vector<std::size_t>(free_at.size()));
+    std::vector<std::vector<std::size_t>> orders(flows_.size(), std::vector<std::size_t>(free_at.size()));
     for (auto& order : orders) {
       std::iota(order.begin(), order.end(), 0);
       for (auto i = static_cast<std::uint32_t>(order.size()); i > 1; --i)
@@ -175,7 +160,7 @@ class generator {
       const auto send_time = arrivals.top().first;
       const auto& next = calls_[arrivals.top().second];
       arrivals.pop();
-      auto& order = orders[next.flow * event_loops_ + next.request.router % event_loops_];
+      auto& order = orders[next.flow];
       std::rotate(order.begin(), order.begin() + 1, order.end());
       auto& server_free_at = free_at[order.front()];
       server_free_at = std::max(server_free_at, send_time) + from_seconds(next.request.work);
@@ -218,7 +203,6 @@ class generator {
     description_ << (scenario.calls == calls::idempotent ? "; idempotent" : "; non-idempotent");
   }
 
-  std::uint32_t event_loops_;
   random_source random_;
   random_workload result_;
   std::ostringstream description_;
@@ -229,8 +213,6 @@ class generator {
 
 }  // namespace
 
-random_workload make_random_workload(std::uint64_t seed, std::uint32_t event_loops) {
-  return generator(seed, event_loops).make();
-}
+random_workload make_random_workload(std::uint64_t seed) { return generator(seed).make(); }
 
 }  // namespace troupe::simulator::test

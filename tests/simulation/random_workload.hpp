@@ -16,6 +16,6 @@ struct random_workload {
 
 /// Returns a random workload that a simple system can handle: with round-robin balancing over FIFO servers,
 /// every call completes within 80% of its timeout.
-random_workload make_random_workload(std::uint64_t seed, std::uint32_t event_loops);
+random_workload make_random_workload(std::uint64_t seed);
 
 }  // namespace troupe::simulator::test

@@ -39,14 +39,17 @@ inline scenario parse_one_scenario(const std::string& text) {
   return parsed->front();
 }
 
-/// Gives each caller `loops` event loops, and spreads its random arrivals evenly over their routers. The
-/// servers need no change, because all loops of a node share a service's admission control and queue.
+/// Gives each caller `loops` event loops, and spreads its calls evenly over their routers. The servers need
+/// no change, because all loops of a node share a service's admission control and queue.
 inline scenario with_event_loops(scenario config, std::uint32_t loops) {
   config.routers *= loops;
   config.servers.routers_per_caller = loops;
   auto& arrivals = config.arrivals;
   for (const double share : std::exchange(arrivals.shares, {}))
     arrivals.shares.insert(arrivals.shares.end(), loops, share / loops);
+  std::uint32_t position = 0;
+  for (auto* calls : {&arrivals.recorded, &arrivals.follow_ups})
+    for (auto& call : *calls) call.router = call.router * loops + position++ % loops;
   return config;
 }
 
