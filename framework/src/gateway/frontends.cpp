@@ -17,8 +17,11 @@ constexpr duration client_grace_period = 1s;
 
 /// Returns the limit on connections for ports that may use `sixteenths` of the process's file descriptors.
 /// The rest is left for cluster connections and files.
-std::size_t connection_limit(const options& config, std::size_t sixteenths) {
-  return std::clamp<std::size_t>(net::max_descriptors() / 16 * sixteenths, 1, config.max_connections);
+std::size_t connection_limit(const options& config, std::size_t sixteenths, std::size_t loop_count = 1) {
+  constexpr std::size_t descriptors_per_loop = 8;  // epoll, the timers, and the first connections to replicas
+  const auto total = net::max_descriptors();
+  const auto available = total - std::min(total, (loop_count - 1) * descriptors_per_loop);
+  return std::clamp<std::size_t>(available / 16 * sixteenths, 1, config.max_connections);
 }
 
 std::function<bool()> flush_condition(const http_server& http) {
@@ -85,7 +88,7 @@ call_frontend::call_frontend(runtime::actor_runtime& engine, const options& conf
       config_(config),
       node_(node),
       worker_(worker),
-      port_(route_set::calls, config, node, connection_limit(config, 12)),
+      port_(route_set::calls, config, node, connection_limit(config, 12, engine.loop_count())),
       tasks_(engine.loop(), engine.make_run_queue(), node.make_throttled_log()),
       schemas_(node, config, tasks_),
       clients_(config, node),

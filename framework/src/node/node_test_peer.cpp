@@ -7,6 +7,8 @@
 
 namespace troupe {
 
+bool node_test_peer::has_stopped() const { return impl_.stopped(); }
+
 void node_test_peer::kill() const { impl_.stop(node_impl::stop_mode::abrupt); }
 
 void node_test_peer::join(std::vector<std::string> seeds) const { impl_.gossip().join(std::move(seeds)); }

@@ -1,4 +1,4 @@
-// Gives tests access to a node's internals. Do not use it from inside an actor or after the node has stopped.
+// Gives tests access to a node's internals. Do not use it from inside an actor.
 #pragma once
 
 #include <string>
@@ -14,6 +14,8 @@ class node_test_peer {
  public:
   explicit node_test_peer(node& target) : impl_(*target.impl_) {}
 
+  /// Returns true once shutdown has begun. Only this function and `kill` may be called then.
+  bool has_stopped() const;
   /// Stops the node as if its process had been killed: requests are not drained, virtual actors are not
   /// handed off, and the cluster is not notified.
   void kill() const;

@@ -11,7 +11,7 @@
 
 namespace troupe::runtime {
 
-/// Returns a thread-safe function whose call number `count` runs `on_done`. `count` must be at least 1.
+/// Returns a thread-safe function that runs `on_done` once it has been called `count` times (at least 1).
 inline std::function<void()> make_countdown(std::size_t count, std::function<void()> on_done) {
   return [remaining = std::make_shared<std::atomic<std::size_t>>(count), on_done = std::move(on_done)] {
     if (--*remaining == 0) on_done();

@@ -256,6 +256,7 @@ void cluster::thaw(std::size_t index) {
 
 void cluster::halt(std::size_t index, halt_mode mode) {
   auto& slot = slots_[index];
+  if (node_test_peer(*slot.running).has_stopped()) return;
   auto& engine = node_test_peer(*slot.running).engine();
   if (!slot.is_frozen) {
     slot.thaw_signal = {};
@@ -284,7 +285,7 @@ network_fault cluster::apply_faults(std::size_t from, std::size_t to) {
     if (key.first == from)
       worst = {std::max(worst.delay, layer_fault.delay),
                std::max(worst.drop_percent, layer_fault.drop_percent)};
-  if (!slot.running) return worst;
+  if (!slot.running || node_test_peer(*slot.running).has_stopped()) return worst;
   node_test_peer(*slot.running)
       .engine()
       .post_to_each_loop([sender = name(from), address = slots_[from].address, worst](net::event_loop& loop) {

@@ -1,7 +1,9 @@
 #include "runtime/caf/actor_system.hpp"
 
 #include <atomic>
+#include <future>
 #include <utility>
+#include <vector>
 
 #include <caf/logger.hpp>
 
@@ -27,6 +29,20 @@ thread_local thread_exit_sentinel exit_sentinel;
 // The number of messages after which an application's actor yields its pool thread. CAF's default is
 // unlimited, which would let a busy actor starve the services.
 constexpr std::size_t max_messages_per_resume = 64;
+
+/// Throws `os::thread_error` unless the process can have `count` more threads. CAF crashes or hangs if it
+/// cannot create one of its threads.
+void require_threads(std::size_t count) {
+  std::vector<std::future<void>> threads;
+  std::promise<void> release;  // Its destructor lets the threads end.
+  const auto released = release.get_future().share();
+  try {
+    while (threads.size() < count)
+      threads.push_back(std::async(std::launch::async, [released] { released.wait(); }));
+  } catch (const std::system_error& cause) {
+    throw os::thread_error("worker pool", cause);
+  }
+}
 
 /// The wake-up message. It has one of CAF's own types, so Troupe needs no range of type IDs.
 using wake_up = caf::tick_atom;
@@ -81,6 +97,8 @@ class executor_actor final : public caf_adapter::bound_actor {
 
 actor_system::actor_system(std::size_t pool_threads, const configurator& configure)
     : user_actors_(std::make_unique<user_actors>()) {
+  constexpr std::size_t helper_threads = 3;  // CAF's clock, printer and logger
+  require_threads(pool_threads + helper_threads);
   exit_sentinel.ensure_constructed();
   caf_adapter::initialize();
   config_ = std::make_unique<caf::actor_system_config>();

@@ -1,8 +1,8 @@
 #pragma once
 
-#include <caf/actor.hpp>
+#include <spdlog/logger.h>
 
 #include "router/channel.hpp"
-#include "security/key.hpp"
 #include "router/core/router.hpp"
+#include "security/key.hpp"
 #include "server/server.hpp"
