@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include <caf/actor_registry.hpp>
 #include <caf/logger.hpp>
 
 #include <troupe/detail/runtime/caf/adapter.hpp>
