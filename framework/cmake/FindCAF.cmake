@@ -7,7 +7,11 @@
 include(FindPackageHandleStandardArgs)
 
 # CAF's package accepts only requests for its own major version, so the version is checked below instead.
+# A nested find_package would otherwise inherit the requested version.
+set(caf_requested_version "${CAF_FIND_VERSION_COMPLETE}")
+unset(CAF_FIND_VERSION_COMPLETE)
 find_package(CAF CONFIG QUIET)
+set(CAF_FIND_VERSION_COMPLETE "${caf_requested_version}")
 if(CAF_FOUND)
   get_target_property(CAF_INCLUDE_DIR CAF::core INTERFACE_INCLUDE_DIRECTORIES)
   get_target_property(CAF_LIBRARY CAF::core LOCATION)
