@@ -21,7 +21,7 @@ int main(int argc, char** argv) {
                                         .actors = {.consistency = troupe::consistency::lease}};
     node.host_virtual<account>(leased, store);
     node.host_virtual<troupe::test::cell>(leased, store, node.name());
-    node.host_virtual<troupe::test::cell>({.name = "test.Fenced", .instances = instances}, store,
+    node.host_virtual<troupe::test::cell>({.instances = instances, .name = "test.Fenced"}, store,
                                           node.name());
   });
 }
