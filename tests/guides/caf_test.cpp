@@ -345,7 +345,9 @@ TEST_CASE_FIXTURE(single_node, "caf: a node with user actors still waits for its
 
 TEST_CASE("caf: configure_caf adjusts the actor system") {
   troupe::node_options options;
-  options.configure_caf = [](caf::actor_system_config& config) { config.set("shop.currency", "EUR"); };
+  options.configure_caf = [](caf::actor_system_config& config) {
+    caf::put(config.content, "shop.currency", "EUR");
+  };
   options.log.level = "warn";
   troupe::node node(options);
   CHECK(caf::get_or(node.system().config(), "shop.currency", "") == "EUR");
