@@ -25,7 +25,8 @@ endforeach()
 # These programs start real nodes, and run a second time with four event loops in each. To run any other test in that
 # way, set the environment variable yourself.
 foreach(name api gateway interceptors node testing virtual_actors)
-  add_test(NAME ${name}_4_loops COMMAND troupe_test_${name})
+  # The random schedules of virtual actors take long, and use no event loop.
+  add_test(NAME ${name}_4_loops COMMAND troupe_test_${name} "--source-file-exclude=*/virtual_actors/schedule_test.cpp")
   troupe_limit_test(${name}_4_loops LABEL loops SECONDS 240)
   set_tests_properties(${name}_4_loops PROPERTIES ENVIRONMENT
     "TROUPE_EVENT_LOOPS=4;TROUPE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};TROUPE_SOURCE_DIR=${PROJECT_SOURCE_DIR}")
