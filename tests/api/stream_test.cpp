@@ -445,7 +445,6 @@ class token_interceptor final : public client_interceptor, public server_interce
   static constexpr int revoked = -1, broken = -2;
 
   task<> intercept(context&, intercepted_call& call) override {
-    failed += token < 0 ? 1 : 0;
     if (token == revoked) co_return call.fail(code::unauthenticated, "the token was revoked");
     if (token == broken) throw std::runtime_error("no token file");
     resumed += call.resumes_stream() ? 1 : 0;
@@ -457,7 +456,7 @@ class token_interceptor final : public client_interceptor, public server_interce
     co_await request.proceed();
   }
 
-  std::atomic<int> token{1}, received{0}, resumed{0}, failed{0};
+  std::atomic<int> token{1}, received{0}, resumed{0};
 };
 
 }  // namespace
@@ -482,17 +481,16 @@ TEST_CASE("a resumed stream runs the client interceptors again") {
     lab::cut_connections_to(server.address());
     REQUIRE(eventually([&] { return tokens->received == 2; }));
     CHECK(tokens->resumed > 0);
+    // Wait for a later response on the same connection. A cut before the stream has reopened would cause
+    // only a retry, which does not run the interceptors.
+    REQUIRE(reader.client<feed::Feed>().count(1, 0).wait());
     tokens->token = token_interceptor::revoked;
   }
   SUBCASE("an interceptor's exception fails the stream") {
     tokens->token = token_interceptor::broken;
     expected = code::internal;
   }
-  // A cut before the resumed stream has opened causes only a retry, which does not run the interceptors.
-  REQUIRE(eventually([&] {
-    lab::cut_connections_to(server.address());
-    return eventually([&] { return tokens->failed > 0; }, 1s);
-  }));
+  lab::cut_connections_to(server.address());
   CHECK(read_all(numbers).error_code == expected);
   try {
     (void)numbers.next().wait();

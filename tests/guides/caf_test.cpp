@@ -8,6 +8,7 @@
 #include <thread>
 #include <vector>
 
+#include <caf/actor_registry.hpp>
 #include <caf/all.hpp>
 #include <doctest/doctest.h>
 
