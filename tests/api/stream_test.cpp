@@ -481,8 +481,7 @@ TEST_CASE("a resumed stream runs the client interceptors again") {
     lab::cut_connections_to(server.address());
     REQUIRE(eventually([&] { return tokens->received == 2; }));
     CHECK(tokens->resumed > 0);
-    // Wait for a later response on the same connection. A cut before the stream has reopened would cause
-    // only a retry, which does not run the interceptors.
+    // Let the stream reopen first. An earlier cut would cause a retry, which does not run the interceptors.
     REQUIRE(reader.client<feed::Feed>().count(1, 0).wait());
     tokens->token = token_interceptor::revoked;
   }

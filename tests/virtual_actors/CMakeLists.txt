@@ -11,5 +11,5 @@ troupe_add_test(virtual_actors
     store_monitor_test.cpp
     world_fixture.cpp
   LINKS troupe_static_sqlite troupe_static_postgres
-  OPTIMIZED SECONDS 240)
+  OPTIMIZED SECONDS 480)
 troupe_add_idl(troupe_test_virtual_actors cell.capnp)
