@@ -3,6 +3,6 @@
 #include <spdlog/logger.h>
 
 #include "router/channel.hpp"
-#include "router/core/router.hpp"
 #include "security/key.hpp"
+#include "router/core/router.hpp"
 #include "server/server.hpp"
