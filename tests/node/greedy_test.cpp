@@ -27,7 +27,7 @@ TEST_CASE("a server stops reading from a caller that never reads its responses")
     options.connections.low_watermark = high_watermark / 4;
   });
   raw_peer peer(fixture.server->address());
-  peer.send_hello();
+  peer.handshake();
   std::atomic<bool> should_stop{false};
   std::thread sender([&] {
     for (std::uint64_t i = 1; i <= 2000 && !should_stop; ++i) {
