@@ -45,13 +45,6 @@ time_point alive_until(const runtime::node_context& shared, time_point last_seen
   return last_seen + shared.keepalive.interval + shared.keepalive.timeout;
 }
 
-std::vector<membership::member> apply_filter(const gossip_actor::collaborators& callbacks,
-                                             std::vector<membership::member> members) {
-  if (callbacks.filter_services)
-    for (auto& member : members) callbacks.filter_services(member);
-  return members;
-}
-
 }  // namespace
 
 gossip_actor::gossip_actor(const runtime::node_context& shared, const gossip_options& options,
@@ -181,7 +174,7 @@ void gossip_actor::flush_actions(time_point now) {
     for (const auto& peer : batch.syncs) streams_.start_sync(peer);
   }
   if (socket_) socket_->flush();
-  if (!changes.empty()) callbacks_.on_members_changed(apply_filter(callbacks_, std::move(changes)));
+  if (!changes.empty()) callbacks_.on_members_changed(apply_filter(std::move(changes)));
   if (ready_log_pending_ && has_joined()) {
     ready_log_pending_ = false;
     shared_.log->info("node {} has started", shared_.name);
@@ -231,8 +224,13 @@ result<std::optional<membership::sync_message>> gossip_actor::receive_sync(
   for (const auto& [id, entry] : join_handshake_.view.members())
     if (entry.address == session.peer_address() && entry.state == membership::state::alive)
       join_handshake_.view.keep_alive_until(entry.id, alive_until(shared_, now));
-  if (!changed.empty() && options_.role == role::observer)
-    callbacks_.on_members_changed(apply_filter(callbacks_, std::move(changed)));
+  if (changed.empty() || options_.role != role::observer) return response;
+  const auto& members = join_handshake_.view.members();
+  for (const auto& member : changed) {
+    const auto reporter = members.find(member.reporter);
+    history_.record_observed(member, reporter != members.end() ? reporter->second.name : "", now);
+  }
+  callbacks_.on_members_changed(apply_filter(std::move(changed)));
   return response;
 }
 
@@ -382,84 +380,16 @@ void gossip_actor::leave(std::function<void()> on_left) {
 }
 
 /// `swim_.has_joined()` is not enough here, as it is true even before any seed node's name has resolved.
+std::vector<membership::member> gossip_actor::apply_filter(std::vector<membership::member> members) const {
+  if (callbacks_.filter_services)
+    for (auto& member : members) callbacks_.filter_services(member);
+  return members;
+}
+
 bool gossip_actor::has_joined() const {
   if (options_.role == role::observer) return join_handshake_.view.is_initialized();
   return join_handshake_.is_complete() && swim_.has_joined() &&
          (seeds_.empty() || !seeds_.addresses().empty());
-}
-
-void gossip_actor::history(std::uint64_t after, std::function<void(event_page)> on_result) {
-  post([this, after, on_result = std::move(on_result)] {
-    on_result({history_.events_after(after), history_.last_number()});
-  });
-}
-
-void gossip_actor::inspect(std::function<void(report)> on_result) {
-  post([this, on_result = std::move(on_result)] {
-    report status;
-    if (options_.role == role::observer)
-      for (const auto& [id, entry] : join_handshake_.view.members()) status.members.push_back(entry);
-    else
-      swim_.for_each([&](const membership::member& entry) { status.members.push_back(entry); });
-    std::sort(status.members.begin(), status.members.end(),
-              [](const auto& a, const auto& b) { return a.id.node < b.id.node; });
-    status.members = apply_filter(callbacks_, std::move(status.members));
-    status.joined = has_joined();
-    status.isolated = swim_.is_isolated();
-    status.cluster = cluster_name_;
-    status.seed_failures = seeds_.failures();
-    if (!status.joined)
-      status.join_error = join_handshake_.failure() ? join_handshake_.failure() : seeds_.join_error();
-    const auto stats = swim_.stats();
-    status.counters = {{"gossip_pings", stats.pings},
-                       {"gossip_acks", stats.acks},
-                       {"gossip_indirect_pings", stats.indirect},
-                       {"gossip_suspicions", stats.suspicions},
-                       {"gossip_refutations", stats.refutations},
-                       {"gossip_deaths", stats.deaths},
-                       {"gossip_ignored_packets", stats.ignored_packets},
-                       {"gossip_foreign_packets", ignored_packets_.foreign},
-                       {"gossip_bad_packets", ignored_packets_.malformed},
-                       {"gossip_syncs", stats.syncs},
-                       {"gossip_sync_bytes", stats.sync_bytes},
-                       {"gossip_rejected_syncs", stats.rejected_syncs},
-                       {"gossip_dropped_members", stats.dropped_members},
-                       {"gossip_dropped_broadcasts", stats.dropped_broadcasts},
-                       {"gossip_dropped_indirect_pings", stats.dropped_indirect_pings},
-                       {"gossip_suspicions_rate_limited", stats.suspicions_rate_limited},
-                       {"gossip_suspicions_untrusted", stats.suspicions_untrusted},
-                       {"gossip_stalls", stats.stalls},
-                       {"gossip_isolations", stats.isolations},
-                       {"gossip_deferred_deaths", stats.deferred_deaths},
-                       {"gossip_tcp_fallback_pings", stats.tcp_fallback_pings},
-                       {"gossip_tcp_fallback_acks", stats.tcp_fallback_acks}};
-    streams_.append_counters(status.counters);
-    encryption_.append_counters(status.counters);
-    on_result(std::move(status));
-  });
-}
-
-void gossip_actor::run_keyring_command(std::vector<std::byte> command,
-                                       std::function<void(result<std::string>)> on_result) {
-  post([this, command = std::move(command), on_result = std::move(on_result)] {
-    on_result(keyring_.run_command(command));
-  });
-}
-
-void gossip_actor::inspect_keyring(std::function<void(keyring_manager::report)> on_result) {
-  post([this, on_result = std::move(on_result)] { on_result(keyring_.inspect()); });
-}
-
-void gossip_actor::stop(std::function<void()> on_stopped) {
-  post([this, on_stopped = std::move(on_stopped)] {
-    streams_.close_all("the node is stopping");
-    if (socket_) socket_->stop();
-    timer_->stop();
-    loop_.dispose(std::move(socket_));
-    loop_.dispose(std::move(timer_));
-    on_stopped();
-    quit();
-  });
 }
 
 void gossip_actor::on_timer() {
@@ -480,6 +410,7 @@ void gossip_actor::check_worker_lag(time_point now) {
   const auto delay = now - deadlines_.at(deadline::check_lag);
   const auto loop_lag = std::min(delay, std::exchange(last_loop_delay_, delay));
   deadlines_.set(deadline::check_lag, now + lag_check_interval);
+  recent_loop_lags_.add() = std::max(delay, shared_.engine.lag_monitor().event_loop_lag(now));
   const auto previous_level = lag_.current_level();
   const auto level = lag_.record(std::max(loop_lag, shared_.engine.lag_monitor().sample(now)), now);
   if (level == previous_level) return;

@@ -14,6 +14,8 @@
 #include <string>
 #include <vector>
 
+#include <troupe/detail/base/ring_buffer.hpp>
+
 #include "base/deadline_set.hpp"
 #include "membership/gossip_options.hpp"
 #include "membership/join_handshake.hpp"
@@ -93,6 +95,8 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::d
     std::uint64_t last_sequence = 0;
   };
   void history(std::uint64_t after, std::function<void(event_page)> on_result);
+  /// Reports the longest delay of any event loop among the checks of the last 5 s.
+  void inspect_loop_lag(std::function<void(duration)> on_result);
   /// Decrypts and runs an operator's command to change the cluster keys. See security/keyring_command.hpp.
   void run_keyring_command(std::vector<std::byte> command,
                            std::function<void(result<std::string>)> on_result);
@@ -128,6 +132,8 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::d
   void fail(error reason);
   void on_seeds_resolved(const seed_list::resolution& outcome);
   void flush_actions(time_point now);
+  /// Applies `collaborators::filter_services` to each of `members`.
+  std::vector<membership::member> apply_filter(std::vector<membership::member> members) const;
   bool has_joined() const;
   void check_worker_lag(time_point now);
   void on_timer();
@@ -156,7 +162,8 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::d
   membership::worker_lag lag_;
   std::function<void()> on_left_;
   duration last_loop_delay_{0};
-  bool ready_log_pending_ = false;  // The node is ready, but has not logged that yet.
+  ring_buffer<duration> recent_loop_lags_{10};  // one for each check
+  bool ready_log_pending_ = false;              // The node is ready, but has not logged that yet.
   /// If true, this node exchanges state with the seed nodes once their addresses are resolved, even if it has
   /// already joined.
   bool force_seed_sync_ = false;

@@ -43,7 +43,7 @@ actor_runtime::actor_runtime(runtime_options options)
   if (has_threads()) lag_monitor_.add(system_, scheduler_lag_monitor::role::shared);
   // The gossip actor measures the lag of the first loop with its own timer.
   for (std::size_t i = 1; i < loops_.size(); ++i)
-    lag_monitor_.add(*loops_[i], scheduler_lag_monitor::role::shared);
+    lag_monitor_.add(*loops_[i], scheduler_lag_monitor::role::event_loop);
 }
 
 actor_runtime::~actor_runtime() { stop(); }

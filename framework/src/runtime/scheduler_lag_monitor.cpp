@@ -47,7 +47,7 @@ duration scheduler_lag_monitor::sample(time_point now) {
   const std::lock_guard lock(mutex_);
   for (const auto& monitored : entries_) {
     const auto lag = monitored.lag_probe->lag(now);
-    if (monitored.kind == role::shared)
+    if (monitored.kind != role::dedicated)
       shared_lag = std::max(shared_lag, lag);
     else
       dedicated_lag = std::min(dedicated_lag.value_or(lag), lag);
@@ -55,6 +55,14 @@ duration scheduler_lag_monitor::sample(time_point now) {
       monitored.executor->post([job = monitored.lag_probe] { job->run(); });
   }
   return std::max(shared_lag, dedicated_lag.value_or(duration::zero()));
+}
+
+duration scheduler_lag_monitor::event_loop_lag(time_point now) {
+  duration longest{0};
+  const std::lock_guard lock(mutex_);
+  for (const auto& monitored : entries_)
+    if (monitored.kind == role::event_loop) longest = std::max(longest, monitored.lag_probe->lag(now));
+  return longest;
 }
 
 }  // namespace troupe::runtime

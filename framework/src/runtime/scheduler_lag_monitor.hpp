@@ -4,6 +4,7 @@
 // mean that the whole node is slow. That service reports its own delay to its callers in its load reports.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -17,8 +18,8 @@ namespace troupe::runtime {
 /// Thread-safe.
 class scheduler_lag_monitor {
  public:
-  /// The worker pool and the event loops are `shared` by all services.
-  enum class role : bool { shared, dedicated };
+  /// The worker pool has the role `shared`. The event loops are shared by all services too.
+  enum class role : std::uint8_t { shared, event_loop, dedicated };
 
   /// `executor` must remain valid until it is removed, or until the last call to `sample`.
   void add(os::executor& executor, role kind);
@@ -28,6 +29,8 @@ class scheduler_lag_monitor {
   /// executor or the shortest wait on any dedicated thread, whichever is longer. Call it regularly, because
   /// each call also posts the empty jobs that measure the wait for later calls.
   duration sample(time_point now);
+  /// Returns the longest wait on any event loop, as measured by the jobs that `sample` has posted.
+  duration event_loop_lag(time_point now);
 
  private:
   class probe;

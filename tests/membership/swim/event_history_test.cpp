@@ -48,3 +48,24 @@ TEST_CASE("a full history drops its oldest events without renumbering the rest")
   CHECK(events.front().number == 11);
   CHECK(events.back().number == history.last_number());
 }
+
+TEST_CASE("the changes that an observer sees become the same kinds of events as on a member") {
+  event_history history;
+  auto subject = make_join_event(2, 1).subject;
+  auto now = time_point{} + 1s;
+  const auto observe = [&](state new_state, bool is_state_change = true) {
+    subject.state = new_state;
+    now += 1s;
+    if (is_state_change) subject.state_since = now;
+    history.record_observed(subject, "", now);
+    return history.events_after(0).back().kind;
+  };
+  CHECK(observe(state::alive) == event_kind::joined);
+  CHECK(observe(state::alive, false) == event_kind::changed);
+  CHECK(observe(state::suspect) == event_kind::suspected);
+  CHECK(observe(state::alive) == event_kind::refuted);
+  CHECK(observe(state::dead) == event_kind::died);
+  ++subject.id.epoch.value;
+  CHECK(observe(state::alive) == event_kind::joined);
+  CHECK(observe(state::left) == event_kind::left);
+}

@@ -27,6 +27,9 @@ class event_history {
   static constexpr std::size_t max_events = 256;  // older events are dropped
 
   void record(const membership::event& new_event, std::string reporter_name, time_point now);
+  /// Records that an observer has seen `changed` change at `now`. An observer gets member records instead of
+  /// events, so the kind of event is inferred.
+  void record_observed(const membership::member& changed, std::string reporter_name, time_point now);
   /// Returns the retained events whose number is greater than `number`, oldest first.
   std::vector<past_event> events_after(std::uint64_t number) const;
   std::uint64_t last_number() const { return last_number_; }
