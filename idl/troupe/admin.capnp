@@ -61,11 +61,13 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
   # Returns a recent outgoing call by its id. Fails with NOT_FOUND if another node made the call, or if this node has
   # no record of it (see `RecentCall`).
 
-  calls @10 (service :Text, limit :UInt32 = 20, tap :Bool = false, method :Text = "", minDurationMicros :UInt32 = 0)
+  calls @10 (service :Text, limit :UInt32 = 20, tap :Bool = false, method :Text = "", minDurationMicros :UInt32 = 0,
+             failedOnly :Bool = false, retriedOnly :Bool = false)
       -> (calls :List(RecentCall)) $Troupe.idempotency(readOnly) $Troupe.allow(.operators);
   # Returns this node's recent outgoing calls, newest first. An empty `service` matches all services, and `limit` is
   # capped at 1,000. If `tap` is true, then for the next two seconds the node records every call to `method` that takes
-  # at least `minDurationMicros`. An empty `method` matches all methods.
+  # at least `minDurationMicros`. An empty `method` matches all methods. `failedOnly` selects the calls whose status is
+  # not OK, and `retriedOnly` those that were retried or hedged.
 
   events @11 (after :UInt64) -> (events :List(MemberEvent), last :UInt64) $Troupe.idempotency(readOnly);
   # Returns the membership events whose number is greater than `after`, oldest first. A node keeps its last 256 events.
@@ -161,6 +163,100 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
       $Troupe.timeout("90s") $Troupe.allow(.operators);
   # Starts the next attempt of a reminder or message now. A dead letter starts again with no attempts, and a dead
   # message gets a new id. Fails like `cancelPending`, and with FAILED_PRECONDITION if the item has had no attempt.
+
+  status @30 () -> (status :NodeStatus) $Troupe.idempotency(readOnly);
+  # Returns the resource usage and the statistics of this node. Gateways call it periodically for their dashboards. The
+  # result contains no user data.
+
+  topics @31 (limit :UInt8 = 50) -> (topics :List(TopicInfo), total :UInt64)
+      $Troupe.idempotency(readOnly) $Troupe.timeout("10s") $Troupe.allow(.operators);
+  # Returns up to `limit` of the topics that are active on this node, and their `total` number. The topics with the
+  # largest lag come first, and then those with the most subscribers. Fails with NOT_FOUND if this node hosts no topics.
+}
+
+struct NodeStatus {
+  epoch @0 :UInt64;
+  uptimeMicros @1 :UInt64;
+  cpuMicros @2 :UInt64;
+  # The CPU time that the process has used, in user and kernel mode.
+  cores @3 :UInt32;
+  # The number of cores that the process may use.
+  residentBytes @4 :UInt64;
+  memoryLimitBytes @5 :UInt64;
+  # The physical memory, or the container's memory limit if that is lower.
+  eventLoopLagMicros @6 :UInt64;
+  # The longest delay of an event loop in the last 5 s. It is sampled twice per second.
+  inboundConnections @7 :UInt32;
+  outboundConnections @8 :UInt32;
+  certificates @9 :List(Certificate);
+  services @10 :List(ServiceInfo);
+  # The services that this node hosts, except the admin service.
+  calledServices @11 :List(CalledService);
+  # The services that this node has called, except the admin service.
+  actions @12 :List(Action);
+  # The last 16 changes that operators have made to this node, oldest first.
+
+  struct Certificate {
+    option @0 :Text;
+    # The option that names the certificate's file: "certificate" or "gateway.certificate".
+    secondsLeft @1 :Int64;
+    # Negative if the certificate has expired.
+    needsRenewal @2 :Bool;
+    # True if less than 30 days and less than a third of the validity period remain.
+  }
+
+  struct Action {
+    number @0 :UInt64;
+    # A sequence number without gaps. It starts at 1 when this node starts.
+    agoMicros @1 :UInt64;
+    service @2 :Text;
+    # The affected service, or empty if the action affects the whole node.
+    description @3 :Text;
+    # For example, "set the policy of shop.Cart to round_robin". The audit log names the operator.
+  }
+}
+
+struct CalledService {
+  # The client-side statistics of one service. Counters are cumulative.
+
+  name @0 :Text;
+  countsByCode @1 :List(UInt64);
+  # The number of completed calls, indexed by gRPC status code.
+  retried @2 :UInt64;
+  # The number of calls that were retried or hedged.
+  throttled @3 :UInt64;
+  # The number of calls that client-side throttling rejected.
+  replicas @4 :List(Replica);
+  # The replicas that have responded to this node, or that it has ejected.
+
+  struct Replica {
+    node @0 :Text;
+    responses @1 :UInt64;
+    # The number of responses that reported the time spent at the replica.
+    networkMicros @2 :UInt64;
+    # The total round-trip time of those responses, minus the time spent at the replica.
+    ejectionReason @3 :Text;
+    # The reason that this node currently ejects the replica for at least one method, or empty if it does not.
+  }
+}
+
+struct TopicInfo {
+  name @0 :Text;
+  messages @1 :UInt32;
+  # The number of retained messages.
+  subscriberCount @2 :UInt32;
+  subscribers @3 :List(Subscriber);
+  # Up to 20 subscribers, those with the largest lag first.
+
+  struct Subscriber {
+    name @0 :Text;
+    # The name of the subscribing node, or the principal of a gateway's client.
+    lagMessages @1 :UInt32;
+    # The number of retained messages that have not been sent to the subscriber. Messages that were sent but not read do
+    # not count, and flow control allows up to 1 MiB of those.
+    lagMicros @2 :UInt64;
+    # The age of the oldest of those messages, or 0 if the subscriber has no lag.
+  }
 }
 
 struct Seed {
@@ -309,6 +405,8 @@ struct ServiceInfo {
     # The total time from arrival to completion of all executed requests.
     unused4 @4 :Float64;
     # Always 0.
+    cancelled @5 :UInt64;
+    # The number of the failed requests whose status was CANCELLED, such as the slower attempts of hedged calls.
   }
 }
 
@@ -390,6 +488,32 @@ struct Candidate {
   # The weight that the replica has registered.
   version @9 :Text;
   # The version label of the replica's node, or empty if it has none.
+  inputs @10 :ScoreInputs;
+}
+
+struct ScoreInputs {
+  # The measurements from which the terms of a replica's score are computed. balancing/score.hpp has the formulas.
+
+  measured @0 :Bool;
+  # False if the replica has not responded to this node yet, so that the other fields are assumptions.
+  latencyMicros @1 :UInt64;
+  # The expected latency of a call that succeeds.
+  successRate @2 :Float64;
+  # In the range 0 to 1.
+  costMicros @3 :UInt64;
+  # The expected time until a call succeeds, including the time lost to failures.
+  medianCostMicros @4 :UInt64;
+  # The median of `costMicros` over all replicas.
+  relativeCost @5 :Float64;
+  # The replica's cost as a multiple x of the median, after a correction that dampens tiny differences. The term `cost`
+  # is x / (1 + x).
+  load @6 :Float64;
+  # The estimated number of requests from all callers that are queued or running at the replica.
+  capacity @7 :Float64;
+  # The number of requests that the replica can serve at once. With u = (load + 1) / capacity, the term `load` is
+  # u / (1 + u).
+  distance @8 :Text;
+  # One of "same node", "same zone", "same region" or "remote". Nodes without a zone are in the same zone.
 }
 
 struct Term {
@@ -462,6 +586,15 @@ struct Attempt {
   # Explains why the call was or was not retried after this attempt.
   span @13 :Text;
   # The attempt's span id, as 16 hex digits.
+  hedgeReason @14 :Text;
+  # If the attempt is a hedge, explains why it was sent while another attempt was in flight. Otherwise it is empty.
+  queueMicros @15 :UInt64;
+  # The time that the request waited for its handler to start. The replica reports this and the next two durations in
+  # its response, so all three are 0 if the attempt was not executed or received no response.
+  executionMicros @16 :UInt64;
+  # The time that the handler ran on a thread.
+  suspendedMicros @17 :UInt64;
+  # The time that the handler awaited other calls or timers.
 }
 
 struct LogLine {
@@ -516,6 +649,10 @@ struct ActorTotals {
   # The number of calls that were redirected because this node was not serving their key.
   error @10 :Text;
   # The reason that this node currently cannot serve its shards, or empty if it can.
+  storeErrors @11 :UInt64;
+  # The number of loads, saves and scans that have failed.
+  deadLetters @12 :UInt64;
+  # The number of reminders and messages that have used up their attempts.
 }
 
 struct LiveActor {

@@ -60,6 +60,20 @@ TEST_CASE("the explanation lists each replica by name and omits removed replicas
   CHECK(explain_fixture(0).explain_all().empty());
 }
 
+TEST_CASE("the explanation has the inputs from which each term follows") {
+  explain_fixture fixture(3);
+  fixture.complete_call(1, outcome::failure);
+  fixture.stats.on_attempt_start(1, 0, fixture.now);
+  const auto entry = fixture.entry_for(1);
+  const auto value_of = [&](score_term term) { return entry.terms[static_cast<std::size_t>(term)].value; };
+  const double utilization = (entry.inputs.load + 1) / entry.inputs.capacity;
+  CHECK(value_of(score_term::load) == doctest::Approx(utilization / (1 + utilization)));
+  CHECK(value_of(score_term::cost) ==
+        doctest::Approx(entry.inputs.relative_cost / (1 + entry.inputs.relative_cost)));
+  CHECK(entry.inputs.success_rate < 1);
+  CHECK_FALSE(fixture.entry_for(0).inputs.is_measured);
+}
+
 TEST_CASE("an excluded replica has an exclusion reason and an eligible one has none") {
   explain_fixture fixture(5);
   fixture.table.set_flag(1, health_flag::unreachable, true);

@@ -34,8 +34,9 @@ inline bool is_allowed(const std::string& principal, const std::string& method) 
     return has_prefix("client:clerk") || has_prefix("node:peer");
   if (method == "restart") return has_prefix("node:server");
   if (method == "forAnonymous" || method == "unrestricted") return true;
-  static const std::set<std::string> public_admin_methods = {
-      "node", "members", "services", "describe", "explain", "connections", "events", "mayCall", "watch"};
+  static const std::set<std::string> public_admin_methods = {"node",    "members",     "services", "describe",
+                                                             "explain", "connections", "events",   "mayCall",
+                                                             "watch",   "status"};
   return public_admin_methods.contains(method) || has_prefix("operator:");
 }
 

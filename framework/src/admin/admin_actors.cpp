@@ -8,6 +8,7 @@
 #include "base/escape.hpp"
 #include "virtual_actors/activation_stats.hpp"
 #include "virtual_actors/operator_commands.hpp"
+#include "virtual_actors/topic_actor.hpp"
 #include "wire/text.hpp"
 
 namespace troupe {
@@ -88,7 +89,8 @@ task<virtual_actors::actor_page> read_actor_page(managed_node& node, capnp::Text
 
 /// Runs `action` on the actor that `params` name.
 template <class Params>
-task<> command_actor(managed_node& node, context& ctx, Params params, operator_command::kind action) {
+task<result<void>> command_actor(managed_node& node, context& ctx, Params params,
+                                 operator_command::kind action) {
   operator_command command{.action = action, .key_text = wire::text_of(params.getKey())};
   command.deadline = ctx.deadline();
   if constexpr (requires { params.getReminder(); }) {
@@ -100,8 +102,7 @@ task<> command_actor(managed_node& node, context& ctx, Params params, operator_c
     return run_operator_command(manager, *interface, command);
   };
   const auto instance = instance_of_key(node, params.getService(), params.getKey());
-  const auto outcome = co_await query_instance(node, params.getService(), instance, query);
-  if (!outcome) ctx.fail(outcome.error());
+  co_return co_await query_instance(node, params.getService(), instance, query);
 }
 
 struct pending_item {
@@ -142,9 +143,21 @@ void write_actors(capnp::List<admin::LiveActor>::Builder list,
   }
 }
 
+void write_topic(admin::TopicInfo::Builder builder, const virtual_actors::topic_report& topic) {
+  wire::fill(builder.initName(wire::size_of(topic.name)), topic.name);
+  builder.setMessages(topic.messages);
+  builder.setSubscriberCount(static_cast<std::uint32_t>(topic.subscriber_count));
+  auto list = builder.initSubscribers(static_cast<capnp::uint>(topic.subscribers.size()));
+  for (capnp::uint i = 0; i < list.size(); ++i) {
+    list[i].setName(topic.subscribers[i].name);
+    list[i].setLagMessages(topic.subscribers[i].lag.messages);
+    list[i].setLagMicros(topic.subscribers[i].lag.micros);
+  }
+}
+
 }  // namespace
 
-void admin_service::write_actor_totals(admin::ServiceInfo::Builder service_info) const {
+void admin_service::write_actor_totals(admin::ServiceInfo::Builder service_info, store_error detail) const {
   const auto group = node_.find_virtual_actors(wire::view_of(service_info.getName()));
   if (!group) return;
   const auto totals = group->counters();
@@ -159,7 +172,11 @@ void admin_service::write_actor_totals(admin::ServiceInfo::Builder service_info)
   builder.setReminders(totals.reminders);
   builder.setHandoffs(totals.handoffs);
   builder.setRedirected(totals.redirected);
-  builder.setError(totals.health_problem);
+  const std::string summary = virtual_actors::store_unavailable_message;
+  const bool is_hidden = detail == store_error::hidden && totals.health_problem.starts_with(summary);
+  builder.setError(is_hidden ? summary + "; the node's log has the store's error" : totals.health_problem);
+  builder.setStoreErrors(totals.store.load.errors + totals.store.save.errors + totals.store.scan.errors);
+  builder.setDeadLetters(totals.dead_letters);
 }
 
 task<> admin_service::actors(context& ctx, ActorsParams::Reader params, ActorsResults::Builder results) {
@@ -260,28 +277,56 @@ task<> admin_service::listPending(context& ctx, ListPendingParams::Reader params
   }
 }
 
+task<> admin_service::topics(context& ctx, TopicsParams::Reader params, TopicsResults::Builder results) {
+  audit(ctx, "topics");
+  const std::string topic_service(virtual_actors::topic_interface().service);
+  const std::function query = [limit = params.getLimit()](activation_manager& manager) {
+    return virtual_actors::rank_topics(manager, limit);
+  };
+  virtual_actors::topic_ranking ranking;
+  const auto instances = require_group(node_, topic_service)->size();
+  for (std::size_t instance = 0; instance < instances; ++instance) {
+    auto instance_ranking = co_await query_instance(node_, topic_service, instance, query);
+    ranking.merge(std::move(instance_ranking), params.getLimit());
+  }
+  results.setTotal(ranking.total);
+  auto list = results.initTopics(static_cast<capnp::uint>(ranking.topics.size()));
+  for (capnp::uint i = 0; i < list.size(); ++i) write_topic(list[i], ranking.topics[i]);
+}
+
+task<> admin_service::finish_actor_command(context& ctx, task<result<void>> command,
+                                           capnp::Text::Reader target, const char* verb) {
+  const auto outcome = co_await std::move(command);
+  if (!outcome) co_return ctx.fail(outcome.error());
+  record_action(wire::text_of(target), verb + (" an actor of " + wire::text_of(target)));
+}
+
 task<> admin_service::deactivateActor(context& ctx, DeactivateActorParams::Reader params,
                                       DeactivateActorResults::Builder) {
   audit(ctx, "deactivateActor", describe_target(params));
-  return command_actor(node_, ctx, params, operator_command::kind::deactivate);
+  return finish_actor_command(ctx, command_actor(node_, ctx, params, operator_command::kind::deactivate),
+                              params.getService(), "deactivated");
 }
 
 task<> admin_service::deleteActor(context& ctx, DeleteActorParams::Reader params,
                                   DeleteActorResults::Builder) {
   audit(ctx, "deleteActor", describe_target(params));
-  return command_actor(node_, ctx, params, operator_command::kind::delete_actor);
+  return finish_actor_command(ctx, command_actor(node_, ctx, params, operator_command::kind::delete_actor),
+                              params.getService(), "deleted");
 }
 
 task<> admin_service::cancelPending(context& ctx, CancelPendingParams::Reader params,
                                     CancelPendingResults::Builder) {
   audit(ctx, "cancelPending", describe_target(params));
-  return command_actor(node_, ctx, params, operator_command::kind::cancel);
+  return finish_actor_command(ctx, command_actor(node_, ctx, params, operator_command::kind::cancel),
+                              params.getService(), "cancelled a reminder or message of");
 }
 
 task<> admin_service::retryPending(context& ctx, RetryPendingParams::Reader params,
                                    RetryPendingResults::Builder) {
   audit(ctx, "retryPending", describe_target(params));
-  return command_actor(node_, ctx, params, operator_command::kind::retry);
+  return finish_actor_command(ctx, command_actor(node_, ctx, params, operator_command::kind::retry),
+                              params.getService(), "retried a reminder or message of");
 }
 
 }  // namespace troupe

@@ -2,6 +2,8 @@
 #include <string>
 #include <utility>
 
+#include <spdlog/fmt/fmt.h>
+
 #include "admin/admin_service.hpp"
 #include "api/callback_awaiter.hpp"
 #include "base/name_validation.hpp"
@@ -21,7 +23,10 @@ task<> admin_service::canary(context& ctx, CanaryParams::Reader params, CanaryRe
                        rule.service +
                            " is a virtual actor service; its calls always go to the actor's owner, so a "
                            "canary percentage does not apply");
-  if (rule.version.empty()) co_return node_.gossip().clear_canary_overrides(rule.service);
+  if (rule.version.empty()) {
+    node_.gossip().clear_canary_overrides(rule.service);
+    co_return record_action(rule.service, "removed the canary overrides of " + rule.service);
+  }
   if (!is_valid_name(rule.version, max_version_bytes))
     co_return ctx.fail(code::invalid_argument, "invalid version label '" + rule.version +
                                                    "'; a label must have 1 to 64 characters from " +
@@ -34,7 +39,9 @@ task<> admin_service::canary(context& ctx, CanaryParams::Reader params, CanaryRe
   auto pending = await_callback<result<void>>(
       [this, &rule](auto on_result) { node_.gossip().set_canary(rule, std::move(on_result)); });
   const auto applied = co_await pending;
-  if (!applied) ctx.fail(applied.error());
+  if (!applied) co_return ctx.fail(applied.error());
+  record_action(rule.service,
+                fmt::format("set the canary {} of {} to {}%", rule.version, rule.service, percent));
 }
 
 }  // namespace troupe

@@ -29,6 +29,15 @@ duration fault_delay(std::uint64_t micros) {
   return std::chrono::microseconds(std::min(micros, to_micros(1min)));
 }
 
+std::string describe_fault(const std::string& service, const admission::injected_fault& fault) {
+  std::string effects;
+  if (fault.delay > duration::zero()) effects += ", " + format_duration(fault.delay) + " delay";
+  if (fault.fail_percent > 0) effects += ", " + std::to_string(fault.fail_percent) + "% failures";
+  if (fault.reject_percent > 0) effects += ", " + std::to_string(fault.reject_percent) + "% rejections";
+  if (effects.empty()) return "cleared the fault in " + service;
+  return "injected a fault (" + effects.substr(2) + ") into " + service;
+}
+
 }  // namespace
 
 void admin_service::audit(context& ctx, std::string_view method, const std::string& target) const {
@@ -80,13 +89,18 @@ task<> admin_service::members(context&, MembersParams::Reader, MembersResults::B
   }
 }
 
-task<> admin_service::services(context&, ServicesParams::Reader, ServicesResults::Builder results) {
+task<> admin_service::services(context& ctx, ServicesParams::Reader, ServicesResults::Builder results) {
   const auto report = co_await await_callback<server::server_actor::report>(
       [this](auto on_result) { node_.server().inspect(std::move(on_result)); });
   auto list = results.initServices(static_cast<capnp::uint>(report.services.size()));
   for (capnp::uint i = 0; i < list.size(); ++i)
     write_service(list[i], report.services[i], node_.interface_of(report.services[i].name));
-  for (const auto service_info : list) write_actor_totals(service_info);
+  // A direct caller without an identity has the cluster key, and therefore all of an operator's rights.
+  const auto* const caller = ctx.peer_identity();
+  const bool is_operator =
+      caller != nullptr ? caller->kind == principal_kind::human_operator : ctx.forwarded_by().empty();
+  for (const auto service_info : list)
+    write_actor_totals(service_info, is_operator ? store_error::shown : store_error::hidden);
 }
 
 task<> admin_service::describe(context& ctx, DescribeParams::Reader params,
@@ -134,8 +148,11 @@ task<> admin_service::calls(context&, CallsParams::Reader params, CallsResults::
     node_.router().open_tap({text_of(params.getService()), text_of(params.getMethod()),
                              std::chrono::microseconds(params.getMinDurationMicros())});
   const auto limit = std::min(params.getLimit(), max_calls);
-  const auto select_calls = [service = text_of(params.getService()), limit](
-                                const router::recent_calls& history) { return history.list(service, limit); };
+  const router::call_filter filter{text_of(params.getService()), params.getFailedOnly(),
+                                   params.getRetriedOnly()};
+  const auto select_calls = [filter, limit](const router::recent_calls& history) {
+    return history.list(filter, limit);
+  };
   auto pending = await_callback<std::vector<router::recent_call>>([this, select_calls](auto on_result) {
     node_.router().list_calls(select_calls, std::move(on_result));
   });
@@ -214,6 +231,7 @@ task<> admin_service::join(context& ctx, JoinParams::Reader params, JoinResults:
     if (const auto parts = split_host_port(seeds.back()); !parts) co_return ctx.fail(parts.error());
   }
   node_.gossip().join(std::move(seeds));
+  record_action("", "added seed nodes");
 }
 
 task<> admin_service::keyring(context&, KeyringParams::Reader, KeyringResults::Builder results) {
@@ -260,6 +278,7 @@ task<> admin_service::updateKeyring(context& ctx, UpdateKeyringParams::Reader pa
   const auto outcome = co_await pending;
   if (!outcome) co_return ctx.fail(outcome.error());
   results.setMessage(*outcome);
+  record_action("", "changed the keyring");
 }
 
 task<> admin_service::connections(context&, ConnectionsParams::Reader, ConnectionsResults::Builder results) {
@@ -298,7 +317,8 @@ task<> admin_service::fault(context& ctx, FaultParams::Reader params, FaultResul
         node_.server().set_fault(service, fault, std::move(on_result));
       });
   const auto applied = co_await pending;
-  if (!applied) ctx.fail(applied.error());
+  if (!applied) co_return ctx.fail(applied.error());
+  record_action(text_of(params.getService()), describe_fault(text_of(params.getService()), fault));
 }
 
 task<> admin_service::networkFault(context& ctx, NetworkFaultParams::Reader params,
@@ -307,8 +327,10 @@ task<> admin_service::networkFault(context& ctx, NetworkFaultParams::Reader para
   const auto pattern = text_of(params.getFrom());
   const net::network_fault fault{fault_delay(params.getDelayMicros()), params.getDropPercent()};
   auto& engine = node_.shared->engine;
-  if (fault == net::network_fault{})
-    co_return engine.post_to_each_loop([pattern](net::event_loop& loop) { loop.faults().clear(pattern); });
+  if (fault == net::network_fault{}) {
+    engine.post_to_each_loop([pattern](net::event_loop& loop) { loop.faults().clear(pattern); });
+    co_return record_action("", "cleared a network fault");
+  }
   auto report = co_await await_callback<membership::gossip_actor::report>(
       [this](auto on_result) { node_.gossip().inspect(std::move(on_result)); });
   std::erase_if(report.members, [&](const auto& member) {
@@ -325,37 +347,38 @@ task<> admin_service::networkFault(context& ctx, NetworkFaultParams::Reader para
     });
     list.set(i, report.members[i].name);
   }
+  record_action("", "injected a network fault");
 }
 
 task<> admin_service::drain(context& ctx, DrainParams::Reader params, DrainResults::Builder) {
   audit(ctx, "drain");
+  record_action("", "requested a drain");
   node_.request_shutdown(ctx.caller() + " requested a drain: " + text_of(params.getReason()));
   co_return;
 }
 
 task<> admin_service::policy(context& ctx, PolicyParams::Reader params, PolicyResults::Builder) {
   audit(ctx, "policy");
+  const auto target = text_of(params.getService());
   if (params.getName().size() == 0 && params.getWeights().size() == 0) {
-    auto pending =
-        await_callback<result<void>>([this, service = text_of(params.getService())](auto on_result) {
-          node_.router().clear_overrides(service, std::move(on_result));
-        });
+    auto pending = await_callback<result<void>>(
+        [this, &target](auto on_result) { node_.router().clear_overrides(target, std::move(on_result)); });
     const auto restored = co_await pending;
-    if (!restored) ctx.fail(restored.error());
-    co_return;
+    if (!restored) co_return ctx.fail(restored.error());
+    co_return record_action(target, "removed the policy override of " + target);
   }
   const auto kind = balancing::parse_policy_kind(text_of(params.getName()));
   if (!kind) co_return ctx.fail(kind.error());
   router::service_options overrides{*kind, {}};
   for (const auto weight : params.getWeights())
     overrides.weights.push_back({text_of(weight.getTerm()), weight.getWeight()});
-  auto pending = await_callback<result<void>>(
-      [this, &overrides, service = text_of(params.getService())](auto on_result) {
-        node_.router().set_options(service, overrides, router::router_actor::unknown_service_mode::reject,
-                                   std::move(on_result));
-      });
+  auto pending = await_callback<result<void>>([this, &overrides, &target](auto on_result) {
+    node_.router().set_options(target, overrides, router::router_actor::unknown_service_mode::reject,
+                               std::move(on_result));
+  });
   const auto applied = co_await pending;
-  if (!applied) ctx.fail(applied.error());
+  if (!applied) co_return ctx.fail(applied.error());
+  record_action(target, "set the policy of " + target + " to " + std::string(to_string(*kind)));
 }
 
 }  // namespace troupe

@@ -3,9 +3,12 @@
 // loop.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include <troupe/admin.troupe.hpp>
 
@@ -58,6 +61,10 @@ class admin_service final : public admin::AdminService {
                        CancelPendingResults::Builder results) override;
   task<> retryPending(context& ctx, RetryPendingParams::Reader params,
                       RetryPendingResults::Builder results) override;
+  task<> topics(context& ctx, TopicsParams::Reader params, TopicsResults::Builder results) override;
+
+  // The dashboard's data (admin_status.cpp).
+  task<> status(context& ctx, StatusParams::Reader params, StatusResults::Builder results) override;
 
   // Canary releases (admin_canary.cpp).
   task<> canary(context& ctx, CanaryParams::Reader params, CanaryResults::Builder results) override;
@@ -70,15 +77,35 @@ class admin_service final : public admin::AdminService {
   /// Logs the call to the audit log, and returns whether the node allows fault injection. If the node does
   /// not, this function also fails the request with `failed_precondition`.
   bool check_faults_allowed(context& ctx, const char* method);
+  /// The store's own error message could quote an actor's key or state, so only operators may see it.
+  enum class store_error : bool { hidden, shown };
   /// Adds the virtual actor counters to `service_info`. Does nothing for a service without virtual actors.
-  void write_actor_totals(admin::ServiceInfo::Builder service_info) const;
+  void write_actor_totals(admin::ServiceInfo::Builder service_info, store_error detail) const;
   void write_calls(capnp::List<admin::RecentCall>::Builder list,
                    const std::vector<router::recent_call>& recent) const;
   /// Writes an audit log line that records who called `method` and from which address. `target` names what
   /// the call changes, if the method alone does not.
   void audit(context& ctx, std::string_view method, const std::string& target = {}) const;
+  /// Remembers a change that an operator has made, for `status`. `target` is the affected service, or empty
+  /// if the change affects the whole node. `description` must not contain user data, such as an actor's key.
+  void record_action(std::string target, std::string description);
+  /// Awaits `command`, which acts on a virtual actor of the service `target`. Then either fails the request
+  /// or records the action, which `verb` describes.
+  task<> finish_actor_command(context& ctx, task<result<void>> command, capnp::Text::Reader target,
+                              const char* verb);
+  void write_actions(admin::NodeStatus::Builder status) const;
+
+  struct operator_action {
+    std::uint64_t number = 0;
+    time_point time{};
+    std::string service, description;
+  };
+  static constexpr std::size_t max_actions = 16;
 
   managed_node& node_;
+  std::deque<operator_action> actions_;  // oldest first
+  /// The cores and bytes of memory that the process may use. They are read once, when first needed.
+  std::optional<std::pair<std::size_t, std::uint64_t>> resource_limits_;
   /// Counts the open `watch` streams of each caller, keyed by the caller's name. Every stream holds a
   /// `shared_ptr` to its caller's value, so the `use_count` is the number of streams.
   std::map<std::string, std::weak_ptr<const bool>> watch_streams_by_caller_;

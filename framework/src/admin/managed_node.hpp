@@ -10,6 +10,7 @@
 
 #include <troupe/config/options.hpp>
 
+#include "admin/certificate_table.hpp"
 #include "api/node_telemetry.hpp"
 #include "membership/gossip_actor.hpp"
 #include "router/router_group.hpp"
@@ -65,6 +66,7 @@ class managed_node {
   std::shared_ptr<router::channel_impl> port;
   /// The readiness of the hosted services, and whether they are stuck.
   server::service_health_table health;
+  certificate_table certificates;
   /// The recent log lines of this node's handlers.
   const std::shared_ptr<call_log_buffer> call_logs = std::make_shared<call_log_buffer>();
   /// The application's custom metrics and spans.

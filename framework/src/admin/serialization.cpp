@@ -27,6 +27,20 @@ std::string name_of(node_id id, const std::vector<membership::member>& members) 
   return found == members.end() ? to_hex(id.value) : found->name;
 }
 
+void write_inputs(admin::ScoreInputs::Builder builder, const balancing::term_inputs& inputs) {
+  const auto micros = [](double seconds) { return static_cast<std::uint64_t>(std::max(seconds, 0.) * 1e6); };
+  builder.setMeasured(inputs.is_measured);
+  builder.setLatencyMicros(micros(inputs.latency));
+  builder.setSuccessRate(inputs.success_rate);
+  builder.setCostMicros(micros(inputs.cost));
+  builder.setMedianCostMicros(micros(inputs.median_cost));
+  builder.setRelativeCost(inputs.relative_cost);
+  builder.setLoad(inputs.load);
+  builder.setCapacity(inputs.capacity);
+  constexpr std::array distances{"same node", "same zone", "same region", "remote"};
+  builder.setDistance(distances.at(static_cast<std::size_t>(inputs.distance)));
+}
+
 void write_candidate(admin::Candidate::Builder builder, const balancing::candidate& candidate,
                      time_point now) {
   builder.setNode(candidate.name);
@@ -41,6 +55,7 @@ void write_candidate(admin::Candidate::Builder builder, const balancing::candida
   if (candidate.ejected_until > now && candidate.ejected_until != never)
     state += ", " + format_duration(candidate.ejected_until - now) + " remaining";
   builder.setState(state);
+  write_inputs(builder.initInputs(), candidate.inputs);
   write_terms(builder.initTerms(static_cast<capnp::uint>(candidate.terms.size())), candidate.terms);
 }
 
@@ -62,6 +77,10 @@ void write_attempt(admin::Attempt::Builder builder, const router::recent_call& c
   builder.setOutcomeDetail(describe_outcome(record));
   builder.setNextStep(call.next_step(index));
   builder.setSpan(to_hex(rpc::span_of(attempt.id, caller)));
+  builder.setHedgeReason(std::string(describe(attempt.hedge)));
+  builder.setQueueMicros(to_micros(attempt.time_at_replica.queued));
+  builder.setExecutionMicros(to_micros(attempt.time_at_replica.executing));
+  builder.setSuspendedMicros(to_micros(attempt.time_at_replica.suspended));
 }
 
 void write_method(admin::MethodTotals::Builder builder, const method_totals& totals,
@@ -179,6 +198,7 @@ void write_service(admin::ServiceInfo::Builder builder, const server::service_re
     callers[i].setService(report.callers[i].service);
     callers[i].setCompleted(report.callers[i].completed);
     callers[i].setFailed(report.callers[i].failed);
+    callers[i].setCancelled(report.callers[i].cancelled);
     callers[i].setTotalDurationMicros(to_micros(report.callers[i].total_duration));
   }
 }

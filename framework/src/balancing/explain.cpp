@@ -22,6 +22,19 @@ std::vector<term> terms_with_weights(const weights& term_weights, const term_val
   return terms;
 }
 
+term_inputs term_inputs_of(const replica_estimates& estimates, replica_index i) {
+  const score_inputs inputs = estimates.inputs(i);
+  return {.is_measured = !estimates.is_unmeasured(i),
+          .latency = estimates.latency(i),
+          .success_rate = estimates.success_rate(i),
+          .cost = inputs.cost,
+          .median_cost = inputs.costs.median,
+          .relative_cost = inputs.costs.relative(inputs.cost),
+          .load = inputs.load,
+          .capacity = inputs.capacity,
+          .distance = inputs.distance};
+}
+
 /// Returns the reason why replica `i` is currently excluded, or an empty string if it can be picked.
 std::string exclusion_reason_of(const replica_table& table, replica_index i,
                                 const outlier_detector& detector) {
@@ -61,6 +74,7 @@ std::vector<candidate> explain(const options& settings, const replica_table& tab
     entry.name = table.info(i).name;
     entry.address = table.info(i).address;
     entry.terms = terms_with_weights(settings.weight, values);
+    entry.inputs = term_inputs_of(estimates, i);
     entry.score = weighted_sum(settings.weight, values);
     entry.in_flight = stats.for_replica(i).local_in_flight;
     entry.recent_picks = shares.recent_picks(i, now_seconds);

@@ -227,6 +227,16 @@ std::vector<double> replica_set::pick_probabilities(policy& pick_policy, const p
   return probabilities;
 }
 
+std::string_view replica_set::ejection_reason(replica_index replica, time_point now) const {
+  if (has_flag(replica, health_flag::unresponsive)) return "no response to keepalive pings";
+  for (const auto group : stats_.groups()) {
+    const auto& detector = stats_.for_group(group).outliers();
+    if (detector.state_of(replica) == health::ejected && now < detector.ejected_until(replica))
+      return detector.ejection_reason(replica);
+  }
+  return {};
+}
+
 std::vector<candidate> replica_set::explain(std::uint32_t group, time_point now) const {
   return balancing::explain(*settings_, table_, stats_, shares_, group, now);
 }

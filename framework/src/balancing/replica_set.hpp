@@ -141,6 +141,9 @@ class replica_set {
   double hot_fraction(std::uint32_t group) const;
   /// Returns the total number of replica ejections, summed over all methods.
   std::uint64_t ejection_count() const { return stats_.ejection_count(); }
+  /// Returns the reason why the replica is ejected for any method or is unresponsive, or an empty string if
+  /// it is neither.
+  std::string_view ejection_reason(replica_index replica, time_point now) const;
   /// Returns the score and state of every replica, best first, for a call without an affinity key.
   std::vector<candidate> explain(std::uint32_t group, time_point now) const;
   /// Estimates each replica's probability of getting the next call by running the policy `samples` times. No

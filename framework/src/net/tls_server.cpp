@@ -65,6 +65,10 @@ result<tls_server_config> tls_server_config::read(const security::certificate_fi
   return config;
 }
 
+security::validity_period tls_server_config::validity() const {
+  return security::validity_of(*SSL_CTX_get0_certificate(context_.get()));
+}
+
 tls_server_session::tls_server_session(const tls_server_config& config)
     : context_(config.context_), session_(SSL_new(context_.get()), SSL_free), cluster_(config.cluster_) {
   auto* const input = BIO_new(BIO_s_mem());

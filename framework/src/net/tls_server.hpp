@@ -29,6 +29,8 @@ class tls_server_config {
 
   /// Returns true if the CA with this fingerprint is trusted. See `tls_server_session::trust_anchor`.
   bool trusts(const std::string& trust_anchor) const { return trust_anchors_.contains(trust_anchor); }
+  /// Returns the validity period of the server's own certificate.
+  security::validity_period validity() const;
 
  private:
   friend class tls_server_session;

@@ -19,18 +19,19 @@ std::int64_t seconds_until(std::int64_t unix_seconds) {
 
 }  // namespace
 
-certificate_watch::certificate_watch(net::event_loop& loop, tls_contexts& contexts, spdlog::logger& log,
+certificate_watch::certificate_watch(net::event_loop& loop, tls_contexts& contexts,
+                                     certificate_table& certificates, spdlog::logger& log,
                                      security::certificate_files files, const security::credentials& current)
     : loop_(loop),
       tls_(contexts),
+      certificates_(certificates),
       log_(log),
       files_(std::move(files)),
       principal_(current.subject),
-      not_before_(current.not_before),
-      not_after_(current.not_after),
       roots_(current.roots),
       files_version_(current.version),
       timer_(std::make_unique<net::timer>(loop, [this] { poll_files(); })) {
+  set_validity(current);
   loop_.post([this] {
     timer_->start();
     poll_files();
@@ -45,7 +46,12 @@ void certificate_watch::stop(std::function<void()> on_stopped) {
   });
 }
 
-std::int64_t certificate_watch::seconds_left() const { return seconds_until(not_after_); }
+std::int64_t certificate_watch::seconds_left() const { return seconds_until(validity_.not_after); }
+
+void certificate_watch::set_validity(const security::credentials& current) {
+  validity_ = {current.not_before, current.not_after};
+  certificates_.set("certificate", validity_);
+}
 
 void certificate_watch::poll_files() {
   // After a failed reload, try again even if the files are unchanged, because the new certificate's validity
@@ -78,13 +84,12 @@ void certificate_watch::reload() {
     log_.error("certificate reload failed, so this node keeps its current certificate for {}: {}",
                to_string(principal_), failure);
   if (!failure.empty()) return;
-  not_before_ = loaded->not_before;
-  not_after_ = loaded->not_after;
+  set_validity(*loaded);
   roots_ = loaded->roots;
   last_warning_ = 0;
   tls_.update([credentials = std::move(*loaded)](net::tls& tls) { tls.set_credentials(credentials); });
   log_.info("reloaded certificate {}, which expires in {} days", files_.certificate,
-            seconds_until(not_after_) / seconds_per_day);
+            seconds_left() / seconds_per_day);
 }
 
 bool certificate_watch::is_trusted_by_current_roots(security::credentials candidate) const {
@@ -94,8 +99,8 @@ bool certificate_watch::is_trusted_by_current_roots(security::credentials candid
 }
 
 void certificate_watch::warn_about_expiry() {
-  const auto remaining_seconds = seconds_until(not_after_);
-  if (remaining_seconds > (not_after_ - not_before_) / 3) return;
+  if (!validity_.needs_renewal(static_cast<std::int64_t>(runtime::wall_seconds()))) return;
+  const auto remaining_seconds = seconds_left();
   for (const auto days : warning_days) {
     if (remaining_seconds > days * seconds_per_day) continue;
     if (std::exchange(last_warning_, days + 1) == days + 1) return;

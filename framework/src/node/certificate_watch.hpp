@@ -10,6 +10,7 @@
 
 #include <troupe/detail/runtime/logger.hpp>
 
+#include "admin/certificate_table.hpp"
 #include "net/event_loop.hpp"
 #include "net/timer.hpp"
 #include "node/tls_contexts.hpp"
@@ -19,10 +20,11 @@ namespace troupe {
 
 class certificate_watch {
  public:
-  /// Starts polling `files` once a second. `current` is the certificate in use. `loop`, `contexts` and
-  /// `log` must outlive this object.
-  certificate_watch(net::event_loop& loop, tls_contexts& contexts, spdlog::logger& log,
-                    security::certificate_files files, const security::credentials& current);
+  /// Starts polling `files` once a second. `current` is the certificate in use. The watch keeps its entry
+  /// in `certificates` up to date. The first four arguments must outlive this object.
+  certificate_watch(net::event_loop& loop, tls_contexts& contexts, certificate_table& certificates,
+                    spdlog::logger& log, security::certificate_files files,
+                    const security::credentials& current);
 
   /// Returns the seconds until the certificate expires, or a negative number if it has expired. Must be
   /// called on the event loop.
@@ -37,16 +39,17 @@ class certificate_watch {
   /// Returns true if `candidate` is valid under the CA certificates that this node trusts now. Peers that
   /// have not been updated yet are assumed to trust the same CAs.
   bool is_trusted_by_current_roots(security::credentials candidate) const;
-  /// Logs once at 30, 7 and 1 days before expiry, and at expiry. Logs nothing before the last third of the
-  /// validity period, so that short-lived certificates do not cause constant warnings.
+  void set_validity(const security::credentials& current);
+  /// If the certificate needs renewal, logs once at 30, 7 and 1 days before expiry, and at expiry.
   void warn_about_expiry();
 
   net::event_loop& loop_;
   tls_contexts& tls_;
+  certificate_table& certificates_;
   spdlog::logger& log_;
   security::certificate_files files_;
   principal principal_;
-  std::int64_t not_before_, not_after_;
+  security::validity_period validity_;
   std::vector<security::certificate> roots_;
   std::string reload_error_;  // why the current files are unusable; empty if they are fine
   /// The threshold of the last expiry warning logged, in days before expiry, plus 1. It is 0 if no warning

@@ -184,8 +184,9 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   create_gossip(std::move(sockets->udp), std::move(*keys));
   create_server(std::move(sockets->tcp));
   if (*credentials)
-    certificate_watch_ = std::make_unique<certificate_watch>(
-        runtime_->loop(), *tls_, *shared->log, certificate_files_of(options.trust), **credentials);
+    certificate_watch_ =
+        std::make_unique<certificate_watch>(runtime_->loop(), *tls_, certificates, *shared->log,
+                                            certificate_files_of(options.trust), **credentials);
   start_actors();
   if (options.role == membership::role::member) host_admin_service();
   if (!ports.empty() || !options.gateway.otlp_endpoint.empty()) open_gateway(std::move(ports));

@@ -75,6 +75,8 @@ class connection_pool final : public net::connection::owner {
     /// Returns the attempts that are in flight on `node`, including open streams.
     virtual std::vector<attempt_id> attempts_on(node_id node) const = 0;
     virtual bool is_in_flight(attempt_id attempt, node_id node) const = 0;
+    /// Returns false if the connection to `node` currently needs no keepalive pings.
+    virtual bool needs_keepalive(node_id node) const = 0;
     /// The pool has switched to a new connection. `attempts` remain on the old connection, which can stay
     /// open for at most `time_left`.
     virtual void on_connection_replaced(const std::set<attempt_id>& attempts, duration time_left,

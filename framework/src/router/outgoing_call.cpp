@@ -102,6 +102,7 @@ call_ptr outgoing_call::clone() const {
   copy->policy = policy;
   copy->traits = traits;
   copy->is_reentrant = is_reentrant;
+  copy->is_poll = is_poll;
   copy->affinity = affinity;
   copy->pinned_node = pinned_node;
   copy->trace = trace;

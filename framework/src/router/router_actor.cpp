@@ -185,7 +185,8 @@ void router_actor::start_call(call_ptr call, time_point now) {
                          .bytes = words * sizeof(capnp::word),
                          .resumption = streams_.resume_reason(request),
                          .chain_age = chain_age_of(request, now),
-                         .origin = envelope.origin_hash()};
+                         .origin = envelope.origin_hash(),
+                         .is_poll = request.is_poll};
   if (!request.policy.empty()) core_.declare_policy(spec.service, request.policy);
   const auto previous_action_count = actions_.size();
   const auto id = core_.begin(spec, now, actions_);

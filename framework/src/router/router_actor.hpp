@@ -119,6 +119,7 @@ class router_actor final : public runtime::pinned_actor,
   void on_batch_end(time_point) override { end_batch(); }
   std::vector<attempt_id> attempts_on(node_id node) const override;
   bool is_in_flight(attempt_id attempt, node_id node) const override;
+  bool needs_keepalive(node_id node) const override { return core_.needs_keepalive(node); }
   void on_connection_replaced(const std::set<attempt_id>& attempts, duration time_left,
                               time_point now) override;
   void on_attempts_lost(node_id node, const std::set<attempt_id>& attempts, const std::string& reason,

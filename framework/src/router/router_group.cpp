@@ -44,9 +44,14 @@ void add_snapshot(service_snapshot& total, const service_snapshot& part) {
   merge_by(&service_snapshot::replica::name, total.replicas, part.replicas,
            [](auto& sum, const auto& replica) {
              sum.in_flight += replica.in_flight;
-             add_elements(sum.attempts, replica.attempts);
+             add_elements(sum.totals.attempts, replica.totals.attempts);
+             sum.totals.timed_responses += replica.totals.timed_responses;
+             sum.totals.network_time += replica.totals.network_time;
+             if (sum.ejection_reason.empty()) sum.ejection_reason = replica.ejection_reason;
            });
   total.ejections += part.ejections;
+  total.retried_calls += part.retried_calls;
+  total.throttled_calls += part.throttled_calls;
   total.calls_in_flight += part.calls_in_flight;
 }
 

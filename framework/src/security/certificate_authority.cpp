@@ -22,11 +22,6 @@ namespace {
 /// Certificates are backdated by this much to tolerate clock skew.
 constexpr std::int64_t backdate_seconds = 300;
 
-/// Both bounds are Unix time in seconds.
-struct validity_period {
-  std::int64_t not_before, not_after;
-};
-
 struct extension {
   int nid;
   const char* value;

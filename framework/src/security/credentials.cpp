@@ -146,6 +146,10 @@ result<principal> principal_of(const x509_st& cert) {
                      "is ambiguous"};
 }
 
+validity_period validity_of(const x509_st& cert) {
+  return {to_unix_seconds(X509_get0_notBefore(&cert)), expiry_of(cert)};
+}
+
 std::int64_t expiry_of(const x509_st& cert) { return to_unix_seconds(X509_get0_notAfter(&cert)); }
 
 std::string describe_verify_error(long verify_code) {

@@ -13,6 +13,8 @@
 #include <troupe/base/principal.hpp>
 #include <troupe/base/result.hpp>
 
+#include "security/validity_period.hpp"
+
 struct x509_st;      // OpenSSL's X509
 struct evp_pkey_st;  // OpenSSL's EVP_PKEY
 
@@ -74,6 +76,7 @@ result<principal> principal_of(const x509_st& cert);
 
 /// Returns the expiry of the certificate, as Unix time in seconds.
 std::int64_t expiry_of(const x509_st& cert);
+validity_period validity_of(const x509_st& cert);
 
 /// Converts an OpenSSL `X509_V_ERR_*` code into an error message.
 std::string describe_verify_error(long verify_code);

@@ -16,7 +16,8 @@ namespace troupe::server {
 struct caller_metrics {
   std::string service;  // Empty for calls that were not made by a service's handler.
   std::uint64_t completed = 0, failed = 0;
-  duration total_duration{0};  // From arrival to completion, summed over executed requests.
+  std::uint64_t cancelled = 0;  // Included in `failed`.
+  duration total_duration{0};   // From arrival to completion, summed over executed requests.
 };
 
 class caller_metrics_table {

@@ -100,6 +100,7 @@ void add_report(service_report& total, const service_report& part) {
   merge_by(&caller_metrics::service, total.callers, part.callers, [](auto& sum, const auto& caller) {
     sum.completed += caller.completed;
     sum.failed += caller.failed;
+    sum.cancelled += caller.cancelled;
     sum.total_duration += caller.total_duration;
   });
 }

@@ -42,6 +42,7 @@ void record_metrics(const incoming_request& request, hosted_service& service, co
   method.record_status(status);
   ++caller.completed;
   caller.failed += status != code::ok;
+  caller.cancelled += status == code::cancelled;
   if (!request.was_completed()) return;
   const auto elapsed = request.completed() - request.arrived();
   method.record_duration(elapsed);

@@ -1,15 +1,42 @@
 #include "virtual_actors/topic_actor.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <iterator>
+#include <list>
+#include <memory>
+#include <utility>
 
 #include <troupe/topics.troupe.hpp>
 
 #include "runtime/clock.hpp"
-#include "virtual_actors/topic_log.hpp"
+#include "virtual_actors/activation_manager.hpp"
 
 namespace troupe::virtual_actors {
 
 namespace {
+
+struct subscriber_position {
+  std::string name;
+  std::uint64_t cursor = 0;
+};
+using subscriber_list = std::list<subscriber_position>;
+
+/// Keeps a subscriber in its topic's list for as long as the stream's handler exists.
+class subscription {
+ public:
+  subscription(std::shared_ptr<subscriber_list> list, subscriber_position subscriber)
+      : list_(std::move(list)), entry_(list_->insert(list_->end(), std::move(subscriber))) {}
+  subscription(const subscription&) = delete;
+  subscription& operator=(const subscription&) = delete;
+  ~subscription() { list_->erase(entry_); }
+
+  std::uint64_t& cursor() { return entry_->cursor; }
+
+ private:
+  std::shared_ptr<subscriber_list> list_;
+  subscriber_list::iterator entry_;
+};
 
 class topic_actor final : public topics::TopicService {
  public:
@@ -34,9 +61,10 @@ class topic_actor final : public topics::TopicService {
     co_return;
   }
 
-  task<> subscribe(context&, SubscribeParams::Reader params, SubscribeResults::Builder,
+  task<> subscribe(context& ctx, SubscribeParams::Reader params, SubscribeResults::Builder,
                    sink<topics::Message> messages) const override {
-    auto cursor = params.getAfter();
+    subscription subscribed(subscribers_, {ctx.caller(), params.getAfter()});
+    auto& cursor = subscribed.cursor();
     if (const auto log = state_.snapshot(); cursor == 0)
       cursor = topic_log::start_cursor(*log, params.getFromOldest(), runtime::wall_micros());
     else
@@ -62,6 +90,18 @@ class topic_actor final : public topics::TopicService {
     }
   }
 
+  topic_report make_report(const std::string& name) const {
+    const auto log = state_.snapshot();
+    const auto now = runtime::wall_micros();
+    std::vector<subscriber_position> slowest(std::min(subscribers_->size(), topic_report::max_subscribers));
+    std::ranges::partial_sort_copy(*subscribers_, slowest, {}, &subscriber_position::cursor,
+                                   &subscriber_position::cursor);
+    topic_report report{name, log->getMessages().size(), subscribers_->size(), {}};
+    for (const auto& subscriber : slowest)
+      report.subscribers.push_back({subscriber.name, topic_log::lag_of(*log, subscriber.cursor, now)});
+    return report;
+  }
+
  private:
   /// Throws `application_error` if the subscriber may have missed a message.
   std::optional<topics::Message::Reader> message_after(State::Reader log, std::uint64_t cursor) const {
@@ -82,6 +122,7 @@ class topic_actor final : public topics::TopicService {
 
   state<State> state_;
   topic_options options_;
+  const std::shared_ptr<subscriber_list> subscribers_ = std::make_shared<subscriber_list>();
 };
 
 }  // namespace
@@ -91,6 +132,32 @@ const interface_descriptor& topic_interface() { return topic_actor::descriptor()
 result<actor_class> make_topic_class(const topic_options& options) {
   if (const auto valid = topic_log::validate(options); !valid) return valid.error();
   return actor_class::of<topic_actor>(options);
+}
+
+void topic_ranking::merge(topic_ranking other, std::size_t limit) {
+  total += other.total;
+  std::ranges::move(other.topics, std::back_inserter(topics));
+  std::ranges::stable_sort(topics, std::greater(), [](const topic_report& topic) {
+    return std::pair(topic.subscribers.empty() ? 0 : topic.subscribers.front().lag.messages,
+                     topic.subscriber_count);
+  });
+  if (topics.size() > limit) topics.resize(limit);
+}
+
+task<topic_ranking> rank_topics(const activation_manager& manager, std::size_t limit) {
+  topic_ranking ranking;
+  for (sharding::shard shard = 0; shard < manager.runtime().shards; ++shard) {
+    if (!manager.table().has_any(shard)) continue;
+    topic_ranking in_shard;
+    for (const auto& actor : manager.table().list_shard(shard))
+      if (const auto* const topic = dynamic_cast<const topic_actor*>(actor->object());
+          topic != nullptr && actor->is_active())
+        in_shard.topics.push_back(topic->make_report(actor->key().text));
+    in_shard.total = in_shard.topics.size();
+    ranking.merge(std::move(in_shard), limit);
+    co_await await_callback<bool>([](auto resume) { resume(true); });
+  }
+  co_return ranking;
 }
 
 }  // namespace troupe::virtual_actors

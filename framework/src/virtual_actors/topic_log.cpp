@@ -33,6 +33,18 @@ void copy_retained(reader log, builder next, std::uint32_t added, std::size_t ad
   for (auto i = first; i < messages.size(); ++i) retained.setWithCaveats(i - first, messages[i]);
 }
 
+/// Returns the index of the first message after `cursor`, or the number of messages. Uses binary search.
+unsigned first_index_after(reader log, std::uint64_t cursor) {
+  const auto messages = log.getMessages();
+  unsigned first = 0;
+  for (auto end = messages.size(); first < end;)
+    if (const auto middle = first + (end - first) / 2; messages[middle].getPosition() <= cursor)
+      first = middle + 1;
+    else
+      end = middle;
+  return first;
+}
+
 error out_of_range_error(const std::string& cause) {
   return {code::out_of_range, cause +
                                   "; subscribe again without a position, and reload any state that you "
@@ -104,16 +116,18 @@ result<std::optional<topics::Message::Reader>> next_message(reader log, std::uin
   if (cursor >= log.getCreatedMicros() && cursor < log.getDroppedPosition())
     return out_of_range_error("the subscriber has missed messages that are no longer retained");
   const auto messages = log.getMessages();
-  unsigned following = 0;  // the index of the first message after `cursor`, found by binary search
-  for (auto end = messages.size(); following < end;)
-    if (const auto middle = following + (end - following) / 2; messages[middle].getPosition() <= cursor)
-      following = middle + 1;
-    else
-      end = middle;
+  const auto following = first_index_after(log, cursor);
   if (cursor != (following > 0 ? messages[following - 1].getPosition() : log.getDroppedPosition()))
     return out_of_range_error("the topic has no position " + std::to_string(cursor) +
                               "; it may have been deleted, or its store may have lost data");
   return following < messages.size() ? next(messages[following]) : next();
+}
+
+subscriber_lag lag_of(reader log, std::uint64_t cursor, std::uint64_t now) {
+  const auto messages = log.getMessages();
+  const auto following = first_index_after(log, cursor);
+  if (following == messages.size()) return {};
+  return {messages.size() - following, now - std::min(messages[following].getPublishedMicros(), now)};
 }
 
 }  // namespace troupe::topic_log

@@ -35,4 +35,11 @@ std::uint64_t start_cursor(reader log, bool from_oldest, std::uint64_t now);
 result<std::optional<topics::Message::Reader>> next_message(reader log, std::uint64_t cursor,
                                                             std::uint64_t now, const topic_options& options);
 
+/// How far a subscriber is behind the newest message.
+struct subscriber_lag {
+  std::uint32_t messages = 0;  // the retained messages after the subscriber's cursor
+  std::uint64_t micros = 0;    // the age of the oldest of them, or 0 if there are no such messages
+};
+subscriber_lag lag_of(reader log, std::uint64_t cursor, std::uint64_t now);
+
 }  // namespace troupe::topic_log

@@ -102,7 +102,7 @@ TEST_CASE("a redirected call is resent immediately at no budget cost and cannot 
     fixture.respond(second.attempt, code::ok, &normal_load);
     REQUIRE(fixture.finished_count() == 1);
     CHECK(fixture.core.history(call)[0].outcome == attempt_outcome::redirected);
-    for (const recent_call* recorded : fixture.core.recent().list("", 100))
+    for (const recent_call* recorded : fixture.core.recent().list({}, 100))
       CHECK(recorded->record_reason != recent_call::reason::retried);
   }
   SUBCASE("the redirect does not count against max_attempts") {

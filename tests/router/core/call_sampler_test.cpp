@@ -95,6 +95,52 @@ TEST_CASE("the record of a call distinguishes a hedge from a retry") {
   CHECK(recorded.next_step(0) == "hedged on another replica while waiting for a response");
   CHECK(describe_outcome(recorded.attempts()[0].record) ==
         "no response: cancelled: another attempt responded first");
+  CHECK(recorded.attempts()[0].hedge == hedge_reason::none);
+  CHECK(recorded.attempts()[1].hedge == hedge_reason::stalled);
+  CHECK(recorded.was_retried);
+}
+
+TEST_CASE("the time that a replica reports for an attempt is recorded, and the rest counts as network time") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  const auto call = fixture.start_call();
+  const auto attempt = fixture.last<send_attempt>().attempt;
+  fixture.advance(10ms);
+  const rpc::load_report load{.spent = {.queued = 1ms, .executing = 2ms, .suspended = 3ms}};
+  fixture.respond(attempt, code::not_found, &load);
+  CHECK(recorded_call(fixture, call).attempts()[0].time_at_replica.queued == 1ms);
+  const auto totals = fixture.core.snapshot_metrics(fixture.now).at(0).replicas.at(0).totals;
+  CHECK(totals.timed_responses == 1);
+  CHECK(totals.network_time == 4ms);
+}
+
+TEST_CASE("the recorded calls can be filtered for failed and for retried ones") {
+  router_fixture fixture;
+  fixture.connect_nodes(2);
+  const auto failed = fixture.start_call();
+  fixture.respond(fixture.last<send_attempt>().attempt, code::not_found);
+  const auto retried = fixture.start_call();
+  fixture.reject(fixture.last<send_attempt>().attempt, code::unavailable, "restarting");
+  fixture.respond(fixture.last<send_attempt>().attempt);
+  const auto only_match = [&](const call_filter& filter) {
+    const auto matches = fixture.core.recent().list(filter, 10);
+    REQUIRE(matches.size() == 1);
+    return matches[0]->id;
+  };
+  CHECK(only_match({.failed_only = true}) == failed);
+  CHECK(only_match({.retried_only = true}) == retried);
+  CHECK(fixture.core.snapshot_metrics(fixture.now).at(0).retried_calls == 1);
+}
+
+TEST_CASE("a poll of the dashboard appears neither among the recorded calls nor in the metrics") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  auto spec = fixture.spec(rpc::idempotency::none, 500ms);
+  spec.is_poll = true;
+  (void)fixture.core.begin(spec, fixture.now, fixture.out);
+  fixture.respond(fixture.last<send_attempt>().attempt, code::internal);
+  CHECK(fixture.core.recent().list({}, 10).empty());
+  CHECK(fixture.core.snapshot_metrics(fixture.now).empty());
 }
 
 TEST_CASE("error responses and slow calls are always recorded and other calls are sampled at one in 64") {
@@ -170,4 +216,22 @@ TEST_CASE("a call is recorded under the first reason that applies") {
   CHECK(reason_for({}) == reason::failed);
   call.sampled = true;
   CHECK(reason_for(call.attempt(1)) == reason::sampled);
+}
+
+TEST_CASE("a connection that serves only polls needs keepalive pings only while a poll is in flight") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  const auto node = node_number(1);
+  CHECK(fixture.core.needs_keepalive(node));
+  auto poll = fixture.spec(rpc::idempotency::none, 500ms);
+  poll.is_poll = true;
+  poll.pinned_node = node;
+  (void)fixture.core.begin(poll, fixture.now, fixture.out);
+  CHECK(fixture.core.needs_keepalive(node));
+  fixture.respond(fixture.last<send_attempt>().attempt);
+  CHECK_FALSE(fixture.core.needs_keepalive(node));
+  // Once the node's replica can be picked, the router must notice if it freezes.
+  (void)fixture.start_call();
+  fixture.respond(fixture.last<send_attempt>().attempt);
+  CHECK(fixture.core.needs_keepalive(node));
 }

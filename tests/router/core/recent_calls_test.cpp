@@ -26,12 +26,12 @@ TEST_CASE("recorded calls are limited per reason and listed newest first") {
     fixture.out.clear();
   }
   CHECK(fixture.core.recent().find(failed) != nullptr);
-  const auto listed = fixture.core.recent().list("test.Echo", 5000);
+  const auto listed = fixture.core.recent().list({"test.Echo"}, 5000);
   CHECK(listed.size() == recent_calls::max_per_reason + 1);
   CHECK(listed.front()->id == last);
   CHECK(listed.back()->id == failed);
-  CHECK(fixture.core.recent().list("", 3).size() == 3);
-  CHECK(fixture.core.recent().list("test.Nothing", 3).empty());
+  CHECK(fixture.core.recent().list({}, 3).size() == 3);
+  CHECK(fixture.core.recent().list({"test.Nothing"}, 3).empty());
 }
 
 TEST_CASE("the pick reason names the policy and the number of candidates") {

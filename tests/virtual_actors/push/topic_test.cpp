@@ -6,6 +6,8 @@
 
 #include <doctest/doctest.h>
 
+#include <troupe/admin.troupe.hpp>
+
 #include "match.hpp"
 
 namespace push {
@@ -266,6 +268,31 @@ TEST_CASE("200 subscribers see every message once and in order while owners are 
         sim.check(next_text(messages) == std::to_string(i), "each message arrives once and in order");
       sim.check(next_text(messages) == "end", "no message follows twice");
     }
+  });
+}
+
+TEST_CASE("the admin service lists the subscribers of a topic with their lag, until they leave") {
+  simulate_topics(1, [](simulation& sim) {
+    const auto topics = host_topics(sim, {.max_bytes = 4u << 20});
+    const auto list_topics = [&] { return sim.client<troupe::admin::Admin>().topics().wait(); };
+    {
+      const auto stalled = topics.subscribe("news").wait();
+      (void)topics.publish("weather", "rain").wait();
+      for (int i = 0; i < 10; ++i) publish(topics, std::string(100'000, 'x'));
+      const auto current = topics.subscribe("news").wait();
+      sim.wait(3s);
+      const auto listed = list_topics();
+      REQUIRE(listed->getTotal() == 2);
+      const auto news = listed->getTopics()[0];
+      CHECK(news.getMessages() == 10);
+      REQUIRE(news.getSubscriberCount() == 2);
+      CHECK(news.getSubscribers()[0].getLagMessages() == 7);  // the initial flow-control window holds three
+      CHECK(news.getSubscribers()[0].getLagMicros() >= 3'000'000);
+      CHECK(news.getSubscribers()[1].getLagMessages() == 0);
+    }
+    sim.wait(1s);
+    const auto listed = list_topics();
+    CHECK(listed->getTopics()[0].getSubscriberCount() == 0);
   });
 }
 

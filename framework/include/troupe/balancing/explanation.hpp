@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/balancing/replica.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
 
@@ -16,6 +17,19 @@ struct term {
   std::string_view name;  // refers to a string with static storage duration
   double value = 0;       // in [0, 1]
   double weight = 0;
+};
+
+/// The estimates from which a replica's terms are computed. score.hpp has the formulas. Times are in seconds.
+struct term_inputs {
+  bool is_measured = false;  // false if the replica has not responded yet, so that the rest are assumptions
+  double latency = 0;        // the expected latency of a call that succeeds
+  double success_rate = 1;   // in [0, 1]
+  double cost = 0;           // the expected time until a call succeeds, including failed attempts
+  double median_cost = 0;    // over all replicas
+  double relative_cost = 1;  // see `cost_scale::relative`
+  double load = 0;           // requests from all callers that are queued or running at the replica
+  double capacity = 1;       // requests that the replica can serve at once
+  balancing::distance distance = balancing::distance::same_zone;
 };
 
 /// The state of one replica as the next pick would see it.
@@ -35,6 +49,7 @@ struct candidate {
   std::uint32_t weight = 0;  // the static weight that the replica's node advertises
   std::string version;       // the version label of the replica's node; may be empty
   double recent_picks = 0;   // the decaying count of picks from which `share` is computed
+  term_inputs inputs;
 };
 
 /// A version that receives a fixed percentage of a service's calls.

@@ -41,6 +41,10 @@ class keep_alive {
     ping_sent_ = never;
     is_unresponsive_ = false;
   }
+  /// Restarts the wait before the next ping. Does nothing if a ping is awaiting its response.
+  void postpone_ping(time_point now) {
+    if (ping_sent_ == never) last_received_ = now;
+  }
   bool is_unresponsive() const { return is_unresponsive_; }
 
   /// Returns the connection's status at `now`. The caller must send a ping on `send_ping`, and should close

@@ -55,6 +55,7 @@ std::size_t begin_attempt(call_state& call, const balancing::picked_replica& pic
 void end_attempt(call_state& call, std::size_t attempt, balancing::outcome outcome,
                  const rpc::load_report* load, service_state& service, time_point now) {
   call.close_attempt(attempt, now);
+  if (load != nullptr) call.states[attempt].time_at_replica = load->spent;
   const balancing::picked_replica& picked = call.states[attempt].picked;
   balancing::attempt_result report;
   report.group = call.group();

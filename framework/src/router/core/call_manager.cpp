@@ -82,13 +82,17 @@ call_id call_manager::begin(const call_spec& spec, time_point now, actions& out)
   ++service.calls_in_flight;
   ++service.parked_calls;  // every call counts as parked (waiting for a replica) until its first attempt
   if (spec.pinned_node) {
-    if (node_state* node = peers_.find(spec.pinned_node)) peers_.subsets().connect_on_demand(*node, now, out);
+    if (node_state* node = peers_.find(spec.pinned_node)) {
+      node->is_polled |= spec.is_poll;
+      peers_.subsets().connect_on_demand(*node, now, out);
+    }
   } else if (service.usage == service_state::use::never_called) {
     peers_.subsets().activate(spec.service, out);
   }
   if (!call->is_pinned() && service.throttle_for(spec).should_reject(spec.traits.criticality_or_normal(),
                                                                      spec.shedding_priority, now)) {
     ++counters_.throttled;
+    service.metrics.record_throttled_call();
     call->advice = rpc::retry_advice::do_not_retry;
     finish_call(*call, {}, throttled_error(view_of(*call, now)), now, out);
     return id;
@@ -225,6 +229,7 @@ void call_manager::try_stall_hedge(call_state& call, time_point now, actions& ou
   if (!planned.replica) return arm_timer(call);
   ++counters_.stall_hedges;
   launch(call, *planned.replica, now, out);
+  call.states.back().hedge = hedge_reason::stalled;
 }
 
 void call_manager::try_hedge(call_state& call, time_point now, actions& out) {
@@ -233,6 +238,7 @@ void call_manager::try_hedge(call_state& call, time_point now, actions& out) {
   if (!planned.replica) return arm_timer(call);
   ++counters_.hedges;
   launch(call, *planned.replica, now, out);
+  call.states.back().hedge = hedge_reason::slow;
 }
 
 void call_manager::hedge_attempts_on(node_id node, time_point now, actions& out) {
@@ -380,6 +386,17 @@ void call_manager::cancel(call_id id, time_point now, actions& out) {
     finish_call(*call, {}, cancelled_error(view_of(*call, now)), now, out);
 }
 
+void call_manager::record_finished_call(const call_state& call, attempt_id winner, const error& failure,
+                                        time_point now) {
+  service_state& service = service_of(call);
+  auto reason = reason_to_record(call, winner, failure.code, service, now);
+  if (!reason && recent_.is_tapped(service.name, call.spec.method_name, now - call.started, now))
+    reason = recent_call::reason::tapped;
+  if (reason) record_call(recent_, *reason, call, winner, failure, service, peers_.nodes(), now);
+  service.metrics.record_call(call, winner ? call.records[call_state::index_of(winner)].code : failure.code,
+                              now);
+}
+
 void call_manager::finish_call(call_state& call, attempt_id winner, error failure, time_point now,
                                actions& out) {
   service_state& service = service_of(call);
@@ -395,12 +412,7 @@ void call_manager::finish_call(call_state& call, attempt_id winner, error failur
   if (call.phase == phase::parked) unpark(call);
   --service.calls_in_flight;
   wheel_.disarm(call_slab::slot_of(call.id));
-  auto reason = reason_to_record(call, winner, failure.code, service, now);
-  if (!reason && recent_.is_tapped(service.name, call.spec.method_name, now - call.started, now))
-    reason = recent_call::reason::tapped;
-  if (reason) record_call(recent_, *reason, call, winner, failure, service, peers_.nodes(), now);
-  service.metrics.record_call(call, winner ? call.records[call_state::index_of(winner)].code : failure.code,
-                              now);
+  if (!call.spec.is_poll) record_finished_call(call, winner, failure, now);
   slab_.release(call);
   auto& finished = std::get<finish>(out.emplace_back(std::in_place_type<finish>));
   finished.call = call.id;

@@ -135,6 +135,8 @@ class call_manager {
   void expire(call_state& call, time_point now, actions& out);
   /// Ends the call: cancels its in-flight attempts, frees its state and appends a `finish` action to `out`.
   void finish_call(call_state& call, attempt_id winner, error failure, time_point now, actions& out);
+  /// Adds the call to its service's metrics and, if it is of interest, to the log of recent calls.
+  void record_finished_call(const call_state& call, attempt_id winner, const error& failure, time_point now);
 
   // --- Hedging ----------------------------------------------------------------------------------------
   /// Handles a call whose attempts have gone unusually long without a response. Sends another attempt (a

@@ -26,6 +26,8 @@ void record_attempt(recorded_attempt& entry, const call_state& call, std::size_t
       const auto term = static_cast<balancing::score_term>(i);
       entry.terms.push_back({to_string(term), (*state.terms)[i], weight_of(service.balancing.weight, term)});
     }
+  entry.time_at_replica = state.time_at_replica;
+  entry.hedge = state.hedge;
   entry.candidates = state.picked.candidates;
   entry.runner_up_score =
       std::isfinite(state.picked.runner_up_score) ? static_cast<double>(state.picked.runner_up_score) : 0;
@@ -43,7 +45,7 @@ std::optional<recent_call::reason> reason_to_record(const call_state& call, atte
                                                     code failure_code, const service_state& service,
                                                     time_point now) {
   if (!winner && failure_code != code::cancelled) return recent_call::reason::failed;
-  if (call.records.size() > (call.redirected ? 2u : 1u)) return recent_call::reason::retried;
+  if (call.was_retried()) return recent_call::reason::retried;
   if (winner && call.records.back().code != code::ok) return recent_call::reason::error_response;
   if (!call.spec.resumption.empty()) return recent_call::reason::resumed;
   const duration p99 = service.replicas.p99_round_trip(call.group());
@@ -73,6 +75,7 @@ void record_call(recent_calls& recent, recent_call::reason reason, const call_st
   entry.timeout = call.spec.deadline - call.started;
   entry.code = winner ? call.records[call_state::index_of(winner)].code : failure.code;
   entry.message = failure.message;
+  entry.was_retried = call.was_retried();
   entry.resumption = call.spec.resumption;
   entry.attempt_count = call.records.size();
   if (entry.attempt_storage.size() < entry.attempt_count) entry.attempt_storage.resize(entry.attempt_count);

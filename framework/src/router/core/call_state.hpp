@@ -14,6 +14,7 @@
 #include <troupe/base/hash.hpp>
 #include <troupe/detail/base/method_set.hpp>
 #include <troupe/router/core/call.hpp>
+#include <troupe/router/core/recent_calls.hpp>
 #include <troupe/router/retry/options.hpp>
 
 #include "balancing/replica_set.hpp"
@@ -36,6 +37,8 @@ struct attempt_state {
   /// True if the attempt does not count against `max_attempts`, because the replica was temporarily
   /// unavailable or lacked the method.
   bool exempt = false;
+  hedge_reason hedge = hedge_reason::none;
+  rpc::time_spent time_at_replica{};  // as reported in the response
 };
 
 struct call_state {
@@ -89,6 +92,8 @@ struct call_state {
     return records[index].outcome != retry::attempt_outcome::never_sent &&
            records[index].outcome != retry::attempt_outcome::redirected && !states[index].exempt;
   }
+  /// Returns true if the call was retried or hedged. A redirect is routine, and does not count.
+  bool was_retried() const { return records.size() > (redirected ? 2u : 1u); }
   /// The number of attempts that count against `max_attempts`.
   std::uint32_t counted_attempts() const;
   /// The number of attempts whose connection broke while they were in flight. Two or more suggest that this

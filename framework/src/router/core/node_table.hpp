@@ -64,6 +64,7 @@ struct node_state {
   router::probe_support probe_support = router::probe_support::supported;
   bool suspected = false;
   bool degraded = false;
+  bool is_polled = false;  // the dashboard of this router's node polls the node every few seconds
   time_point up_since{};
   time_point redial_at = never;
   std::uint32_t failed_dials = 0;  // consecutive failures; determines the reconnect backoff

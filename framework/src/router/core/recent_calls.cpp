@@ -41,6 +41,18 @@ std::string recent_call::next_step(std::size_t attempt) const {
   return describe_next_step(attempt_storage[attempt].record, next, idempotency);
 }
 
+std::string_view describe(hedge_reason reason) {
+  switch (reason) {
+    case hedge_reason::none:
+      break;
+    case hedge_reason::slow:
+      return "the call had taken longer than the method's p95 latency";
+    case hedge_reason::stalled:
+      return "the replica of an earlier attempt seemed to be stuck";
+  }
+  return "";
+}
+
 std::string_view to_string(recent_call::reason value) {
   switch (value) {
     case recent_call::reason::failed:
@@ -101,8 +113,11 @@ const recent_call* recent_calls::find(call_id call) const {
   return found.empty() ? nullptr : found.front();
 }
 
-std::vector<const recent_call*> recent_calls::list(std::string_view service, std::size_t limit) const {
-  auto found = collect([&](const recent_call& entry) { return service.empty() || entry.service == service; });
+std::vector<const recent_call*> recent_calls::list(const call_filter& filter, std::size_t limit) const {
+  auto found = collect([&](const recent_call& entry) {
+    return (filter.service.empty() || entry.service == filter.service) &&
+           (!filter.failed_only || entry.code != code::ok) && (!filter.retried_only || entry.was_retried);
+  });
   std::reverse(found.begin(), found.end());
   if (found.size() > limit) found.resize(limit);
   return found;

@@ -84,6 +84,9 @@ class router_core {
   /// idempotent calls in flight on it are hedged immediately.
   void on_keepalive_timeout(node_id node, time_point now, actions& out);
 
+  /// Returns false if the connection to the node serves only the dashboard's polls, and none is in flight. No
+  /// call would benefit from pings then, and they would outnumber the polls by up to 20 to 1.
+  bool needs_keepalive(node_id node) const;
   /// Returns the attempts in flight on the node. O(calls).
   std::vector<attempt_id> attempts_on(node_id node) const { return calls_.attempts_on(node); }
   bool is_in_flight(attempt_id attempt, node_id node) const { return calls_.is_in_flight(attempt, node); }

@@ -217,6 +217,8 @@ std::vector<service_snapshot> service_table::snapshot_metrics(time_point now) co
     auto& snapshot = snapshots.emplace_back();
     snapshot.service = state->name;
     snapshot.methods = state->metrics.methods();
+    snapshot.retried_calls = state->metrics.retried_calls();
+    snapshot.throttled_calls = state->metrics.throttled_calls();
     snapshot.calls_in_flight = state->calls_in_flight;
     snapshot.retry_budget = state->budget->balance(now);
     const auto& replicas = state->replicas;
@@ -224,7 +226,8 @@ std::vector<service_snapshot> service_table::snapshot_metrics(time_point now) co
     for (balancing::replica_index i = 0; i < replicas.size(); ++i)
       if (!replicas.has_flag(i, balancing::health_flag::absent))
         snapshot.replicas.push_back({replicas.info(i).name, replicas.local_in_flight(i),
-                                     state->metrics.attempts_at(i, replicas.generation_of(i))});
+                                     state->metrics.totals_of(i, replicas.generation_of(i)),
+                                     std::string(replicas.ejection_reason(i, now))});
   }
   return snapshots;
 }

@@ -115,13 +115,13 @@ families client_families(const std::vector<router::service_snapshot>& services) 
     for (const auto& replica : service.replicas) {
       const ClientMetric::Label replica_label{"replica", replica.name};
       add(attempts_in_flight, {service_label, replica_label}, replica.in_flight);
-      for (std::size_t i = 0; i < replica.attempts.size(); ++i)
-        if (replica.attempts[i] > 0)
+      for (std::size_t i = 0; i < replica.totals.attempts.size(); ++i)
+        if (replica.totals.attempts[i] > 0)
           add(attempts,
               {service_label,
                replica_label,
                {"outcome", std::string(to_string(static_cast<retry::attempt_outcome>(i)))}},
-              replica.attempts[i]);
+              replica.totals.attempts[i]);
     }
     add(calls_in_flight, {service_label}, service.calls_in_flight);
     add(budget, {service_label}, service.retry_budget);

@@ -68,6 +68,9 @@ class outgoing_call final : public runtime::completed_call {
   [[no_unique_address]] method_id method_ids;
   /// True if the target service is waiting for this call and should admit it anyway.
   bool is_reentrant = false;
+  /// True for the dashboard's periodic polls. They stay out of the service's metrics and the log of recent
+  /// calls, where they would displace the application's calls. See also `router_core::needs_keepalive`.
+  bool is_poll = false;
   /// Set by the router, which may receive the cancellation before it receives the call.
   bool is_cancelled = false;
   /// Set by `finish` to unblock `wait`.

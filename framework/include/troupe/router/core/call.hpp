@@ -45,6 +45,7 @@ struct call_spec {
   /// If this call is made while handling another call, a hash that identifies the client that started the
   /// chain of calls. Client-side throttling treats each such client separately.
   std::uint64_t origin = 0;
+  bool is_poll = false;  // see `outgoing_call::is_poll`
 };
 
 /// One attempt in a call's history, as shown in errors and by `troupe explain`.

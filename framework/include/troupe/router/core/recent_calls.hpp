@@ -25,6 +25,15 @@
 
 namespace troupe::router {
 
+/// The reason why an attempt was sent while another attempt of the same call was in flight.
+enum class hedge_reason : std::uint8_t {
+  none,     // the attempt is not a hedge
+  slow,     // the method has hedging enabled, and the call exceeded the method's p95 latency
+  stalled,  // the replica of an earlier attempt seemed to be stuck
+};
+/// Returns a sentence that explains `reason`, or an empty string for `none`.
+std::string_view describe(hedge_reason reason);
+
 /// One attempt of a recorded call, with the load balancer's data at the time of the pick.
 struct recorded_attempt {
   attempt_id id;
@@ -34,8 +43,10 @@ struct recorded_attempt {
   /// The terms that made up the replica's load-balancing score when the replica was picked. Empty for a first
   /// attempt, unless the call's trace was sampled.
   std::vector<balancing::term> terms;
-  std::uint32_t candidates = 0;  // number of replicas compared; 0 if unknown
-  double runner_up_score = 0;    // the second-best score; 0 if there was none
+  std::uint32_t candidates = 0;     // number of replicas compared; 0 if unknown
+  double runner_up_score = 0;       // the second-best score; 0 if there was none
+  rpc::time_spent time_at_replica;  // as reported in the response; zero without one
+  hedge_reason hedge = hedge_reason::none;
 };
 
 struct recent_call {
@@ -59,6 +70,7 @@ struct recent_call {
   std::string message;           // the error message; a handler's message is shortened and escaped
   std::string resumption;        // describes the stream that this call resumed; empty if there was none
   reason record_reason = reason::sampled;
+  bool was_retried = false;    // true if the call was retried or hedged; a redirect does not count
   std::uint64_t sequence = 0;  // increases in the order in which calls end
 
   std::span<const recorded_attempt> attempts() const { return {attempt_storage.data(), attempt_count}; }
@@ -84,6 +96,13 @@ struct tap {
   auto operator<=>(const tap&) const = default;
 };
 
+/// Selects recorded calls. The default selects all of them.
+struct call_filter {
+  std::string service;  // an empty string matches all services
+  bool failed_only = false;
+  bool retried_only = false;
+};
+
 /// The log of recent calls. Not thread-safe. The entries that queries return may be overwritten by the next
 /// `add`.
 class recent_calls {
@@ -101,8 +120,8 @@ class recent_calls {
   }
   /// Returns null if the call was not recorded or has been evicted.
   const recent_call* find(call_id call) const;
-  /// Returns up to `limit` calls to `service`, newest first. An empty `service` matches all services.
-  std::vector<const recent_call*> list(std::string_view service, std::size_t limit) const;
+  /// Returns up to `limit` calls that match `filter`, newest first.
+  std::vector<const recent_call*> list(const call_filter& filter, std::size_t limit) const;
   /// Returns the calls that belong to `trace`, in the order in which they ended.
   std::vector<const recent_call*> find_by_trace(const rpc::trace_context& trace) const;
   /// Returns up to `limit` calls whose `sequence` is greater than `after_sequence`, in the order in which
