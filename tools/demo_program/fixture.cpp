@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <local_cluster/cluster_file.hpp>
 #include <local_cluster/readiness.hpp>
+#include <local_cluster/secrets.hpp>
 #include <utility>
 
 #include <troupe/admin.troupe.hpp>
@@ -102,6 +103,11 @@ void fixture::start_load(const settings& config) {
         front.recordClick(clicked_paths[number % clicked_paths.size()])
             .then(load::report_outcome(std::move(on_done)));
       });
+}
+
+std::string fixture::dashboard_url() const {
+  return "http://" + to_string(*observer_.gateway_address()) +
+         "/#token=" + local::operator_token(cluster_->directory());
 }
 
 std::optional<node_id> fixture::id_of(const std::string& node) const {

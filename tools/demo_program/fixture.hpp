@@ -67,8 +67,8 @@ class fixture {
   /// Starts or restarts the demo's load: search queries, `recordClick` calls, and a stream from
   /// `feed.Ticker`.
   void start_load(const settings& config);
-  /// Returns the URL of the cluster's dashboard.
-  std::string dashboard_url() const { return "http://" + to_string(*observer_.gateway_address()); }
+  /// Returns the URL of the cluster's dashboard, which includes the operator's token.
+  std::string dashboard_url() const;
 
  private:
   fixture(local::local_cluster cluster, node observer, std::filesystem::path directory);

@@ -9,7 +9,6 @@
 #include <cstdio>
 #include <filesystem>
 #include <local_cluster/readiness.hpp>
-#include <local_cluster/secrets.hpp>
 #include <memory>
 
 #include <CLI/CLI.hpp>
@@ -33,8 +32,6 @@ void run_until_interrupted(troupe::demo::fixture& env, const troupe::demo::setti
   env.start_load(config);
   print_heading("the cluster and its load keep running; the dashboard is at " + env.dashboard_url() +
                 "; press Ctrl+C to stop");
-  print_heading("operator token, for the dashboard's actions and Calls view: " +
-                troupe::local::operator_token(env.cluster().directory()));
   const troupe::until_interrupted running(troupe::duration::max());
   while (running.should_continue()) running.pause(std::chrono::seconds(1));
 }
@@ -97,8 +94,9 @@ int main(int argc, char** argv) {
   demo::results report;
   report.processes = env.cluster().nodes().size();
   print_heading(std::to_string(report.processes) +
-                " processes are ready; starting a steady load of queries and clicks. Dashboard: " +
-                env.dashboard_url() + " (this gateway exposes all methods)");
+                " processes are ready; starting a steady load of queries and clicks");
+  print_heading("watch the cluster in its dashboard: " + env.dashboard_url());
+  if (!keep_running) print_heading("to explore the dashboard after the demo, pass --keep-running");
   const auto start_time = runtime::now();
   {
     const demo::live_view view(env);
