@@ -34,6 +34,8 @@ find_package(Boost 1.81 CONFIG QUIET)
 find_package(nghttp2 QUIET)
 find_package(Protobuf 3.21 QUIET)
 find_package(ZLIB QUIET)
+find_file(TROUPE_CHART_JS chart.min.js PATH_SUFFIXES share/javascript/chart.js
+  DOC "The minified script of Chart.js 3.9, which is embedded in the dashboard")
 find_package(SQLite3 3.35 QUIET)
 find_package(PostgreSQL QUIET)
 

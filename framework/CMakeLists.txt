@@ -59,18 +59,28 @@ if(TARGET troupe_gateway)
   # The dashboard's static files are embedded, so that the library needs no data files at run time.
   set(dashboard "${CMAKE_CURRENT_SOURCE_DIR}/src/gateway/dashboard")
   file(GLOB dashboard_files CONFIGURE_DEPENDS "${dashboard}/static/*")
+  if(TROUPE_CHART_JS)
+    configure_file("${TROUPE_CHART_JS}" chart.min.js COPYONLY)
+    list(APPEND dashboard_files "${CMAKE_CURRENT_BINARY_DIR}/chart.min.js")
+  else()
+    message(WARNING "The dashboard will have no charts, because Chart.js was not found. Install libjs-chart.js, or set "
+      "TROUPE_CHART_JS to the path of chart.min.js.")
+  endif()
   add_custom_command(OUTPUT dashboard_files.cpp
-    COMMAND "${CMAKE_COMMAND}" -D to=dashboard_files.cpp -D "folder=${dashboard}/static" -P "${dashboard}/embed_dashboard.cmake"
+    COMMAND "${CMAKE_COMMAND}" -D to=dashboard_files.cpp "-Dfiles=${dashboard_files}" -P "${dashboard}/embed_dashboard.cmake"
     DEPENDS "${dashboard}/embed_dashboard.cmake" ${dashboard_files}
     COMMENT "Embedding the dashboard"
     VERBATIM)
   target_sources(troupe_gateway PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cpp")
+  # A change to the page then recompiles only this file.
+  set_source_files_properties("${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cpp" PROPERTIES
+    SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
   # KJ inspects vtables to trace promises, which triggers this GCC warning.
   target_compile_options(troupe_gateway PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds>)
-  troupe_optimize_lightly(troupe_telemetry_exporters)
+  troupe_optimize_lightly(troupe_telemetry_exporters troupe_gateway_dashboard_core)
 endif()
 
-troupe_add_component(gateway MODULES gateway http http_codec protobuf telemetry_exporters
+troupe_add_component(gateway MODULES gateway gateway_dashboard_core http http_codec protobuf telemetry_exporters
   LINKS CapnProto::kj-http CapnProto::kj-tls prometheus-cpp::core cjose::cjose OpenSSL::SSL
     Boost::headers nghttp2::nghttp2 protobuf::libprotobuf ZLIB::ZLIB)
 troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite LINKS SQLite::SQLite3)

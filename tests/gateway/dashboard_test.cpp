@@ -1,12 +1,15 @@
 // Tests for the web dashboard and the admin API under /api.
+#include <nlohmann/json.hpp>
 #include <string>
 #include <thread>
 
+#include <capnp/message.h>
 #include <doctest/doctest.h>
 
 #include <troupe/admin.troupe.hpp>
 
 #include "api/lab.hpp"
+#include "gateway/dashboard/status_reader.hpp"
 #include "gateway/http.hpp"
 
 using namespace troupe;
@@ -33,6 +36,10 @@ struct dashboard_fixture {
 
 bool has_substring(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
+}
+
+nlohmann::json dashboard_view(const node& gateway, const std::string& view) {
+  return nlohmann::json::parse(raw_http::get(*gateway.gateway_address(), "/api/dashboard/" + view).body);
 }
 
 }  // namespace
@@ -102,4 +109,79 @@ TEST_CASE_FIXTURE(
   CHECK(mistyped.status == 400);
   CHECK(has_substring(mistyped.body, "did you mean 'limit'"));
   CHECK(raw_http::post(*server.gateway_address(), "/api/members", "{}").status == 403);
+}
+
+TEST_CASE_FIXTURE(dashboard_fixture,
+                  "the gateway records traffic and operator actions while no page is open") {
+  const auto bench = server.client<lab::Bench>();
+  REQUIRE(bench.echo("hi").wait());
+  REQUIRE(server.client<admin::Admin>()
+              .policy([](auto params) {
+                params.setService("lab.Bench");
+                params.setName("round_robin");
+              })
+              .wait());
+  nlohmann::json history;
+  REQUIRE(lab::eventually([&] {
+    (void)bench.echo("hi").wait();
+    history = dashboard_view(server, "history?service=lab.Bench");
+    return history.contains("requests") && history["requests"].back().is_number() &&
+           history["requests"].back() > 0;
+  }));
+  CHECK(has_substring(history["events"].dump(), "set the policy of lab.Bench to round_robin"));
+  const auto reported = dashboard_view(server, "nodes")["nodes"][0];
+  CHECK(reported["memory"] > 1'000'000);
+  CHECK(reported["cpu"] > 0);
+  // The polls are not calls of the application.
+  CHECK_FALSE(has_substring(get("/metrics").body,
+                            R"(troupe_client_calls_total{service="troupe.Admin",method="status")"));
+}
+
+TEST_CASE("a gateway that only observes the cluster records its membership events") {
+  const node seed(lab::options_of("seed"));
+  node leaving(lab::options_of("leaving", {lab::address_of(seed)}));
+  const auto observer = connect(lab::address_of(seed), dashboard_fixture::options());
+  const auto has_event = [&](const char* text) {
+    return has_substring(dashboard_view(observer, "nodes")["events"].dump(), text);
+  };
+  REQUIRE(lab::eventually([&] { return has_event("leaving"); }));
+  leaving.stop();
+  CHECK(lab::eventually([&] { return has_event("shut down gracefully"); }));
+}
+
+TEST_CASE("only admin principals may read the dashboard's views") {
+  auto options = dashboard_fixture::options();
+  options.gateway.admin_principals = {"operator:*"};
+  const node gateway(options);
+  for (const std::string view : {"summary", "nodes", "history", "service?service=lab.Bench"})
+    CHECK(raw_http::get(*gateway.gateway_address(), "/api/dashboard/" + view).status == 401);
+}
+
+TEST_CASE("a gateway without the dashboard serves no page and polls no node") {
+  auto options = dashboard_fixture::options();
+  options.gateway.dashboard = false;
+  const node quiet(options);
+  const node polling(dashboard_fixture::options());
+  CHECK(raw_http::get(*quiet.gateway_address(), "/").status == 404);
+  CHECK(has_substring(dashboard_view(quiet, "summary")["message"], "set gateway.dashboard"));
+  REQUIRE(lab::eventually([&] { return dashboard_view(polling, "history")["times"].size() >= 2; }));
+  const std::string polls = R"(troupe_server_requests_total{service="troupe.Admin",method="status")";
+  CHECK(has_substring(raw_http::get(*polling.gateway_address(), "/metrics").body, polls));
+  CHECK_FALSE(has_substring(raw_http::get(*quiet.gateway_address(), "/metrics").body, polls));
+}
+
+TEST_CASE("the status of a hostile node is truncated before the dashboard keeps it") {
+  capnp::MallocMessageBuilder message;
+  auto response = message.initRoot<admin::Admin::StatusResults>();
+  auto status = response.initStatus();
+  status.setUptimeMicros(UINT64_MAX);
+  status.initActions(10'000)[0].setDescription(std::string(100'000, 'x'));
+  auto method = status.initServices(1)[0].initMethods(1)[0];
+  method.initCountsByCode(1000).set(999, 1);
+  method.initDurations(1000)[999].setCount(1);
+  const auto parsed = dashboard::read_status(response.asReader(), time_point{}).value();
+  CHECK(parsed.uptime > 0s);
+  CHECK(parsed.actions.size() <= 256);
+  CHECK(parsed.actions[0].description.size() <= 1024);
+  CHECK(parsed.hosted.at("").counters.totals.calls.total() == 0);
 }

@@ -13,6 +13,8 @@
 #include <spdlog/sinks/ringbuffer_sink.h>
 #include <sys/socket.h>
 
+#include <troupe/admin.troupe.hpp>
+
 #include "api/lab.hpp"
 #include "security/certificates_fixture.hpp"
 
@@ -191,4 +193,17 @@ TEST_CASE_FIXTURE(https_gateway,
   secret.update(renewed.key_pem, renewed.pem, ca.pem);
   CHECK(lab::eventually([&] { return https_client(gateway, {ann_cert}).is_server_certificate(renewed); }));
   CHECK(client.echo() == 200);
+}
+
+TEST_CASE_FIXTURE(https_gateway, "the node's status shows whether the gateway's certificate needs renewal") {
+  const auto needs_renewal = [this] {
+    const auto reply = server->client<admin::Admin>().status().wait();
+    return reply.value().getStatus().getCertificates()[0].getNeedsRenewal();
+  };
+  const auto expiring = ca.issue({.alt_names = "DNS:localhost", .validity_seconds = 600});
+  secret.update(expiring.key_pem, expiring.pem, ca.pem);
+  const auto& gateway = start();
+  CHECK(needs_renewal());
+  secret.update(server_cert.key_pem, server_cert.pem, ca.pem);
+  CHECK(lab::eventually([&] { return https_client(gateway, {ann_cert}).echo() == 200 && !needs_renewal(); }));
 }

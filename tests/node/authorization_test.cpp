@@ -55,7 +55,8 @@ void check_http(const node& gateway, const std::string& principal) {
       CHECK(response.body.find(R"("principal": ")" + principal + R"(", "forwardedBy": ")" + gateway.name()) !=
             std::string::npos);
   });
-  for (const std::string method : {"node", "members", "connections", "calls", "explainCall", "trace"}) {
+  for (const std::string method : {"node", "members", "connections", "calls", "explainCall", "trace",
+                                   "status", "actors", "locate", "inspect", "listPending", "topics"}) {
     const auto response = get_as(gateway, principal, "/api/" + method + "?node=server");
     CHECK_MESSAGE((response.status != 403) == is_allowed(principal, method), principal, " reads ", method);
   }

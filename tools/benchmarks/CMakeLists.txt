@@ -37,6 +37,7 @@ function(troupe_add_hello_benchmark name)
 endfunction()
 
 add_subdirectory(actors)
+add_subdirectory(dashboard)
 add_subdirectory(echo)
 add_subdirectory(failover)
 add_subdirectory(goodput)

@@ -16,7 +16,7 @@ packages=(
   cmake ninja-build g++ pkg-config ccache python3 git iproute2
   libcaf-dev capnproto libcapnp-dev libspdlog-dev doctest-dev
   libcli11-dev libtomlplusplus-dev nlohmann-json3-dev robin-map-dev libxxhash-dev libssl-dev openssl
-  prometheus-cpp-dev libcjose-dev libsqlite3-dev libpq-dev libnghttp2-dev libprotobuf-dev zlib1g-dev
+  prometheus-cpp-dev libcjose-dev libsqlite3-dev libpq-dev libnghttp2-dev libprotobuf-dev zlib1g-dev libjs-chart.js
 )
 # The default Boost of Debian 12 is 1.74, whose HTTP parser lacks later fixes.
 if grep -qs '^12' /etc/debian_version; then packages+=(libboost1.81-dev); else packages+=(libboost-dev); fi

@@ -25,10 +25,11 @@ namespace troupe::gateway {
 /// the limits, the credentials and the schemas.
 class call_frontend {
  public:
-  /// `worker` may be null unless `kj_worker::is_needed`. It must stop before this object is destroyed. The
-  /// other references must outlive it. Throws `std::runtime_error` if a configured file is invalid.
+  /// `worker` may be null unless `kj_worker::is_needed`. It must stop before this object is destroyed.
+  /// `monitor` is null if the dashboard is disabled. It and the other references must outlive this object.
+  /// Throws `std::runtime_error` if a configured file is invalid.
   call_frontend(runtime::actor_runtime& engine, const options& config, const node_interface& node,
-                kj_worker* worker);
+                kj_worker* worker, dashboard::cluster_monitor* monitor);
   /// REQUIRES: `loop_count()` is 0.
   ~call_frontend();
 
@@ -57,6 +58,7 @@ class call_frontend {
   const options& config_;
   const node_interface& node_;
   kj_worker* const worker_;
+  dashboard::cluster_monitor* const monitor_;
   port_state port_;  // RPC connections use its connection table and memory budget too
   executor tasks_;   // loads schemas and JWT keys, and runs RPC calls
   schema_cache schemas_;

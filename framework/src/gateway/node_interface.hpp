@@ -16,6 +16,8 @@
 #include <troupe/reflection/interface_view.hpp>
 
 #include "base/key_value_list.hpp"
+#include "membership/gossip_actor.hpp"
+#include "security/validity_period.hpp"
 #include "telemetry/exporters/otlp.hpp"
 #include "telemetry/exporters/span.hpp"
 
@@ -56,9 +58,14 @@ struct node_interface {
   std::string name;
   std::string cluster;
   reflection::dynamic_client cluster_client;
+  std::shared_ptr<router::channel> channel;  // the one behind `cluster_client`
   interface_finder find_interface;
   service_lister list_services;
   member_lister list_members;
+  /// See `gossip_actor::inspect` and `gossip_actor::history`.
+  std::function<void(std::function<void(membership::gossip_actor::report)> on_done)> inspect_membership;
+  std::function<void(std::uint64_t after, std::function<void(membership::gossip_actor::event_page)> on_done)>
+      read_membership_events;
   std::function<std::uint64_t()> membership_version;  // increases whenever the membership changes
   readiness_check check_ready;
   /// Reports success if any node in the cluster has a ready replica of `service`, or else the reason why not.
@@ -67,6 +74,8 @@ struct node_interface {
   /// Returns how much longer the node's least responsive event loop may stay unresponsive before it is
   /// considered stuck. The result is negative if it is already stuck. Thread-safe.
   std::function<duration()> time_until_stuck;
+  /// Tells the node which HTTPS certificate is in use, for `Admin.status`. Thread-safe.
+  std::function<void(security::validity_period)> report_certificate;
   metrics_source collect_metrics;
   telemetry::span_source collect_spans;
   telemetry::span_origin origin;

@@ -44,6 +44,8 @@ server::server(std::vector<listening_port> ports, options config, node_interface
 void server::start(std::vector<listening_port> ports) {
   for (const auto& port : ports) addresses_.emplace(port.routes, port.socket.bound);
   if (kj_worker::is_needed(config_)) worker_ = std::make_unique<kj_worker>(config_, node_);
+  if (config_.dashboard && addresses_.contains(route_set::calls))
+    monitor_ = std::make_unique<dashboard::cluster_monitor>(node_);
   if (addresses_.contains(route_set::calls) || addresses_.contains(route_set::rpc)) create_call_frontend();
   for (auto& port : ports) {
     if (port.routes != route_set::monitoring) {
@@ -59,8 +61,9 @@ void server::start(std::vector<listening_port> ports) {
 }
 
 void server::create_call_frontend() {
-  run_and_wait(engine_.loop(),
-               [&] { calls_ = std::make_unique<call_frontend>(engine_, config_, node_, worker_.get()); });
+  run_and_wait(engine_.loop(), [&] {
+    calls_ = std::make_unique<call_frontend>(engine_, config_, node_, worker_.get(), monitor_.get());
+  });
   if (!addresses_.contains(route_set::calls)) return;
   while (calls_->loop_count() < engine_.loop_count())
     run_and_wait(engine_.loop(calls_->loop_count()), [&] { calls_->add_loop(); });
@@ -93,6 +96,7 @@ void server::stop(duration timeout) {
   if (monitoring_loop_) monitoring_loop_->stop();
   if (worker_) worker_->stop(std::max<duration>(deadline - runtime::now(), 0s));
   if (calls_) destroy_call_frontend();
+  monitor_ = nullptr;
 }
 
 }  // namespace troupe::gateway

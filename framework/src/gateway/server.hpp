@@ -9,6 +9,7 @@
 //
 //   call_frontend         HTTP and gRPC, on the node's event loops
 //   monitoring_frontend   the port for health checks and metrics, on a loop of its own
+//   cluster_monitor       the dashboard's history, on a loop of its own
 //   kj_worker             Cap'n Proto RPC and outgoing HTTP, on a thread of its own
 #pragma once
 
@@ -20,6 +21,7 @@
 #include <troupe/base/time.hpp>
 #include <troupe/gateway/interface/options.hpp>
 
+#include "gateway/dashboard/cluster_monitor.hpp"
 #include "gateway/frontends.hpp"
 #include "gateway/interface/gateway_handle.hpp"
 #include "gateway/kj_worker.hpp"
@@ -57,6 +59,7 @@ class server final : public gateway_handle {
   runtime::actor_runtime& engine_;
   std::map<route_set, endpoint> addresses_;
   std::unique_ptr<kj_worker> worker_;
+  std::unique_ptr<dashboard::cluster_monitor> monitor_;
   std::unique_ptr<call_frontend> calls_;
   std::unique_ptr<net::event_loop> monitoring_loop_;
   std::unique_ptr<monitoring_frontend> monitoring_;

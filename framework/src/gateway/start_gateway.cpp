@@ -28,6 +28,15 @@ std::vector<named_node> live_nodes_of(const std::vector<membership::member>& mem
   return live_nodes;
 }
 
+/// Passes `select(members)` to `on_done`, where `members` is the node's member list.
+template <class Select, class OnDone>
+void read_members(managed_node& node, Select select, OnDone on_done) {
+  node.gossip().inspect(
+      [select, on_done = std::move(on_done)](const membership::gossip_actor::report& report) {
+        on_done(select(report.members));
+      });
+}
+
 log_function make_throttled_log(const managed_node& node) {
   return
       [mutex = std::make_shared<std::mutex>(), log = std::make_shared<runtime::rate_limited_logger>(
@@ -42,24 +51,16 @@ node_interface make_node_interface(managed_node& node) {
       .name = node.shared->name,
       .cluster = node.shared->cluster,
       .cluster_client = reflection::dynamic_client(node.port),
+      .channel = node.port,
       .find_interface =
           [&node](const std::string& service, std::function<void(interface_result)> on_done) {
             std::make_shared<schema_resolver>(node.port, service, std::move(on_done))->start(node.gossip());
           },
-      .list_services =
-          [&node](std::function<void(std::vector<std::string>)> on_done) {
-            node.gossip().inspect(
-                [on_done = std::move(on_done)](const membership::gossip_actor::report& report) {
-                  on_done(live_service_names(report.members));
-                });
-          },
-      .list_members =
-          [&node](std::function<void(std::vector<named_node>)> on_done) {
-            node.gossip().inspect(
-                [on_done = std::move(on_done)](const membership::gossip_actor::report& report) {
-                  on_done(live_nodes_of(report.members));
-                });
-          },
+      .list_services = [&node](auto on_done) { read_members(node, live_service_names, std::move(on_done)); },
+      .list_members = [&node](auto on_done) { read_members(node, live_nodes_of, std::move(on_done)); },
+      .inspect_membership = [&node](auto on_done) { node.gossip().inspect(std::move(on_done)); },
+      .read_membership_events = [&node](std::uint64_t after,
+                                        auto on_done) { node.gossip().history(after, std::move(on_done)); },
       .membership_version = [&node] { return node.router().membership_version(); },
       .check_ready =
           [&node](std::function<void(result<void>)> on_done) {
@@ -76,6 +77,10 @@ node_interface make_node_interface(managed_node& node) {
                 });
           },
       .time_until_stuck = [&node] { return node.server().stuck_at() - runtime::now(); },
+      .report_certificate =
+          [&node](security::validity_period validity) {
+            node.certificates.set("gateway.certificate", validity);
+          },
       .collect_metrics =
           [&node](std::function<void(text_writer)> on_done) { collect_metrics(node, std::move(on_done)); },
       .collect_spans =

@@ -2,10 +2,12 @@
 find_program(chromium chromium)
 find_program(npm npm)
 if(chromium AND npm)
+  troupe_add_tool(page_test_library SOURCES library.cpp LINKS troupe_static_sqlite)
+  troupe_add_idl(page_test_library library.capnp)
+  troupe_optimize_lightly(page_test_library)
   add_test(NAME page
-    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" "$<TARGET_FILE:troupe_command>" "${PROJECT_SOURCE_DIR}/examples/shop"
-      "${CMAKE_CURRENT_BINARY_DIR}")
-  troupe_limit_test(page LABEL cluster SECONDS 240)
+    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" "$<TARGET_FILE:troupe_command>" "${CMAKE_CURRENT_BINARY_DIR}")
+  troupe_limit_test(page LABEL cluster SECONDS 420)
   set_tests_properties(page PROPERTIES RUN_SERIAL ON SKIP_RETURN_CODE 77)
 else()
   message(STATUS "Skipping the dashboard test: chromium or npm is not installed (tools/test --all installs them)")

@@ -58,6 +58,7 @@ nav:
       - guides/security.md
       - guides/authentication.md
       - guides/certificate-rotation.md
+      - guides/dashboard.md
       - guides/observability.md
       - guides/custom-metrics.md
       - guides/slow-calls.md

@@ -23,13 +23,16 @@ namespace troupe::gateway {
 
 namespace {
 
-constexpr duration admin_call_timeout = std::chrono::seconds(1);
+/// A request for all nodes waits no longer than this for any of them. A request for one node has the timeout
+/// that the method declares.
+constexpr duration fan_out_timeout = std::chrono::seconds(1);
+constexpr std::string_view dashboard_view_prefix = "/api/dashboard/";
 
 // The `troupe.Admin` methods that are available over HTTP. They are listed explicitly, so that a new method
 // is not exposed by accident.
-constexpr std::array<std::string_view, 10> read_only_methods = {
-    "node",  "members",     "services", "explain", "connections",
-    "calls", "explainCall", "events",   "trace",   "watch"};
+constexpr std::array<std::string_view, 16> read_only_methods = {
+    "node",   "members", "services", "status", "explain", "connections", "calls",       "explainCall",
+    "events", "trace",   "watch",    "actors", "locate",  "inspect",     "listPending", "topics"};
 constexpr std::array<std::string_view, 3> command_methods = {"drain", "policy", "fault"};
 
 error unknown_endpoint_error(const std::string& name, std::span<const std::string_view> allowed_methods) {
@@ -43,7 +46,7 @@ error unknown_endpoint_error(const std::string& name, std::span<const std::strin
 task<std::string> query_member(const call_spec& spec, capnp::DynamicStruct::Reader params,
                                const named_node& member) {
   cancellable_call sending(
-      spec.cluster_client.start(spec.codec->method(), params).to_node(member.id).timeout(admin_call_timeout));
+      spec.cluster_client.start(spec.codec->method(), params).to_node(member.id).timeout(fan_out_timeout));
   const auto outcome = co_await sending;
   const auto name = json_string(member.name) + ": ";
   if (!outcome) co_return name + R"({"error": )" + error_reply(outcome.error(), std::nullopt).body + "}";
@@ -85,11 +88,12 @@ result<void> check_admin_access(const options& config, const std::string& princi
 }
 
 admin_api::admin_api(const options& config, const node_interface& node, call_limits& limits,
-                     const async_event& draining)
+                     dashboard::cluster_monitor* monitor, const async_event& draining)
     : config_(config),
       node_(node),
       draining_(draining),
       limits_(limits),
+      monitor_(monitor),
       admin_interface_(std::make_shared<reflection::interface_view>(
           reflection::interface_view::load("troupe.Admin", capnp::Schema::from<admin::Admin>()).value())) {}
 
@@ -113,8 +117,27 @@ const reflection::method_view& admin_api::find_method(const client_request& requ
   return *admin_interface_->find(name);
 }
 
+task<> admin_api::serve_dashboard_view(client_request& request, std::string view) {
+  if (monitor_ == nullptr)
+    throw request_failure(
+        error{code::not_found, "this gateway has no dashboard; to enable it, set gateway.dashboard"});
+  if (!request.is_read())
+    throw request_failure(405,
+                          {code::unimplemented, "the dashboard's views accept only GET and HEAD requests"});
+  request.hold_permit(value_or_fail(limits_.admit_call(request.address())));
+  const auto query = value_or_fail(http::parse_query(request.head().target));
+  auto rendering = monitor_->render(std::move(view), {query.begin(), query.end()});
+  auto json = co_await std::move(rendering);
+  auto sending = request.compress_and_send({200, value_or_fail(std::move(json))});
+  co_await std::move(sending);
+}
+
 task<> admin_api::serve(client_request& request, call_protocol& protocol, std::string_view path,
                         const std::string& principal) {
+  if (path.starts_with(dashboard_view_prefix)) {
+    auto serving = serve_dashboard_view(request, std::string(path.substr(dashboard_view_prefix.size())));
+    co_return co_await std::move(serving);
+  }
   const auto& method = find_method(request, path, principal);
   std::string target, message;
   for (const auto& parameter : value_or_fail(http::parse_query(request.head().target))) {
@@ -129,9 +152,11 @@ task<> admin_api::serve(client_request& request, call_protocol& protocol, std::s
   const auto members = co_await listing;
   if (target == "*" && !method.result_item_type) co_return co_await query_all_members(request, spec, members);
   spec.node = value_or_fail(resolve_target(target, members));
-  spec.options.timeout = admin_call_timeout;
   proxied_call admin_call(request, protocol, std::move(spec), config_, limits_, draining_);
   co_await admin_call.run();
+  if (monitor_ != nullptr && method.info.name == "drain" && request.outcome().status == 200 &&
+      !target.empty())
+    monitor_->record_drain(target);
 }
 
 result<node_id> admin_api::resolve_target(const std::string& name,

@@ -6,6 +6,7 @@
 //   GET  /api/explain?node=*&message={"service":"a.B"}   queries all live nodes; keyed by node name
 //   GET  /api/watch                                      streams membership events
 //   POST /api/drain?node=cart-1                          needs an operator's bearer token
+//   GET  /api/dashboard/summary                          see dashboard/core/views.hpp
 //
 // If the gateway's node observes the cluster without being a member, a request without `node` goes to a live
 // member instead.
@@ -20,6 +21,7 @@
 #include <troupe/task.hpp>
 
 #include "gateway/call_limits.hpp"
+#include "gateway/dashboard/cluster_monitor.hpp"
 #include "gateway/http/proxied_call.hpp"
 #include "gateway/node_interface.hpp"
 
@@ -32,9 +34,9 @@ result<void> check_admin_access(const options& config, const std::string& princi
 /// Must be used on one `executor`.
 class admin_api {
  public:
-  /// The arguments must outlive this object.
+  /// `monitor` is null if the dashboard is disabled. The arguments must outlive this object.
   admin_api(const options& config, const node_interface& node, call_limits& limits,
-            const async_event& draining);
+            dashboard::cluster_monitor* monitor, const async_event& draining);
 
   /// Serves a request for a `path` under /api/, or throws `request_failure`. The node that executes the admin
   /// call authorizes it with `principal` as the caller.
@@ -42,6 +44,7 @@ class admin_api {
                const std::string& principal);
 
  private:
+  task<> serve_dashboard_view(client_request& request, std::string view);
   const reflection::method_view& find_method(const client_request& request, std::string_view path,
                                              const std::string& principal) const;
   /// Returns the ID of the node named `name`, or of the gateway's own node if `name` is empty. Errors:
@@ -52,6 +55,7 @@ class admin_api {
   const node_interface& node_;
   const async_event& draining_;
   call_limits& limits_;
+  dashboard::cluster_monitor* const monitor_;
   interface_ptr admin_interface_;
 };
 

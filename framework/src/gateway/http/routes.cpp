@@ -38,7 +38,7 @@ task<> send_redirect(client_request& request, std::string location) {
 
 call_routes::call_routes(const options& config, const node_interface& node, port_state& port,
                          schema_cache& schemas, http_authenticator& authenticator,
-                         const async_event& draining)
+                         dashboard::cluster_monitor* monitor, const async_event& draining)
     : config_(config),
       node_(node),
       schemas_(schemas),
@@ -46,8 +46,9 @@ call_routes::call_routes(const options& config, const node_interface& node, port
       draining_(draining),
       log_error_(port.log_call_error),
       limits_(port.calls),
+      monitor_(monitor),
       health_(node, port.health_watches, draining, &schemas, &authenticator, config.error_detail),
-      admin_(config, node, port.admin_calls, draining) {}
+      admin_(config, node, port.admin_calls, monitor, draining) {}
 
 task<> call_routes::serve(client_request& request, call_protocol& protocol, std::string_view path) {
   if (const auto origin = request.header("origin"); is_allowed_origin(origin))
@@ -55,6 +56,7 @@ task<> call_routes::serve(client_request& request, call_protocol& protocol, std:
   check_host(request);
   if (request.head().method == "OPTIONS") return send_preflight(request);
   if (health_endpoints::is_health_check(path)) return health_.serve_health_check(request, protocol, path);
+  if (!config_.dashboard) return serve_protected(request, protocol, path);
   // The dashboard's URLs are relative, so its address must end with a slash.
   if (path == config_.path_prefix) return send_redirect(request, config_.path_prefix + "/");
   if (!is_dashboard_path(path)) return serve_protected(request, protocol, path);
@@ -197,6 +199,8 @@ task<> call_routes::serve_call(client_request& request, call_protocol& protocol,
     auto found = co_await std::move(lookup);
     if (!found && found.error().code == code::not_found)
       throw request_failure(error{unknown_method_code(is_protobuf), found.error().message});
+    if (!found && found.error().code == code::unavailable && monitor_ != nullptr)
+      monitor_->record_unavailable_call(service_name);
     service = value_or_fail(std::move(found));
   }
   call_spec spec{protocol.select_codec(service, find_method(*service, target->method, is_protobuf)),

@@ -17,6 +17,7 @@ server_certificate::server_certificate(const options& config, const node_interfa
   auto loaded = net::tls_server_config::read(files_, node_.cluster);
   if (!loaded) throw std::runtime_error(loaded.error().message);
   tls_ = std::make_shared<const net::tls_server_config>(*std::move(loaded));
+  node_.report_certificate(tls_->validity());
 }
 
 std::shared_ptr<const net::tls_server_config> server_certificate::current() {
@@ -34,6 +35,7 @@ void server_certificate::reload_if_changed() {
   auto loaded = net::tls_server_config::read(files_, node_.cluster);
   if (loaded) {
     tls_ = std::make_shared<const net::tls_server_config>(*std::move(loaded));
+    node_.report_certificate(tls_->validity());
     loaded_version_ = std::move(version);
     reload_error_.clear();
   } else if (std::exchange(reload_error_, loaded.error().message) != loaded.error().message) {

@@ -89,6 +89,11 @@ constexpr std::array all_options = {
         "admin_principals", any_value(),
         "The principals that may use the admin API, the dashboard's data and /metrics on gateway.listen, "
         "which name all nodes and services. * matches any characters, and alone also matches anonymous."),
+    option_of<&options::dashboard>(
+        "dashboard", any_value(),
+        "Serve the web dashboard on gateway.listen. To record its history, the gateway connects to all "
+        "members and polls each of them every few seconds, even while no page is open. If you run many "
+        "gateways, enable it on only a few."),
     option_of<&options::max_connections>(
         "max_connections", between(1, 100'000),
         "The limit on open connections to gateway.listen and gateway.rpc_listen together, capped at 3/4 of "

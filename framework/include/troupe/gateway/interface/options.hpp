@@ -80,6 +80,9 @@ struct options {
   gateway::error_detail error_detail = gateway::error_detail::minimal;
   /// Patterns for the principals that may use /api and /metrics on the `listen` port.
   std::vector<std::string> admin_principals = {"operator:*"};
+  /// Serves the dashboard on the `listen` port. To record the dashboard's history, the gateway polls all
+  /// members of the cluster, even while no page is open. See framework/docs/guides/dashboard.md.
+  bool dashboard = true;
   /// The limit on open connections to `listen` and `rpc_listen` together. It is capped at 3/4 of the file
   /// descriptor limit.
   std::size_t max_connections = 1'000;

@@ -1,12 +1,12 @@
 // The Load balancing view: shows how one calling node scores the replicas of a service, and sets its policy.
 
-import {get, query, queryAll} from "./api.js";
-import {byId, element, paginate, renderList, setOptions, setStatus, setText, setTextOrHide, tableRow} from "./dom.js";
+import {ApiError, fetchView, get, query} from "./api.js";
+import {byId, linkTo, requestUpdate, setFacts, setOptions, setText} from "./dom.js";
+import {compareNames, formatDuration, formatPercent} from "./format.js";
 import {runAction} from "./operator.js";
-import {createScoreBar, formatTerms, renderLegend} from "./terms.js";
-import {adminService, formatDuration, formatPercent} from "./format.js";
+import {createTable} from "./table.js";
+import {createScoreBar, describeInput, explainTerm, formatProduct, weightedValue} from "./terms.js";
 
-const maxNodesToScan = 32; // In larger clusters, asking every node whether it calls the service is too costly.
 const methodKey = (interfaceId, ordinal) => `${interfaceId}:${ordinal}`;
 const anyMethod = methodKey(0, 65535);
 
@@ -33,91 +33,116 @@ const policyDescriptions = {
   c3: "Picks the replica with the lowest value of network latency + service time × queue length³.",
 };
 
+const scoredPolicies = ["dynamic_score", "consistent_hash", "maglev"];
+
 const serviceSelect = byId("balancing-service");
 const callerSelect = byId("balancing-caller");
 const methodSelect = byId("balancing-method");
-const methodNames = new Map(); // Maps a service to its method names, which are indexed by `methodKey`.
-let loadedService = ""; // The service whose calling nodes are listed in `callers`.
-let callers = new Set();
-let preselectedService = ""; // The service named in the URL.
-let currentExplanation = null;
-
-const sortedUnique = names => [...new Set(names)].sort((a, b) => a.localeCompare(b, "en", {numeric: true}));
-
-/// Finds the nodes that call a service. Only these nodes have measurements of its replicas.
-async function findCallers(service, members) {
-  callers = new Set();
-  if (members.length > maxNodesToScan) return;
-  const {responses} = await queryAll("explain", {service});
-  for (const [node, {explanation}] of responses) if (explanation.methods.length) callers.add(node);
-}
+let methodNames = null; // Maps `methodKey` to the name of each exposed method.
+let requested = {}; // The service and the caller in the URL.
 
 /// Loads method names from /openapi.json, because explanations identify a method only by interface id and ordinal.
-async function loadMethodNames(service) {
-  if (methodNames.has(service)) return;
+async function loadMethodNames() {
   const {paths} = await get("/openapi.json");
-  const names = {};
-  for (const [path, {post}] of Object.entries(paths)) {
-    const [, pathService, method] = path.split("/");
-    if (pathService === service) names[methodKey(post["x-interface-id"], post["x-ordinal"])] = method;
-  }
-  methodNames.set(service, names);
+  const entries = Object.entries(paths).filter(([, {post}]) => post);
+  return new Map(
+    entries.map(([path, {post}]) => [methodKey(post["x-interface-id"], post["x-ordinal"]), path.split("/")[2]]),
+  );
 }
 
-const createCandidateRow = () => {
-  const bar = createScoreBar();
-  const formula = element("span", {class: "hint"});
-  return tableRow(
-    [["th"], ["td", "number"], ["td", "wide"], ["td", "number"], ["td", "number"], ["td", "long"]],
-    ({candidate, scale}, cells) => {
-      if (!bar.node.parentNode) cells[2].append(bar.node, formula);
-      setText(cells[0], candidate.node);
-      setText(cells[1], candidate.score.toFixed(3));
-      bar.update(candidate.terms, scale);
-      setText(formula, formatTerms(candidate.terms));
-      setText(cells[3], formatPercent(candidate.share));
-      setText(cells[4], String(candidate.inFlight));
-      const {state} = candidate;
-      setStatus(cells[5], state === "healthy" ? "good" : state.startsWith("ejected") ? "bad" : "warn", state);
-    },
+const termOf = (candidate, name) => candidate.terms.find(term => term.name === name);
+
+/// A column that shows what a term adds to the score, and below that, the measurement behind it.
+const termColumn = (title, name) => ({
+  title,
+  className: "term",
+  content: candidate => [
+    {text: formatProduct(termOf(candidate, name)), className: "product"},
+    {text: describeInput(name, candidate), className: "hint input"},
+  ],
+});
+
+function describePenalties(candidate) {
+  const penalties = candidate.terms.filter(
+    term => !["cost", "load", "zone"].includes(term.name) && weightedValue(term) > 0,
   );
-};
+  if (!penalties.length) return "–";
+  return penalties.map(term => [
+    {text: formatProduct(term), className: "product"},
+    {text: describeInput(term.name, candidate), className: "hint input"},
+  ]);
+}
 
-const visibleCandidates = paginate(byId("candidates-more"), 50, render);
+const stateStatus = state => (state === "healthy" ? "good" : state.startsWith("ejected") ? "bad" : "warn");
 
-function render() {
-  if (!currentExplanation) return;
-  const {candidates, policy, isDefault} = currentExplanation;
+const showCandidates = createTable(byId("candidates"), {
+  caption: "Replicas, lowest score first",
+  keyOf: candidate => `${candidate.node} ${candidate.address}`,
+  emptyText: "This caller knows of no replica of the service.",
+  columns: [
+    {title: "Replica", content: candidate => ({text: candidate.node, route: ["node", candidate.node]})},
+    {title: "Score", className: "score", create: createScoreBar},
+    termColumn("Cost", "cost"),
+    termColumn("Load", "load"),
+    termColumn("Zone", "zone"),
+    {title: "Penalties", className: "term", content: describePenalties},
+    {title: "Share, last 10 s", className: "number", content: candidate => formatPercent(candidate.share)},
+    {title: "State", className: "long", content: ({state}) => ({text: state, status: stateStatus(state)})},
+  ],
+});
+
+function renderExplanation({candidates, policy, isDefault}) {
   const description =
     policy === "owner"
       ? "Sends each call to the owner of its key."
-      : (policyDescriptions[policy] ?? policyDescriptions.dynamic_score);
-  const sorted = [...candidates].sort((a, b) => a.score - b.score);
+      : (policyDescriptions[policy] ?? "This is a custom policy.");
+  const ignoresScore = policy === "owner" || (policy in policyDescriptions && !scoredPolicies.includes(policy));
+
+  setText(
+    byId("balancing-policy"),
+    [
+      `Policy: ${policy}${isDefault ? " (default)" : ""}. ${description}`,
+      ignoresScore && "This policy does not use the score.",
+    ]
+      .filter(Boolean)
+      .join(" "),
+  );
+  const sorted = [...candidates].sort((a, b) => a.score - b.score || compareNames(a.node, b.node));
   // Cap the scale at twice the median. Otherwise an ejected replica's high score would flatten all other bars.
   const median = sorted[Math.floor((sorted.length - 1) / 2)]?.score;
   const scale = Math.min(sorted.at(-1)?.score, 2 * median) || 1;
-  renderList(
-    byId("candidates"),
-    visibleCandidates(sorted).map(candidate => ({candidate, scale})),
-    ({candidate}) => `${candidate.node} ${candidate.address}`,
-    createCandidateRow,
-  );
-  renderLegend(byId("balancing-legend"), candidates[0]?.terms ?? []);
-  setText(byId("balancing-policy"), `Policy: ${policy}${isDefault ? " (default)" : ""}. ${description}`);
-  setTextOrHide(
-    byId("balancing-none"),
-    candidates.length ? "" : `${callerSelect.value} has not discovered any replicas of ${serviceSelect.value}.`,
+  const isZoneShared = sorted.length > 1 && new Set(sorted.map(({inputs}) => inputs.distance)).size === 1;
+  showCandidates(sorted.map(candidate => ({...candidate, scale, isZoneShared})));
+  setFacts(
+    byId("balancing-legend"),
+    (candidates[0]?.terms ?? []).map(term => [term.name, explainTerm(term)]),
   );
 }
 
 function renderMethodOptions(explanation) {
-  const names = methodNames.get(serviceSelect.value) ?? {};
-  const nameOf = entry => names[methodKey(entry.interfaceId, entry.method)] ?? `method ${entry.method}`;
+  const nameOf = entry => methodNames.get(methodKey(entry.interfaceId, entry.method)) ?? `method ${entry.method}`;
   const options = explanation.methods.map(stats => [
     methodKey(stats.interfaceId, stats.method),
     `${nameOf(stats)}: p50 ${formatDuration(stats.medianMicros)}, p99 ${formatDuration(stats.p99Micros)}`,
   ]);
-  setOptions(methodSelect, [[anyMethod, `Automatic (${nameOf(explanation)})`], ...options]);
+  setOptions(methodSelect, options);
+}
+
+/// Returns the `methodKey` of the method with the most requests, among those that the caller has measured.
+function busiestMethodOf(explanation, {methods}) {
+  const rateOf = key => methods.find(({name}) => name === methodNames.get(key))?.rate ?? 0;
+  const keys = explanation.methods.map(stats => methodKey(stats.interfaceId, stats.method));
+  return keys.sort((a, b) => rateOf(b) - rateOf(a))[0];
+}
+
+/// Lists the nodes that call the service, because only they have measurements.
+function renderCallerOptions({callers}) {
+  const isKept = callers.includes(callerSelect.value);
+  setOptions(
+    callerSelect,
+    callers.toSorted(compareNames).map(name => [name, name]),
+  );
+  if (!isKept) callerSelect.value = callers.includes(requested.caller) ? requested.caller : callers[0];
 }
 
 setOptions(byId("policy-name"), [["", "No override"], ...Object.keys(policyDescriptions).map(name => [name, name])]);
@@ -128,41 +153,42 @@ byId("policy-set").addEventListener("click", () => {
   const successText = name ? `Set the policy for ${target} to ${name}.` : `Removed the policy override for ${target}.`;
   runAction("policy", () => ({node, message: {service: serviceSelect.value, ...(name && {name})}, successText}));
 });
+serviceSelect.addEventListener("change", () => (location.hash = linkTo("balancing", serviceSelect.value)));
+for (const select of [callerSelect, methodSelect]) select.addEventListener("change", requestUpdate);
 
-export function open(service) {
-  if (service) preselectedService = service;
+export function open([service, caller]) {
+  requested = {service, caller};
+  setOptions(callerSelect, []);
+  setOptions(methodSelect, []);
 }
 
-export async function refresh(members) {
-  const alive = members.filter(member => member.state === "alive");
-  const services = sortedUnique(alive.flatMap(member => member.services)).filter(name => name !== adminService);
+async function explain(service, key) {
+  const [interfaceId, ordinal] = key.split(":");
+  const message = {service, method: Number(ordinal), interfaceId};
+  return (await query("explain", {node: callerSelect.value, message})).explanation;
+}
+
+export async function refresh({summary, isCurrent}) {
+  if (!summary.services.length) throw new ApiError("not_found", "no services are running");
   setOptions(
     serviceSelect,
-    services.map(name => [name, name]),
+    summary.services.map(({name}) => [name, name]),
   );
-  if (services.includes(preselectedService)) serviceSelect.value = preselectedService;
-  preselectedService = "";
-  if (!serviceSelect.value) return setTextOrHide(byId("balancing-none"), "No services are running.");
-  const service = serviceSelect.value;
-  const isNewService = loadedService !== service;
-  if (isNewService) await Promise.all([findCallers(service, members), loadMethodNames(service)]);
-  loadedService = service;
-  const [activeCallers, otherNodes] = [true, false].map(isCaller =>
-    sortedUnique(alive.map(member => member.name)).filter(name => callers.has(name) === isCaller),
-  );
-  setOptions(callerSelect, [
-    ...activeCallers.map(name => [name, `${name} (calls this service)`]),
-    ...otherNodes.map(name => [name, name]),
-  ]);
-  if (isNewService && activeCallers.length) callerSelect.value = activeCallers[0];
-  const [interfaceId, ordinal] = (isNewService ? anyMethod : methodSelect.value || anyMethod).split(":");
-  const message = {service: serviceSelect.value, method: Number(ordinal), interfaceId};
-  const selection = [serviceSelect.value, callerSelect.value].join();
-  const {explanation} = await query("explain", {node: callerSelect.value, message});
-  // Discard the response if the user changed the selection while the request was in flight.
-  if (selection !== [serviceSelect.value, callerSelect.value].join()) return;
-  currentExplanation = explanation;
+  requested.service ??= summary.services.toSorted((a, b) => b.callerRate - a.callerRate)[0].name;
+  const service = (serviceSelect.value = requested.service);
+  methodNames ??= await loadMethodNames();
+  const details = await fetchView("service", {service});
+  if (!isCurrent()) return;
+  renderCallerOptions(details);
+  if (!callerSelect.value)
+    throw new ApiError(
+      "not_found",
+      `each caller keeps its own scores, and no member of the cluster has called ${service}`,
+    );
+  const method = methodSelect.value || busiestMethodOf(await explain(service, anyMethod), details) || anyMethod;
+  const explanation = await explain(service, method);
+  if (!isCurrent()) return;
   renderMethodOptions(explanation);
-  if (isNewService) methodSelect.value = anyMethod;
-  render();
+  methodSelect.value = method;
+  renderExplanation(explanation);
 }

@@ -1,197 +1,94 @@
-// The Calls view: the outgoing calls that each node has recorded, and the attempts of the selected call.
+// The Calls view: the outgoing calls that the nodes have recorded. Each one links to its trace.
 
-import {ApiError, queryAll} from "./api.js";
-import {byId, element, paginate, renderList, setOptions, setStatus, setText, setTextOrHide, tableRow} from "./dom.js";
-import {formatTerms} from "./terms.js";
-import {adminService, formatDuration, formatTime, pluralize} from "./format.js";
+import {onDemand, queryAll} from "./api.js";
+import {byId, linkTo, setOptions, setTextOrHide} from "./dom.js";
+import {describeFailures, formatDuration, formatTime} from "./format.js";
+import {createTable, numberColumn} from "./table.js";
 
-const maxStoredCalls = 2000;
-const callsPerRefresh = 2000; // The number of call records to fetch, split among all nodes.
+const adminService = "troupe.Admin";
+const callsPerLoad = 2000; // The number of records to fetch, split among all nodes.
 
-const callsById = new Map(); // Oldest first. Each call has the additional properties `caller` and `endedAt`.
-let selectedId = "";
-let renderedCall = null;
-let callsByParentSpan = new Map(); // The calls in the selected call's trace, by the attempt that caused them.
-
+const kindSelect = byId("calls-kind");
 const serviceSelect = byId("calls-service");
-const failedOnly = byId("calls-failed");
+let selection = {};
+let calls = [];
 
-const statusKind = code => (code === "OK" ? "good" : "bad");
-
-const createCallRow = ({name}) => {
-  const link = element("a", {href: `#calls/${encodeURIComponent(name)}`});
-  const columns = [["td"], ["th"], ["td"], ["td", "number"], ["td", "number"], ["td"], ["td", "reason"]];
-  return tableRow(columns, (call, cells) => {
-    if (!link.parentNode) {
-      cells[1].append(link);
-      setText(link, `${call.service}.${call.method}`);
-      setText(cells[0], formatTime(call.endedAt));
-      setStatus(cells[2], statusKind(call.code), call.code);
-      setText(cells[3], formatDuration(call.elapsedMicros));
-      setText(cells[4], String(call.attempts.length));
-      setText(cells[5], call.caller);
-      setText(cells[6], call.recordReason);
-    }
-    link.closest("tr").classList.toggle("selected", call.name === selectedId);
-    call.name === selectedId ? link.setAttribute("aria-current", "true") : link.removeAttribute("aria-current");
-  });
-};
-
-function describeAttempt(attempt, number) {
-  const details = [
-    ["Pick reason", attempt.pickReason],
-    ["Outcome", attempt.outcomeDetail],
-    ["Next step", attempt.nextStep],
-  ];
-  if (attempt.score >= 0) {
-    const terms = attempt.terms.length ? ` = ${formatTerms(attempt.terms)}` : "";
-    const runnerUp = attempt.runnerUpScore > 0 ? `; runner-up ${attempt.runnerUpScore.toFixed(3)}` : "";
-    const candidates = attempt.candidates ? `; ${pluralize(attempt.candidates, "candidate")}` : "";
-    details.splice(1, 0, ["Score", `${attempt.score.toFixed(3)}${terms}${runnerUp}${candidates}`]);
-  }
-  return {title: `${number}. ${attempt.node || attempt.address}`, details: details.filter(([, text]) => text)};
-}
-
-const createCallLink = call =>
-  element("a", {
-    href: `#calls/${encodeURIComponent(call.name)}`,
-    text: `${call.service}.${call.method}, ${call.code} after ${formatDuration(call.elapsedMicros)}`,
-  });
-
-/// Creates one entry of the waterfall chart, which shows when an attempt ran within its call, and its details.
-function createAttemptItem(call, attempt, number) {
-  const callMicros = Math.max(Number(call.elapsedMicros), 1);
-  const [start, elapsed] = [attempt.startedMicros, attempt.elapsedMicros].map(Number);
-  const {title, details} = describeAttempt(attempt, number);
-  const status = element("span");
-  setStatus(status, statusKind(attempt.code), attempt.code === "OK" ? "OK" : attempt.code || attempt.outcome);
-  const span = element("span", {class: `span ${statusKind(attempt.code)}`});
-  const leftPercent = Math.min((100 * start) / callMicros, 99);
-  span.style.left = `${leftPercent}%`;
-  span.style.width = `${Math.min((100 * elapsed) / callMicros, 100 - leftPercent)}%`;
-  const timing = `${start ? `started after ${formatDuration(start)}, ` : ""}took ${formatDuration(elapsed)}`;
-  return element(
-    "li",
-    {},
-    element(
-      "div",
-      {class: "attempt"},
-      element("strong", {text: title}),
-      status,
-      element("span", {class: "hint", text: timing}),
-    ),
-    element("div", {class: "track", "aria-hidden": "true"}, span),
-    element(
-      "dl",
-      {},
-      ...details.flatMap(([name, text]) => [element("dt", {text: name}), element("dd", {text})]),
-      ...(callsByParentSpan.get(attempt.span) ?? []).flatMap(child => [
-        element("dt", {text: "Child call"}),
-        element("dd", {}, createCallLink(child)),
-      ]),
-    ),
+/// Adds the properties `caller` and `endedAt` to the calls in `responses`, and returns them as one list.
+export const callsOf = responses =>
+  responses.flatMap(([caller, {calls}]) =>
+    calls.map(call => ({...call, caller, endedAt: Date.now() - Number(call.agoMicros) / 1000})),
   );
+
+/// Returns a call from the list. A busy node may have dropped its own record by the time the user opens it.
+export const findListedCall = id => calls.find(call => call.name === id);
+
+export const describeStatus = code => ({
+  text: code,
+  status: code === "OK" ? "good" : code === "CANCELLED" ? "faint" : "bad",
+});
+
+/// Returns why a call failed or was retried, or else why it was recorded.
+function describeCause({attempts, message, recordReason}) {
+  const hedge = attempts.find(attempt => attempt.hedgeReason);
+  if (message) return message;
+  if (hedge) return `Hedged: ${hedge.hedgeReason}`;
+  const failed = attempts.slice(0, -1).find(attempt => attempt.outcome !== "redirected");
+  return failed ? `Retried after ${failed.node}: ${failed.outcomeDetail}` : recordReason;
 }
 
-function renderSelectedCall() {
-  const call = callsById.get(selectedId);
-  byId("call").hidden = !selectedId;
-  if (!selectedId || call === renderedCall) return;
-  renderedCall = call;
-  setText(byId("call-title"), call ? `${call.service}.${call.method}` : selectedId);
-  if (!call) {
-    setText(byId("call-result"), "No node has a record of this call.");
-    setText(byId("call-details"), "");
-    return byId("attempts").replaceChildren();
-  }
-  const timing = `after ${formatDuration(call.elapsedMicros)} (timeout ${formatDuration(call.timeoutMicros)})`;
-  const message = call.message ? `: ${call.message}` : "";
-  setStatus(byId("call-result"), statusKind(call.code), `${call.code} ${timing}${message}`);
-  setText(
-    byId("call-details"),
-    [
-      `Caller: ${call.caller}`,
-      `Completed: ${formatTime(call.endedAt)}`,
-      `Idempotency: ${call.idempotency}`,
-      `Policy: ${call.policy}`,
-      `Record reason: ${call.recordReason}`,
-      call.resumption && `Resumed stream: ${call.resumption}`,
-      `Call ID: ${call.name}`,
-    ]
-      .filter(Boolean)
-      .join(" · "),
-  );
-  byId("attempts").replaceChildren(...call.attempts.map((attempt, i) => createAttemptItem(call, attempt, i + 1)));
-}
+const replicasOf = call => [...new Set(call.attempts.map(({node}) => node))].join(", ") || "–";
 
-const visibleCalls = paginate(byId("calls-more"), 50, render);
+const showCalls = createTable(byId("calls-table"), {
+  caption: "Recent calls, newest first",
+  keyOf: call => call.name,
+  emptyText: "No such calls have been recorded.",
+  columns: [
+    {title: "Method", content: call => ({text: `${call.service}.${call.method}`, route: ["trace", call.name]})},
+    {title: "Completed", content: call => formatTime(call.endedAt)},
+    {title: "Status", content: call => describeStatus(call.code)},
+    numberColumn("Duration", call => formatDuration(call.elapsedMicros)),
+    numberColumn("Attempts", call => call.attempts.length),
+    {title: "Caller", content: call => call.caller},
+    {title: "Replicas", content: replicasOf},
+    {title: "Cause", className: "long", content: call => ({text: describeCause(call), className: "clamped"})},
+  ],
+});
 
 function render() {
-  const matches = [...callsById.values()]
-    .reverse()
-    .filter(
-      call =>
-        (serviceSelect.value ? call.service === serviceSelect.value : call.service !== adminService) &&
-        (!failedOnly.checked || call.code !== "OK"),
-    );
-  renderList(byId("call-rows"), visibleCalls(matches), call => call.name, createCallRow);
-  setTextOrHide(
-    byId("calls-none"),
-    matches.length ? "" : failedOnly.checked ? "No failed calls have been recorded." : "No calls have been recorded.",
-  );
-  renderSelectedCall();
+  const filter = byId("calls-filter").value.trim().toLowerCase();
+  const textOf = call => [call.method, call.code, call.caller, replicasOf(call), describeCause(call)].join(" ");
+  showCalls(calls.filter(call => textOf(call).toLowerCase().includes(filter)));
 }
 
-function storeCalls(responses) {
-  const newCalls = responses.flatMap(([caller, {calls}]) =>
-    calls
-      .filter(({name}) => !callsById.has(name))
-      .map(call => ({...call, caller, endedAt: Date.now() - Number(call.agoMicros) / 1000})),
-  );
-  if (!newCalls.length) return;
-  const sorted = [...callsById.values(), ...newCalls].sort((a, b) => a.endedAt - b.endedAt).slice(-maxStoredCalls);
-  callsById.clear();
-  for (const call of sorted) callsById.set(call.name, call);
-}
-
-async function loadTrace(callId) {
-  const trace = callsById.get(callId)?.trace;
-  callsByParentSpan = new Map();
-  if (!trace) return;
-  const {responses} = await queryAll("trace", {id: trace}).catch(() => ({responses: []}));
-  storeCalls(responses);
-  if (callId !== selectedId) return;
-  for (const call of responses.flatMap(([, {calls}]) => calls))
-    callsByParentSpan.set(call.parentSpan, [...(callsByParentSpan.get(call.parentSpan) ?? []), call]);
-  renderedCall = null;
-}
-
-export async function open(callId = "") {
-  const previousId = selectedId;
-  selectedId = callId;
-  if (callId && !callsById.has(callId)) {
-    const {responses} = await queryAll("explainCall", {call: callId}).catch(() => ({responses: []}));
-    storeCalls(responses.map(([node, {call}]) => [node, {calls: [call]}]));
-  }
-  await loadTrace(callId);
+const loadCalls = onDemand(async ({summary, isCurrent}) => {
+  const {kind, service} = selection;
+  const limit = Math.min(200, Math.max(4, Math.floor(callsPerLoad / Math.max(summary.totals.nodes, 1))));
+  const message = {service, limit, failedOnly: kind === "failed", retriedOnly: kind === "retried"};
+  const {responses, failures} = await queryAll("calls", message);
+  if (!isCurrent()) return;
+  calls = callsOf(responses)
+    .filter(call => service || call.service !== adminService)
+    .sort((a, b) => b.endedAt - a.endedAt);
   render();
-  if (callId) byId("call-title").focus({preventScroll: matchMedia("(min-width: 1100px)").matches});
-  else if (previousId) document.querySelector(`#call-rows a[href$="${CSS.escape(previousId)}"]`)?.focus();
+  setTextOrHide(byId("calls-missing"), describeFailures(failures));
+});
+
+for (const select of [kindSelect, serviceSelect])
+  select.addEventListener("change", () => (location.hash = linkTo("calls", kindSelect.value, serviceSelect.value)));
+byId("calls-filter").addEventListener("input", render);
+byId("calls-search").addEventListener("submit", event => {
+  event.preventDefault(); // The Content Security Policy forbids native form submission.
+  location.hash = linkTo("trace", new FormData(event.target).get("id").trim());
+});
+
+export function open([kind, service = ""]) {
+  selection = {kind: ["failed", "retried"].includes(kind) ? kind : "all", service};
+  kindSelect.value = selection.kind;
 }
 
-serviceSelect.addEventListener("change", render);
-failedOnly.addEventListener("change", render);
-
-export async function refresh(members) {
-  const services = [...new Set(members.flatMap(member => member.services))]
-    .filter(name => name !== adminService)
-    .sort();
-  setOptions(serviceSelect, [["", "All"], ...services.map(name => [name, name]), [adminService, adminService]]);
-  const limit = Math.min(200, Math.max(4, Math.floor(callsPerRefresh / Math.max(members.length, 1))));
-  const {responses, failures} = await queryAll("calls", {service: serviceSelect.value, limit});
-  storeCalls(responses);
-  render();
-  const denial = failures.map(([, error]) => error).find(error => error.code === "permission_denied");
-  if (denial && !responses.length)
-    throw new ApiError(denial.code, `this view requires an operator token (${denial.message})`);
+export async function refresh(update) {
+  const services = [...update.summary.services.map(({name}) => name), adminService];
+  setOptions(serviceSelect, [["", "All"], ...services.map(name => [name, name])]);
+  serviceSelect.value = selection.service;
+  await loadCalls(update);
 }

@@ -2,20 +2,32 @@
 // never as HTML.
 
 /// Creates an element. `text` sets its text content, and all other properties become attributes.
-export function element(tag, {text, ...attributes} = {}, ...children) {
-  const node = document.createElement(tag);
-  for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, value);
+export const element = (tag, ...content) => initialize(document.createElement(tag), ...content);
+export const svgElement = (tag, ...content) =>
+  initialize(document.createElementNS("http://www.w3.org/2000/svg", tag), ...content);
+
+function initialize(node, {text, ...attributes} = {}, ...children) {
+  setAttributes(node, attributes);
   if (text !== undefined) node.textContent = text;
   node.append(...children);
   return node;
 }
 
+export function setAttributes(node, attributes) {
+  for (const [name, value] of Object.entries(attributes))
+    if (node.getAttribute(name) !== String(value)) node.setAttribute(name, value);
+}
+
+/// Returns the URL of a view, such as "#service/shop.Cart". A link can therefore never leave the page.
+export const linkTo = (...segments) => `#${segments.map(encodeURIComponent).join("/")}`;
+
+/// Makes main.js update the current view now, including the data that is not polled.
+export const requestUpdate = () => document.dispatchEvent(new Event("update-requested"));
+
 export const byId = id => document.getElementById(id);
 
 export function setText(node, text) {
-  if (node.textContent === text) return;
-  node.textContent = text;
-  delete node.dataset.kind; // Invalidate the state that `setStatus` cached.
+  if (node.textContent !== text) node.textContent = text;
 }
 
 /// Sets the element's text, and hides the element if the text is empty.
@@ -52,15 +64,6 @@ export function renderList(parent, items, keyOf, create) {
   componentsByParent.set(parent, current);
 }
 
-/// Creates a table row component for `renderList`. `columns` is a list of [tag, className] pairs, and
-/// `update(item, cells)` fills the cells.
-export function tableRow(columns, update) {
-  const cells = columns.map(([tag, className]) =>
-    element(tag, {...(tag === "th" && {scope: "row"}), ...(className && {class: className})}),
-  );
-  return {node: element("tr", {}, ...cells), update: item => update(item, cells)};
-}
-
 /// Sets the options of a <select> from [value, text] pairs, and preserves the selection.
 export function setOptions(select, options) {
   renderList(
@@ -74,26 +77,75 @@ export function setOptions(select, options) {
   );
 }
 
-/// Returns a function that truncates a list to its visible part. That part starts at `pageSize` items, and each click
-/// on `button` adds another page and calls `render`.
-export function paginate(button, pageSize, render) {
-  let limit = pageSize;
-  button.addEventListener("click", () => {
-    limit += pageSize;
-    render();
-  });
-  return items => {
-    setTextOrHide(button, items.length > limit ? `Show more (${items.length - limit})` : "");
-    return items.slice(0, limit);
-  };
+const statusIcons = {good: "●", warn: "▲", bad: "✕", faint: "○", action: "◆"};
+
+/// Creates one part of some content; see `setContent`.
+function createPart(part) {
+  if (typeof part !== "object") return String(part);
+  const {text = "", status, route, action, label, className} = part;
+  const attributes = {text, ...(label && {"aria-label": label}), ...(className && {class: className})};
+  const node = action
+    ? element("button", {type: "button", ...attributes})
+    : route
+      ? element("a", {href: linkTo(...route), ...attributes})
+      : element("span", attributes);
+  if (action) node.addEventListener("click", action);
+  if (!status) return node;
+  const icon = element("span", {class: `status-icon ${status}`, "aria-hidden": "true", text: statusIcons[status]});
+  return element("span", {class: "status"}, icon, node);
 }
 
-const statusIcons = {good: "●", warn: "▲", bad: "✕", faint: "○"};
+const contentByNode = new WeakMap();
 
-/// Shows a status as a colored icon followed by text. `kind` is "good", "warn", "bad" or "faint".
-export function setStatus(node, kind, text) {
-  if (node.dataset.kind === kind && node.dataset.text === text) return;
-  Object.assign(node.dataset, {kind, text});
-  const icon = element("span", {class: `status-icon ${kind}`, "aria-hidden": "true", text: statusIcons[kind]});
-  node.replaceChildren(icon, ` ${text}`);
+/// Replaces the children of `node`, unless `content` is unchanged. Content is a part or a list of parts, in which
+/// `undefined`, `null` and `false` are skipped. A part is a string, a number, or an object with these properties:
+///
+///   text        the text
+///   status      adds a colored icon: "good", "warn", "bad", "faint" or "action"
+///   route       makes the text a link; holds the arguments for `linkTo`
+///   action      makes the text a button that calls this function
+///   label       the accessible name, if the text alone is ambiguous
+///   className   a CSS class
+export function setContent(node, content) {
+  const parts = [content].flat(Infinity).filter(part => part !== undefined && part !== null && part !== false);
+  const description = JSON.stringify(parts);
+  if (contentByNode.get(node) === description) return;
+  contentByNode.set(node, description);
+  node.replaceChildren(...parts.map(createPart));
+}
+
+/// Returns content that has `separator` between the parts.
+export const joinParts = (parts, separator = ", ") => parts.flatMap((part, i) => (i ? [separator, part] : [part]));
+
+/// Fills a <dl> from [term, content] pairs. A pair without content is left out.
+export function setFacts(list, facts) {
+  renderList(
+    list,
+    facts.filter(([, content]) => content),
+    ([term]) => term,
+    ([term]) => {
+      const definition = element("dd");
+      const node = element("div", {}, element("dt", {text: term}), definition);
+      return {node, update: ([, content]) => setContent(definition, content)};
+    },
+  );
+}
+
+/// Appends a "Show more" button to `container`, and returns a function that shows a list of items through `render`.
+/// `render` receives the first `pageSize` items, and each click on the button adds as many.
+export function paginate(container, pageSize, render) {
+  const button = element("button", {type: "button", class: "more", hidden: ""});
+  container.append(button);
+  let allItems = [];
+  let limit = pageSize;
+  const show = items => {
+    allItems = items;
+    setTextOrHide(button, items.length > limit ? `Show more (${items.length - limit})` : "");
+    render(items.slice(0, limit));
+  };
+  button.addEventListener("click", () => {
+    limit += Math.max(pageSize, 20);
+    show(allItems);
+  });
+  return show;
 }

@@ -1,7 +1,7 @@
 // The "Call a method" view: builds a request form from /openapi.json, sends the call, and shows the response.
 
 import {authHeaders, get, urlOf} from "./api.js";
-import {byId, setOptions, setText} from "./dom.js";
+import {byId, linkTo, setOptions, setText} from "./dom.js";
 import {formatDuration} from "./format.js";
 
 const maxResponseChars = 200000;
@@ -25,7 +25,9 @@ function exampleValue(schema, depth = 0) {
   const type = [schema.type].flat()[0];
   if (type === "object") {
     const otherMembers = (schema.oneOf ?? []).slice(1).flatMap(member => member.required ?? []);
-    const properties = Object.entries(depth > 4 ? {} : schema.properties).filter(([name]) => !otherMembers.includes(name));
+    const properties = Object.entries(depth > 4 ? {} : schema.properties).filter(
+      ([name]) => !otherMembers.includes(name),
+    );
     return Object.fromEntries(properties.map(([name, property]) => [name, exampleValue(property, depth + 1)]));
   }
   if (type === "array") return depth > 4 ? [] : [exampleValue(schema.items, depth + 1)];
@@ -111,7 +113,7 @@ function showAttemptsLink(errorBody) {
     callId = undefined;
   }
   link.hidden = !callId;
-  if (callId) link.href = `#calls/${encodeURIComponent(callId)}`;
+  if (callId) link.href = linkTo("trace", callId);
 }
 
 /// Returns the headers for the call. Throws if the metadata or the token cannot be sent as a header.
@@ -169,7 +171,7 @@ byId("call-form").addEventListener("submit", event => {
 });
 byId("form-stop").addEventListener("click", () => activeCall?.abort());
 
-export function open(...segments) {
+export function open(segments) {
   if (segments[0]) preselection = segments;
   openApi = null; // Reload /openapi.json, because new services may have started.
 }

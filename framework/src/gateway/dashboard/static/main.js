@@ -1,135 +1,169 @@
-// The dashboard's entry point: selects the view from the URL fragment and schedules refreshes.
+// The dashboard's entry point: selects the view from the URL fragment and schedules its updates.
 //
-// The current view is refreshed about once a second, and immediately after a membership event. Polling stops while the
-// tab is hidden, and slows down if responses are slow.
+// The page fetches the cluster's summary once a second, and updates the current view whenever the gateway has polled
+// the nodes again. It stops while the tab is hidden, and slows down if responses are slow.
 
-import {ApiError, NetworkError, query, subscribe} from "./api.js";
-import * as calls from "./calls.js";
+import * as actor from "./actor.js";
+import * as actors from "./actors.js";
+import {ApiError, fetchView, hasToken, NetworkError} from "./api.js";
 import * as balancing from "./balancing.js";
-import {byId, setText, setTextOrHide} from "./dom.js";
+import * as calls from "./calls.js";
+import {byId, requestUpdate, setText, setTextOrHide} from "./dom.js";
 import * as form from "./form.js";
-import * as members from "./members.js";
-import * as services from "./services.js";
 import {formatTime, pluralize} from "./format.js";
+import * as graph from "./graph.js";
+import * as node from "./node.js";
+import * as nodes from "./nodes.js";
+import {takeTokenFromUrl} from "./operator.js";
+import * as overview from "./overview.js";
+import * as service from "./service.js";
+import * as services from "./services.js";
+import * as topics from "./topics.js";
+import * as trace from "./trace.js";
 
 const pollIntervalMs = 1000;
-const debounceMs = 50; // Coalesces the several membership events that one node failure causes.
-const cooldownFactor = 3; // A refresh that took 1 s is followed by a pause of at least 3 s.
+const cooldownFactor = 3; // An update that took 1 s is followed by a pause of at least 3 s.
 
-/// Each view exports `refresh(members, seeds)`. It may also export `open(...segments)`, which receives the parts of the
-/// URL fragment that follow the view's name.
-const views = {services, members, balancing, calls, form};
+/// Each view exports `refresh(update)`, where `update` has these properties:
+///
+///   summary             the gateway's view of that name
+///   isCurrent()         false once another update has begun. The view must then leave the page unchanged.
+///   requestNumber       counts the user's requests for an update, such as opening a view; see `onDemand`
+///   isLatestRequest()   false once the user has made another request
+///
+/// A view may also export `open(segments)`, which receives the parts of the URL fragment after the view's name, and
+/// `parent`, the view whose tab is highlighted for it. Elements of the class "loaded" are shown only after a
+/// successful `refresh`.
+const views = new Map(
+  Object.entries({
+    overview,
+    services,
+    service,
+    graph,
+    nodes,
+    node,
+    balancing,
+    calls,
+    trace,
+    actors,
+    actor,
+    topics,
+    form,
+  }),
+);
 let currentView = null;
 let timer = 0;
-let isRefreshPending = false; // True if a refresh is running or is about to start.
-let cooldownEnd = 0;
-let latestRefreshId = 0;
-let watchController = new AbortController();
-let disconnectedSince = 0;
+let latestUpdateId = 0;
+let shownPollTime = 0; // The time of the gateway's poll that the view shows, or 0.
+let latestRequestNumber = 0;
+let lastResponseTime = Date.now();
 let isPaused = false;
 
+function parseFragment() {
+  try {
+    return location.hash.slice(1).split("/").map(decodeURIComponent);
+  } catch {
+    return [""];
+  }
+}
+
+function setLoaded(isLoaded) {
+  for (const part of byId(`view-${currentView}`).querySelectorAll(".loaded")) part.hidden = !isLoaded;
+}
+
 function navigate() {
-  const [name, ...segments] = location.hash.slice(1).split("/").map(decodeURIComponent);
-  if (currentView && name && !views[name]) return; // Ignore in-page anchors such as #content.
-  currentView = views[name] ? name : "services";
-  for (const view of Object.keys(views)) byId(`view-${view}`).hidden = view !== currentView;
+  takeTokenFromUrl();
+  const [name, ...segments] = parseFragment();
+  const previousView = currentView;
+  currentView = views.has(name) ? name : "overview";
+  for (const view of views.keys()) byId(`view-${view}`).hidden = view !== currentView;
+  const {open, parent = currentView} = views.get(currentView);
   for (const link of document.querySelectorAll("nav a"))
-    link.hash === `#${currentView}` ? link.setAttribute("aria-current", "page") : link.removeAttribute("aria-current");
+    link.hash === `#${parent}` ? link.setAttribute("aria-current", "page") : link.removeAttribute("aria-current");
+  setLoaded(false);
+  setBanner("");
+  open?.(segments);
   document.title = `${byId(`${currentView}-title`).textContent} - Troupe`;
-  views[currentView].open?.(...segments);
-  refresh();
+  // The link that the user followed is hidden now, so keyboard navigation continues at the view's heading.
+  if (previousView && !document.activeElement.closest("nav, .controls:not(form)")) byId(`${currentView}-title`).focus();
+  if (previousView !== currentView) scrollTo(0, 0);
+  requestUpdate();
 }
 
-async function loadClusterName() {
-  const {node} = await query("node");
-  setText(byId("cluster"), `Cluster ${node.cluster}, via ${node.name}`);
-}
-
-async function loadView() {
-  if (!byId("cluster").textContent || disconnectedSince) await loadClusterName();
-  const membership = await query("members");
-  const unhealthyCount = members.countUnhealthy(membership.members);
-  setTextOrHide(byId("problems"), unhealthyCount ? pluralize(unhealthyCount, "problem") : "");
-  await views[currentView].refresh?.(membership.members, membership.seeds);
-}
-
-function setConnectionBanner(text, needsToken = false) {
+function setBanner(text, needsToken = false) {
   setText(byId("connection-text"), text);
   byId("connection").hidden = !text;
   byId("connection-token").hidden = !needsToken;
 }
 
 function reportError(error) {
-  if (error instanceof ApiError)
-    return setConnectionBanner(
-      `The gateway returned an error: ${error.message}`,
-      ["unauthenticated", "permission_denied"].includes(error.code),
-    );
+  if (error instanceof ApiError) {
+    setLoaded(false);
+    const reason = error.message.replace(/\.$/, "");
+    if (!error.needsToken) return setBanner(`This view cannot be shown: ${reason}.`);
+    if (hasToken()) return setBanner(`The token does not give access to this view: ${reason}.`, true);
+    return setBanner("This view requires an operator token. For a local cluster, troupe up has printed one.", true);
+  }
   if (!(error instanceof NetworkError)) throw error;
-  disconnectedSince ||= Date.now();
-  setConnectionBanner(
-    `The gateway has not responded since ${formatTime(disconnectedSince)}. Updates resume when it is reachable again.`,
+
+  setBanner(`The gateway has not responded since ${formatTime(lastResponseTime)}, so this page is out of date.`);
+}
+
+async function updatePage(isCurrent) {
+  const summary = await fetchView("summary");
+  if (!isCurrent()) return;
+  setText(byId("cluster"), `Cluster ${summary.cluster}`);
+  setTextOrHide(byId("problem-count"), summary.problemCount ? pluralize(summary.problemCount, "problem") : "");
+  lastResponseTime = Date.now();
+  if (!summary.hasPolled) return setBanner("");
+  if (summary.time !== shownPollTime) {
+    const requestNumber = latestRequestNumber;
+    const isLatestRequest = () => requestNumber === latestRequestNumber;
+    await views.get(currentView).refresh({summary, isCurrent, requestNumber, isLatestRequest});
+    if (!isCurrent()) return;
+    shownPollTime = summary.time;
+    setLoaded(true);
+  }
+  setBanner(
+    summary.isStale ? `The gateway has not polled the nodes since ${formatTime(summary.time)}; see its log.` : "",
   );
 }
 
-async function refresh() {
-  const refreshId = ++latestRefreshId;
-  isRefreshPending = true;
+async function update() {
+  const updateId = ++latestUpdateId;
+  const isCurrent = () => updateId === latestUpdateId;
   clearTimeout(timer);
   if (document.visibilityState === "hidden") return;
   const start = performance.now();
   try {
-    await loadView();
-    disconnectedSince = 0;
-    setConnectionBanner("");
+    await updatePage(isCurrent);
   } catch (error) {
+    if (!isCurrent()) return;
+    shownPollTime = 0;
+
     reportError(error);
   } finally {
-    const now = performance.now();
-    if (refreshId === latestRefreshId) {
-      isRefreshPending = false;
-      cooldownEnd = now + cooldownFactor * (now - start);
-      if (!isPaused) timer = setTimeout(refresh, Math.max(start + pollIntervalMs, cooldownEnd) - now);
-    }
+    const elapsed = performance.now() - start;
+    const delay = Math.max(pollIntervalMs - elapsed, Math.min(cooldownFactor * elapsed, 5 * pollIntervalMs));
+    if (isCurrent() && !isPaused) timer = setTimeout(update, delay);
   }
 }
 
-function refreshSoon() {
-  if (isRefreshPending || isPaused) return;
-  isRefreshPending = true;
-  clearTimeout(timer);
-  timer = setTimeout(refresh, Math.max(debounceMs, cooldownEnd - performance.now()));
-}
-
-/// Streams membership events, but only while the tab is visible, because browsers allow few connections per server.
-async function watchMembership() {
-  watchController.abort();
-  watchController = new AbortController();
-  const {signal} = watchController;
-  while (!signal.aborted && document.visibilityState !== "hidden") {
-    try {
-      for await (const event of subscribe("watch", signal)) {
-        members.addEvent(event);
-        refreshSoon();
-      }
-    } catch (error) {
-      // API and network errors are ignored here, because `refresh` reports them.
-      if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
-    }
-    await new Promise(resolve => setTimeout(resolve, pollIntervalMs));
-  }
-}
-
+document.addEventListener("update-requested", () => {
+  ++latestRequestNumber;
+  shownPollTime = 0;
+  update();
+});
 byId("pause").addEventListener("click", () => {
   isPaused = !isPaused;
   byId("pause").setAttribute("aria-pressed", String(isPaused));
-  refresh();
+  isPaused ? clearTimeout(timer) : update();
 });
-document.addEventListener("visibilitychange", () => {
-  refresh();
-  watchMembership();
+for (const button of document.querySelectorAll("button.reload")) button.addEventListener("click", requestUpdate);
+document.querySelector(".skip").addEventListener("click", event => {
+  event.preventDefault(); // The URL fragment selects the view, so it must not change.
+  byId("content").focus();
 });
-document.addEventListener("change", refresh); // A different service, caller or filter may need different data.
+document.addEventListener("visibilitychange", () => isPaused || update());
 window.addEventListener("hashchange", navigate);
 navigate();
-watchMembership();

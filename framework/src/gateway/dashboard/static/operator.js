@@ -2,17 +2,16 @@
 
 import {ApiError, command, failuresOf, NetworkError, setToken} from "./api.js";
 import {showDialog} from "./dialog.js";
-import {byId, element, setText, setTextOrHide} from "./dom.js";
+import {byId, requestUpdate, setText, setTextOrHide} from "./dom.js";
 
 const storageKey = "troupe-token"; // Stored only in sessionStorage, which is cleared when the tab closes.
 const storedToken = () => sessionStorage.getItem(storageKey) ?? "";
 
 const showOutcome = text => setTextOrHide(byId("outcome"), text);
-const requestRefresh = () => document.dispatchEvent(new Event("change")); // Handled in main.js.
 
 function applyStoredToken() {
   setToken(storedToken());
-  setText(byId("operator-state"), storedToken() ? "token set" : "no token");
+  setText(byId("operator-state"), storedToken() ? "set" : "not set");
 }
 
 /// Prompts the user for a token. Returns true if the user entered one.
@@ -35,8 +34,9 @@ async function promptForToken(reason) {
   });
   if (!choice) return false;
   choice === "use" ? sessionStorage.setItem(storageKey, values.token) : sessionStorage.removeItem(storageKey);
+  if (choice === "clear") location.reload(); // Removes the user data that the page has loaded.
   applyStoredToken();
-  requestRefresh();
+  requestUpdate();
   return choice === "use";
 }
 
@@ -52,8 +52,7 @@ async function sendAction(method, action) {
     if (error instanceof NetworkError) return `The gateway did not respond: ${error.message}`;
     if (!(error instanceof ApiError)) throw error;
     const rejection = `The gateway rejected the action: ${error.message}`;
-    const isAuthError = ["unauthenticated", "permission_denied"].includes(error.code);
-    if (isAuthError && (await promptForToken(rejection))) return sendAction(method, action);
+    if (error.needsToken && (await promptForToken(rejection))) return sendAction(method, action);
     return rejection;
   }
 }
@@ -66,21 +65,30 @@ export async function runAction(method, prepare) {
   const action = await prepare();
   if (!action) return;
   showOutcome(await sendAction(method, action));
-  requestRefresh();
+  requestUpdate();
 }
 
-/// Creates an action button for a table row. `target` is appended to the accessible name to make it unique.
-export function actionButton(text, target, method, prepare) {
-  const button = element("button", {type: "button", text, "aria-label": `${text} ${target}`});
-  button.addEventListener("click", () => runAction(method, prepare));
-  return button;
+/// Returns the content of an action button. `target` is appended to the accessible name to make it unique.
+export const actionButton = (text, target, method, prepare) => ({
+  text,
+  label: `${text} ${target}`,
+  action: () => runAction(method, prepare),
+});
+
+/// Takes the token from a URL that ends in "#token=TOKEN", and removes it from the address bar.
+export function takeTokenFromUrl() {
+  const [, token] = location.hash.match(/^#token=([!-~]+)$/) ?? [];
+  if (!token) return;
+  sessionStorage.setItem(storageKey, token);
+  history.replaceState(null, "", "#overview");
+  applyStoredToken();
 }
 
 for (const id of ["operator", "connection-token"])
   byId(id).addEventListener("click", () =>
     promptForToken(
-      "Actions and the Calls view require an operator token. " +
-        "The dashboard sends it with every request until you close this tab.",
+      "You need an operator's token for actions, and to see calls, actors and topics. It is in the file that the " +
+        "option gateway.tokens names, and troupe up prints it. The dashboard keeps it until you close this tab.",
     ),
   );
 window.addEventListener("hashchange", () => showOutcome(""));

@@ -1,69 +1,96 @@
-// Renders the terms of a load-balancing score as a legend, a formula and a stacked bar.
+// Explains the terms of a load-balancing score. framework/include/troupe/balancing/score.hpp defines them.
 
 import {element, renderList, setText} from "./dom.js";
+import {formatDuration, formatPercent} from "./format.js";
 
-const termDescriptions = {
-  ejected: "ejected, on a trial call, or unresponsive",
-  cost: "expected time per successful call",
-  load: "utilization",
-  zone: "distance from the caller",
-  affinity: "not the owner of the affinity key",
-  suspected: "node is suspected, degraded or lagging",
+const explanations = {
+  cost:
+    "The expected time until a call succeeds, including the time lost to failures. The value is x / (1 + x), where x " +
+    "is that time relative to the median of all replicas, so a typical replica has 0.50. Before they are divided, both " +
+    "times lose the network latency that all replicas share, and gain a small constant that dampens tiny differences.",
+  load:
+    "The utilization u that the replica would have with one more request. The value is u / (1 + u). An idle replica " +
+    "that serves one request at a time has u = 1, and therefore 0.50.",
+  zone:
+    "The distance from the caller: 0 on the same node, 0.25 in the same zone, 0.6 in the same region, and otherwise 1. " +
+    "In a cluster without zones, all other nodes have 0.25, so the term only favors the caller's own node.",
+  ejected:
+    "The value is 1 while outlier detection has ejected the replica, or while it does not respond to keepalive pings.",
+  suspected:
+    "The value is 1 if the replica's node is suspected of having failed, and 0.5 if it loses packets or its threads lag.",
+  affinity:
+    "The value is 1 for each replica that does not own the call's affinity key. This view assumes a call without a key.",
 };
-const builtInTerms = Object.keys(termDescriptions);
-const colorCount = 8; // The classes .term-0 to .term-7 in page.css.
 
-/// Built-in terms have fixed colors. The terms of custom policies are hashed to the remaining colors.
-const colorOf = name => {
-  const index = builtInTerms.indexOf(name);
-  if (index >= 0) return index;
-  const hash = [...name].reduce((sum, letter) => sum + letter.charCodeAt(0), 0);
-  return builtInTerms.length + (hash % (colorCount - builtInTerms.length));
-};
 export const weightedValue = term => term.value * term.weight;
-const swatch = name => element("span", {class: `swatch term-${colorOf(name)}`, "aria-hidden": "true", text: name[0]});
+const formatWeight = weight => String(Number(weight.toPrecision(3)));
 
-export function renderLegend(list, terms) {
-  renderList(
-    list,
-    terms,
-    term => term.name,
-    ({name}) => {
-      const hint = element("span", {class: "hint"});
-      const node = element("li", {}, swatch(name), element("strong", {text: name}), " ", hint);
-      const description = termDescriptions[name] ? `${termDescriptions[name]}; ` : "";
-      return {node, update: term => setText(hint, `${description}weight ${term.weight}`)};
-    },
-  );
-}
+/// Returns content that shows a term's color, its weight and its meaning.
+export const explainTerm = ({name, weight}) => [
+  {className: `swatch term-${name}`},
+  `Weight ${formatWeight(weight)}. ${explanations[name] ?? ""}`,
+];
 
-/// Formats the nonzero terms as a sum, such as "cost 0.49 × 1 + load 0.74 × 0.1875".
+/// Formats what a term adds to the score, such as "0.49 × 0.25 = 0.123".
+export const formatProduct = term =>
+  `${term.value.toFixed(2)} × ${formatWeight(term.weight)} = ${weightedValue(term).toFixed(3)}`;
+
+/// Formats the nonzero terms as a sum, such as "cost 0.49 × 1 + load 0.74 × 0.188".
 export const formatTerms = terms =>
   terms
     .filter(term => weightedValue(term) > 0)
-    .map(term => `${term.name} ${term.value.toFixed(2)} × ${term.weight}`)
-    .join(" + ") || "no penalties";
+    .map(term => `${term.name} ${term.value.toFixed(2)} × ${formatWeight(term.weight)}`)
+    .join(" + ");
 
-/// Creates a stacked bar of the terms. A score of `scale` fills the whole width, and higher scores are clipped.
+function describeCost({measured, latencyMicros, successRate, costMicros, medianCostMicros, relativeCost}) {
+  if (!measured) return "Not measured yet";
+  const failures =
+    successRate < 0.995
+      ? ` Latency is ${formatDuration(latencyMicros)}, and ${formatPercent(1 - successRate)} of calls fail.`
+      : "";
+  const comparison = `the median is ${formatDuration(medianCostMicros)}, so x = ${relativeCost.toFixed(2)}`;
+  return `${formatDuration(costMicros)} per successful call; ${comparison}.${failures}`;
+}
+
+const formatRequests = count => String(Number(count.toFixed(1)));
+
+/// Describes the measurement behind a term of `candidate`, in its own unit.
+export function describeInput(name, {inputs, inFlight, terms, isZoneShared}) {
+  switch (name) {
+    case "cost":
+      return describeCost(inputs);
+    case "load":
+      return (
+        `${formatRequests(inputs.load)} requests in flight (${inFlight} from this caller), plus this one, ` +
+        `for a capacity of ${formatRequests(inputs.capacity)}, so u = ${((inputs.load + 1) / inputs.capacity).toFixed(2)}`
+      );
+    case "zone":
+      return isZoneShared ? `${inputs.distance}, like all replicas, so it has no effect` : inputs.distance;
+    case "suspected":
+      return terms.find(term => term.name === name).value < 1 ? "node is degraded" : "node is suspected";
+    default:
+      return name;
+  }
+}
+
+/// Creates a component that shows a candidate's score and a stacked bar of its terms. A score of `candidate.scale`
+/// fills the whole width, and higher scores are clipped.
 export function createScoreBar() {
-  const node = element("div", {class: "bar", "aria-hidden": "true"});
-  const update = (terms, scale) => {
+  const number = element("span", {class: "product"});
+  const bar = element("div", {class: "bar", "aria-hidden": "true"});
+  const update = ({score, terms, scale}) => {
+    setText(number, score.toFixed(3));
+    const segments = terms.map(term => ({name: term.name, percent: (100 * weightedValue(term)) / scale}));
     renderList(
-      node,
-      terms.filter(term => weightedValue(term) > 0),
-      term => term.name,
+      bar,
+      segments.filter(({percent}) => percent > 0),
+      ({name}) => name,
       ({name}) => {
-        const segment = element("span", {class: `term-${colorOf(name)}`, text: name[0]});
-        return {
-          node: segment,
-          update: term => {
-            const width = `${((100 * weightedValue(term)) / scale).toFixed(1)}%`;
-            if (segment.style.width !== width) segment.style.width = width;
-          },
-        };
+        const node = element("span", {class: `term-${name}`});
+        return {node, update: ({percent}) => (node.style.width = `${percent.toFixed(1)}%`)};
       },
     );
-    node.classList.toggle("clipped", terms.reduce((sum, term) => sum + weightedValue(term), 0) > scale * 1.001);
+    bar.classList.toggle("clipped", score > scale * 1.001);
   };
-  return {node, update};
+  return {node: element("div", {}, number, bar), update};
 }

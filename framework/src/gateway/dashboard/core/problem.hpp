@@ -1,0 +1,75 @@
+// A problem, as the dashboard's overview lists it, and the log that tracks when problems begin and end.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <troupe/base/time.hpp>
+
+namespace troupe::dashboard {
+
+/// framework/docs/guides/dashboard.md has the condition for each kind.
+enum class problem_kind : std::uint8_t {
+  gateway_isolated,
+  no_replicas,
+  node_down,
+  load_shedding,
+  store,
+  errors,
+  latency,
+  stuck,
+  not_ready,
+  ejected,
+  slow,
+  crash,
+  node_restarted,
+  node_degraded,
+  dead_letters,
+  certificate,
+  no_status,
+};
+std::string_view to_string(problem_kind kind);
+
+enum class severity : std::uint8_t { critical, warning };
+
+/// `kind`, `service` and `node` identify a problem. Its other members may change while it lasts.
+struct problem {
+  problem_kind kind{};
+  dashboard::severity severity = severity::warning;
+  std::string service, node;  // either may be empty
+  std::string title;          // one short sentence, without a period
+  std::string detail;         // the measurements, and the remedy if there is an obvious one
+  double magnitude = 0;       // a share or a latency, for the kinds that have one; higher is worse
+  std::string caller{};       // for an ejected replica, one of the nodes that eject it
+  time_point since{};         // set by `problem_log`
+  std::optional<time_point> resolved_at{};
+};
+
+/// Not thread-safe.
+class problem_log {
+ public:
+  /// The limit on active problems, and separately on resolved ones.
+  static constexpr std::size_t max_problems = 200;
+
+  /// Makes `current` the active problems, and marks the previous ones that it lacks as resolved. A problem
+  /// that returns within a minute keeps its `since`, so that an intermittent one is listed only once.
+  void update(std::vector<problem> current, time_point now);
+
+  /// The most severe problems come first.
+  const std::vector<problem>& active() const { return active_; }
+  /// Includes the problems that did not fit into `active`.
+  std::size_t active_count() const { return active_count_; }
+  /// The problems that ended within `retention`, the latest first. Each is described as at its worst.
+  const std::vector<problem>& resolved() const { return resolved_; }
+
+ private:
+  std::vector<problem> active_, resolved_;
+  std::vector<problem> worst_;  // each active problem as it was at its worst
+  std::size_t active_count_ = 0;
+};
+
+}  // namespace troupe::dashboard

@@ -1,0 +1,29 @@
+// The service graph: which services call each other, and which of them is the bottleneck.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "gateway/dashboard/core/cluster_history.hpp"
+
+namespace troupe::dashboard {
+
+struct graph_edge {
+  std::string caller;  // empty for the calls that no handler made
+  std::string service;
+  caller_counts counts;  // of the current window
+};
+/// Returns the edges that had calls in the current window.
+std::vector<graph_edge> edges_of(const cluster_history& history);
+
+struct bottleneck {
+  std::string service;
+  std::string reason;  // a sentence for the user
+};
+/// Returns the service that sheds the most requests. If no service sheds any, returns the one with the most
+/// self time: the total latency of its requests, minus that of the calls that its handlers make. Returns
+/// nothing unless that time is at least 1.5 times that of every other service.
+std::optional<bottleneck> find_bottleneck(const cluster_history& history);
+
+}  // namespace troupe::dashboard

@@ -1,0 +1,60 @@
+// A node of the cluster that the dashboard's test runs. It hosts topics and the services of library.capnp.
+#include <chrono>
+#include <string>
+
+#include <troupe/troupe.hpp>
+
+#include "library.troupe.hpp"
+
+namespace {
+
+using namespace std::chrono_literals;
+
+class desk final : public library::DeskService {
+ public:
+  troupe::task<> find(troupe::context& ctx, FindParams::Reader params, FindResults::Builder) override {
+    if (params.getTitle().size() > 0) ctx.log().warn("looking for {}", params.getTitle().cStr());
+    const auto reply = co_await ctx.client<library::Shelf>().look(ctx, params.getTitle());
+    if (!reply) ctx.fail(reply.error().code, reply.error().message);
+  }
+  troupe::task<> wait(troupe::context& ctx, WaitParams::Reader, WaitResults::Builder) override {
+    co_await ctx.sleep(300ms);
+  }
+};
+
+class shelf final : public library::ShelfService {
+ public:
+  troupe::task<> look(troupe::context& ctx, LookParams::Reader params, LookResults::Builder) override {
+    const std::string title = params.getTitle().cStr();
+    if (title.starts_with("missing")) co_return ctx.fail(troupe::code::not_found, title);
+    if (title.starts_with("stuck") && ctx.attempt() == 1) co_await ctx.sleep(1min);
+  }
+};
+
+class book final : public library::BookService {
+ public:
+  using State = library::BookState;
+
+  book(const troupe::actor_key&, troupe::state<State> state) : state_(state) {}
+
+  troupe::task<> borrow(troupe::context&, BorrowParams::Reader params, BorrowResults::Builder) override {
+    state_.edit().setReader(params.getReader());
+    set_reminder(params.getReader().cStr(), {.delay = 1h});
+    co_return;
+  }
+
+ private:
+  troupe::state<State> state_;
+};
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  return troupe::run(argc, argv, [](troupe::node& node) {
+    const auto store = troupe::open_store("library.db");
+    node.host<desk>({.max_in_flight = 8});
+    node.host<shelf>();
+    node.host_virtual<book>(store);
+    node.host_topics(store, {.max_bytes = 4u << 20});
+  });
+}

@@ -1,0 +1,3 @@
+troupe_add_tool(bench_dashboard_server SOURCES bench_dashboard_server.cpp LINKS troupe_static_troupe)
+troupe_add_idl(bench_dashboard_server tree.capnp)
+add_dependencies(benchmarks bench_dashboard_server)
