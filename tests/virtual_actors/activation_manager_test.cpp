@@ -105,7 +105,8 @@ TEST_CASE("an owner that cannot reach the store serves no calls and reports the 
     CHECK(world.run([](auto&) { return do_nothing(); }, 1, world.machines.data()) ==
           "cannot confirm ownership of the key: the actor store is unavailable");
     const auto stats = world.machines[0].stats();
-    CHECK(stats.health_problem.ends_with("the store is out of reach"));
+    CHECK(stats.health_problem == "the actor store is unavailable");
+    CHECK(stats.store_error.ends_with("the store is out of reach"));
     CHECK((stats.store.load.errors > 0 && stats.store.save.latency.sum_seconds > 0));
   }
 }

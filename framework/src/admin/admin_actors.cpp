@@ -157,6 +157,13 @@ void write_topic(admin::TopicInfo::Builder builder, const virtual_actors::topic_
 
 }  // namespace
 
+std::string admin_service::describe_health_problem(const virtual_actors::actor_totals& totals,
+                                                   store_error detail) {
+  if (totals.store_error.empty()) return totals.health_problem;
+  if (detail == store_error::hidden) return totals.health_problem + "; the node's log has the store's error";
+  return totals.health_problem + "; its last error was: " + totals.store_error;
+}
+
 void admin_service::write_actor_totals(admin::ServiceInfo::Builder service_info, store_error detail) const {
   const auto group = node_.find_virtual_actors(wire::view_of(service_info.getName()));
   if (!group) return;
@@ -172,9 +179,7 @@ void admin_service::write_actor_totals(admin::ServiceInfo::Builder service_info,
   builder.setReminders(totals.reminders);
   builder.setHandoffs(totals.handoffs);
   builder.setRedirected(totals.redirected);
-  const std::string summary = virtual_actors::store_unavailable_message;
-  const bool is_hidden = detail == store_error::hidden && totals.health_problem.starts_with(summary);
-  builder.setError(is_hidden ? summary + "; the node's log has the store's error" : totals.health_problem);
+  builder.setError(describe_health_problem(totals, detail));
   builder.setStoreErrors(totals.store.load.errors + totals.store.save.errors + totals.store.scan.errors);
   builder.setDeadLetters(totals.dead_letters);
 }
@@ -202,7 +207,8 @@ task<> admin_service::locate(context&, LocateParams::Reader params, LocateResult
   };
   auto builder = results.initActor();
   builder.setShard(location.shard);
-  builder.setError(node_.find_virtual_actors(wire::view_of(params.getService()))->counters().health_problem);
+  const auto totals = node_.find_virtual_actors(wire::view_of(params.getService()))->counters();
+  builder.setError(describe_health_problem(totals, store_error::shown));
   builder.setOwner(location.owner);
   builder.setPreviousOwner(location.previous_owner);
   builder.setSinceMicros(age_of(location.owned_since));

@@ -45,8 +45,11 @@ struct actor_totals {
   std::uint64_t live = 0, bytes = 0, shards = 0;
   std::uint64_t store_ready = 0;  // 1 if this replica is ready, which requires that it can write to the store
   /// A problem with shard ownership or the store that needs an operator's attention if it persists, or an
-  /// empty string. It may contain the store's address, so do not send it to callers.
+  /// empty string. It contains no user data.
   std::string health_problem;
+  /// The store's own error message if it is the cause of `health_problem`, or an empty string. It may contain
+  /// the store's address or an actor's key or state, so only operators may see it.
+  std::string store_error;
   // Counts since the service started.
   std::uint64_t activations = 0, saves = 0, save_conflicts = 0, failed_saves = 0, reminders = 0;
   std::uint64_t handoffs = 0;  // actors unloaded because they moved to another replica
@@ -67,6 +70,7 @@ struct actor_totals {
     shards += other.shards;
     store_ready += other.store_ready;
     health_problem += other.health_problem;
+    store_error += other.store_error;
   }
   /// Adds the counts and histograms of another instance.
   void add_counts(const actor_totals& other) {

@@ -72,10 +72,8 @@ void shard_coordinator::update_totals(actor_totals& totals, time_point now) cons
   totals.store_rollbacks = rollbacks_;
   totals.store_foreign_writes = monitor_.foreign_writes();
   totals.health_problem = store_problem(now);
-  if (totals.health_problem.empty())
-    totals.health_problem = leases_.health_problem(now);
-  else if (totals.health_problem == store_unavailable_message && !runtime_.last_store_error.empty())
-    totals.health_problem += "; its last error was: " + runtime_.last_store_error;
+  if (totals.health_problem.empty()) totals.health_problem = leases_.health_problem(now);
+  totals.store_error = totals.health_problem == store_unavailable_message ? runtime_.last_store_error : "";
 }
 
 void shard_coordinator::observe_term(sharding::shard shard, sharding::term saved_term) {
