@@ -74,7 +74,7 @@ struct node_interface {
   /// Returns how much longer the node's least responsive event loop may stay unresponsive before it is
   /// considered stuck. The result is negative if it is already stuck. Thread-safe.
   std::function<duration()> time_until_stuck;
-  /// Tells the node which HTTPS certificate is in use, for `Admin.status`. Thread-safe.
+  /// Records the validity period of the current HTTPS certificate, for `Admin.status`. Thread-safe.
   std::function<void(security::validity_period)> report_certificate;
   metrics_source collect_metrics;
   telemetry::span_source collect_spans;

@@ -6,7 +6,6 @@
 #include <cstdio>
 #include <ctime>
 #include <exception>
-#include <fstream>
 #include <utility>
 
 #include <kj/common.h>
@@ -23,6 +22,7 @@
 #include "node/shutdown_watchdog.hpp"
 #include "node/systemd_notifier.hpp"
 #include "os/fatal.hpp"
+#include "os/resource_usage.hpp"
 
 namespace troupe {
 
@@ -73,19 +73,11 @@ void raise_descriptor_limit() {
   (void)::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-std::size_t resident_bytes() {
-  std::ifstream pages("/proc/self/statm");
-  std::size_t mapped = 0;
-  std::size_t resident = 0;
-  pages >> mapped >> resident;
-  return resident * static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
-}
-
 /// Returns free heap memory to the kernel if it makes up most of the resident size. After a load spike, glibc
 /// can otherwise retain hundreds of megabytes.
 void trim_heap() {
   constexpr std::size_t min_excess_bytes = 64u << 20;
-  if (resident_bytes() > 2 * ::mallinfo2().uordblks + min_excess_bytes) (void)::malloc_trim(0);
+  if (os::resident_bytes() > 2 * ::mallinfo2().uordblks + min_excess_bytes) (void)::malloc_trim(0);
 }
 
 /// Blocks until a signal or a shutdown request arrives, or until `is_stopped` reports that the program has
