@@ -46,3 +46,12 @@ TEST_CASE("a later move of a stream replaces the earlier one") {
   CHECK(moves.front().stream.value == 7);
   CHECK_FALSE(moves.front().target.has_value());
 }
+
+TEST_CASE("a new replica does not postpone a stream's move off a replaced connection") {
+  rebalancer schedule(1h, 1);
+  schedule.on_connection_replaced({7}, 5s, rebalance_start);
+  schedule.on_replica_added({7}, new_replica, 1, rebalance_start);
+  const auto moves = schedule.take_due(rebalance_start + 5s);
+  REQUIRE(moves.size() == 1);
+  CHECK_FALSE(moves.front().target.has_value());
+}

@@ -32,7 +32,8 @@ class rebalancer {
   rebalancer(duration window, std::uint64_t seed) : window_(window), random_(seed) {}
 
   /// With probability 1 / `replica_count`, schedules `stream` to move to the newly added `replica`.
-  /// `replica_count` includes the new replica, so it is at least 1.
+  /// `replica_count` includes the new replica, so it is at least 1. Does nothing if the stream is about to
+  /// leave a replaced connection, because that move must not be postponed or dropped.
   void on_replica_added(attempt_id stream, identity replica, std::uint32_t replica_count, time_point now);
   /// Schedules `stream` to move off its old connection, to any replica, at a random time within `window`.
   void on_connection_replaced(attempt_id stream, duration window, time_point now);
