@@ -66,3 +66,15 @@ TEST_CASE("an unresponsive peer is detected within the interval plus the timeout
     CHECK(t <= 750ms);
   }
 }
+
+TEST_CASE("pings can be postponed only while no expected data is missing") {
+  keep_alive monitor({.interval = 2s}, at(0s));
+  monitor.expect_data();
+  monitor.on_receive(at(1s));
+  monitor.postpone_ping(at(10s));
+  CHECK(monitor.check(at(10s)) == keep_alive_status::ok);
+  // The owner gives up on its request before the first ping is due.
+  monitor.expect_data();
+  monitor.postpone_ping(at(11s));
+  CHECK(monitor.check(at(12s)) == keep_alive_status::send_ping);
+}

@@ -421,7 +421,10 @@ bool connection_pool::liveness::update(const net::connection& connection, bool l
 }
 
 const char* connection_pool::check_keepalive(peer& remote, time_point now) {
-  if (!attempt_owner_.needs_keepalive(remote.id)) remote.health.keepalive.postpone_ping(now);
+  if (attempt_owner_.needs_keepalive(remote.id))
+    remote.health.keepalive.expect_data();
+  else
+    remote.health.keepalive.postpone_ping(now);
   switch (remote.health.keepalive.check(now)) {
     case keepalive_status::send_ping:
       (void)remote.connection->send(

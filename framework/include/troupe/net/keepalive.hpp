@@ -40,10 +40,13 @@ class keep_alive {
     last_received_ = now;
     ping_sent_ = never;
     is_unresponsive_ = false;
+    is_expecting_data_ = false;
   }
-  /// Restarts the wait before the next ping. Does nothing if a ping is awaiting its response.
+  /// Records that the owner is waiting for the peer. This disables `postpone_ping` until data is received.
+  void expect_data() { is_expecting_data_ = true; }
+  /// Restarts the wait before the next ping, unless expected data has not arrived.
   void postpone_ping(time_point now) {
-    if (ping_sent_ == never) last_received_ = now;
+    if (!is_expecting_data_) last_received_ = now;
   }
   bool is_unresponsive() const { return is_unresponsive_; }
 
@@ -68,6 +71,7 @@ class keep_alive {
   time_point last_received_;
   time_point ping_sent_ = never;
   bool is_unresponsive_ = false;
+  bool is_expecting_data_ = false;
 };
 
 }  // namespace troupe::net
