@@ -1,8 +1,9 @@
 // Tests that calls and streams survive when their connection is replaced, either at its maximum age or before
-// a certificate expires.
+// a certificate expires. Also tests streams that are still opening when they need to move.
 #include <array>
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,6 +11,7 @@
 #include <doctest/doctest.h>
 
 #include <troupe/admin.troupe.hpp>
+#include <troupe/testing/simulate.hpp>
 
 #include "api/lab.hpp"
 #include "feed.troupe.hpp"
@@ -118,7 +120,64 @@ struct streaming_pair {
   std::uint64_t last_non_resumable = 0;
 };
 
+/// A service whose first `follow` stream takes 500 ms to open, which is too short to cause a hedge. Each
+/// stream appends its node's name to `starts`.
+class slow_opening_feed final : public feed::FeedService {
+ public:
+  slow_opening_feed(std::string node, std::vector<std::string>* starts)
+      : node_(std::move(node)), starts_(starts) {}
+
+  task<> follow(context& ctx, FollowParams::Reader params, FollowResults::Builder,
+                sink<feed::Number> numbers) override {
+    starts_->push_back(node_);
+    if (starts_->size() == 1) co_await ctx.sleep(500ms);
+    for (auto value = params.getAfter() + 1;; ++value) {
+      co_await numbers.send([value](auto number) { number.setValue(value); });
+      co_await ctx.sleep(100ms);
+    }
+  }
+
+ private:
+  std::string node_;
+  std::vector<std::string>* starts_;
+};
+
+void check_first_items(testing::simulation& sim, auto& stream) {
+  for (std::uint64_t expected = 1; expected <= 50; ++expected) {
+    const auto number = stream.next().wait();
+    sim.check(number && number->getValue() == expected, "no item is missing or repeated");
+  }
+}
+
 }  // namespace
+
+TEST_CASE("a stream that is still opening when its connection is replaced leaves the old connection") {
+  CHECK(testing::simulate(5, [](testing::simulation& sim) {
+    auto& starts = sim.make_fixture<std::vector<std::string>>();
+    sim.options.connections.max_connection_age = 300ms;
+    auto stream = sim.host<slow_opening_feed>(1, testing::node_name, &starts).follow(0, 0).wait();
+    sim.check(sim.eventually([&] { return starts.size() > 1; }, 1s), "the stream is resumed");
+    check_first_items(sim, stream);
+  }));
+}
+
+TEST_CASE("a stream that is still opening when its node starts to drain does not delay the shutdown") {
+  CHECK(testing::simulate(5, [](testing::simulation& sim) {
+    auto& starts = sim.make_fixture<std::vector<std::string>>();
+    auto& stream =
+        sim.make_fixture<std::optional<stream_response<feed::Feed::FollowResults, feed::Number>>>();
+    sim.options.drain_timeout = 30s;
+    sim.host<slow_opening_feed>(2, testing::node_name, &starts).follow(0, 0).then([&](auto opened) {
+      stream.emplace(std::move(opened));
+    });
+    sim.check(sim.eventually([&] { return !starts.empty(); }), "the request reaches a replica");
+    const auto drain_start = sim.now();
+    sim.drain(starts.front() == sim.name(0) ? 0 : 1);
+    sim.check(sim.now() - drain_start < 10s, "the node stops well before its drain timeout");
+    check_first_items(sim, stream.value());
+    sim.check(starts.size() == 2, "the stream moves once");
+  }));
+}
 
 TEST_CASE("a connection with open streams is replaced at its maximum age without failing a stream") {
   auto options = lab::options_of("client");

@@ -327,7 +327,7 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
   remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
   remote.renewal = router::link_renewal(context_.connection_limits.max_connection_age,
                                         remaining_validity(*remote.connection), now);
-  attempt_owner_.on_connection_replaced(attempts, time_left, now);
+  attempt_owner_.on_connection_replaced(remote.id, attempts, time_left, now);
   if (was_congested) listener_.on_congestion(remote.id, congestion::cleared, now);
   return {};
 }

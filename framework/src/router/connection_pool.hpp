@@ -77,10 +77,10 @@ class connection_pool final : public net::connection::owner {
     virtual bool is_in_flight(attempt_id attempt, node_id node) const = 0;
     /// Returns false if the connection to `node` currently needs no keepalive pings.
     virtual bool needs_keepalive(node_id node) const = 0;
-    /// The pool has switched to a new connection. `attempts` remain on the old connection, which can stay
-    /// open for at most `time_left`.
-    virtual void on_connection_replaced(const std::set<attempt_id>& attempts, duration time_left,
-                                        time_point now) = 0;
+    /// The pool has switched to a new connection to `node`. `attempts` remain on the old connection, which
+    /// can stay open for at most `time_left`.
+    virtual void on_connection_replaced(node_id node, const std::set<attempt_id>& attempts,
+                                        duration time_left, time_point now) = 0;
     /// An old, replaced connection has closed and `attempts` were lost with it, although the current
     /// connection to `node` is still open. `attempts` may include some that have already completed.
     virtual void on_attempts_lost(node_id node, const std::set<attempt_id>& attempts,

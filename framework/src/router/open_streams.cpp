@@ -190,20 +190,18 @@ std::string_view open_streams::resume_reason(const outgoing_call& call) const {
   return found != resuming_.end() ? std::string_view(found->second.description) : std::string_view();
 }
 
-template <class Predicate>
-std::unordered_map<std::uint64_t, open_streams::stream> open_streams::extract(node_id node,
-                                                                              Predicate predicate) {
+std::unordered_map<std::uint64_t, open_streams::stream> open_streams::extract(node_id node) {
   std::unordered_map<std::uint64_t, stream> extracted;
   for (auto it = streams_.begin(); it != streams_.end();) {
     const auto next = std::next(it);
-    if (it->second.node == node && predicate(it->second)) extracted.insert(streams_.extract(it));
+    if (it->second.node == node) extracted.insert(streams_.extract(it));
     it = next;
   }
   return extracted;
 }
 
 void open_streams::on_connection_lost(node_id node, const std::string& reason, time_point now) {
-  for (auto& [attempt, entry] : extract(node, [](const stream&) { return true; }))
+  for (auto& [attempt, entry] : extract(node))
     resume_or_fail({attempt}, std::move(entry), code::unavailable, "the connection was lost: " + reason, now);
 }
 
@@ -230,8 +228,7 @@ void open_streams::on_replica_added(std::string_view service, identity replica, 
 }
 
 time_point open_streams::next_check() const {
-  constexpr duration interval = 50ms;
-  return has_idle_timeouts_ || rebalancer_.has_moves() ? last_check_ + interval : never;
+  return has_idle_timeouts_ || rebalancer_.has_moves() ? last_check_ + check_interval : never;
 }
 
 void open_streams::check(time_point now) {
@@ -269,14 +266,19 @@ void open_streams::expire_idle_streams(time_point now) {
   }
 }
 
+void open_streams::move_to_other_replica(attempt_id attempt) {
+  const auto found = streams_.find(attempt.value);
+  if (found == streams_.end() || !found->second.can_resume()) return;
+  if (!hooks_.has_other_replica(found->second.node, found->second.call->service)) return;
+  auto entry = std::move(streams_.extract(found).mapped());
+  hooks_.cancel_attempt(attempt, entry.node);
+  resume(attempt, std::move(entry), "the node is draining or unresponsive", duration{0});
+}
+
 void open_streams::move_away_from(node_id node) {
-  const auto can_move = [&](const stream& entry) {
-    return entry.can_resume() && hooks_.has_other_replica(node, entry.call->service);
-  };
-  for (auto& [attempt, entry] : extract(node, can_move)) {
-    hooks_.cancel_attempt({attempt}, node);
-    resume({attempt}, std::move(entry), "the node is draining or unresponsive", duration{0});
-  }
+  std::vector<attempt_id> attempts;
+  list_attempts(node, attempts);
+  for (const auto attempt : attempts) move_to_other_replica(attempt);
 }
 
 void open_streams::fail_all(const std::string& reason) {

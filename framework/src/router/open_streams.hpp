@@ -38,6 +38,9 @@ namespace troupe::router {
 
 class open_streams {
  public:
+  /// The resolution of idle timeouts and scheduled moves.
+  static constexpr duration check_interval = 50ms;
+
   /// Callbacks through which this class uses the router. `start_call` starts `call` after `delay`.
   struct router_hooks {
     std::function<void(call_ptr call, duration delay)> start_call;
@@ -89,8 +92,10 @@ class open_streams {
   /// random time within `window`, so that the streams of one connection do not all restart at once. A stream
   /// that cannot be resumed stays on the old connection.
   void migrate(attempt_id attempt, duration window, time_point now);
-  /// Moves streams off a node that is draining or unresponsive. A stream stays if it cannot be resumed or if
-  /// its service has no other replica.
+  /// Moves a stream off its node, which is draining or unresponsive. Does nothing if the stream is not open,
+  /// if it cannot be resumed, or if its service has no other replica.
+  void move_to_other_replica(attempt_id attempt);
+  /// Calls `move_to_other_replica` for every stream on `node`.
   void move_away_from(node_id node);
   /// Schedules a fair share of the service's streams to move to a new replica. `replica_count` includes the
   /// new replica.
@@ -155,9 +160,8 @@ class open_streams {
   void fail_stream(const stream& entry, code code, const std::string& reason) const {
     fail_stream(entry, {.code = code, .message = reason});
   }
-  /// Removes and returns the streams on `node` that satisfy `predicate`.
-  template <class Predicate>
-  std::unordered_map<std::uint64_t, stream> extract(node_id node, Predicate predicate);
+  /// Removes and returns the streams on `node`.
+  std::unordered_map<std::uint64_t, stream> extract(node_id node);
 
   router_hooks hooks_;
   streaming::rebalancer rebalancer_;

@@ -6,6 +6,7 @@
 // in batches through the channel, and each batch is sent with one write per connection.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -120,7 +121,7 @@ class router_actor final : public runtime::pinned_actor,
   std::vector<attempt_id> attempts_on(node_id node) const override;
   bool is_in_flight(attempt_id attempt, node_id node) const override;
   bool needs_keepalive(node_id node) const override { return core_.needs_keepalive(node); }
-  void on_connection_replaced(const std::set<attempt_id>& attempts, duration time_left,
+  void on_connection_replaced(node_id node, const std::set<attempt_id>& attempts, duration time_left,
                               time_point now) override;
   void on_attempts_lost(node_id node, const std::set<attempt_id>& attempts, const std::string& reason,
                         time_point now) override;
@@ -140,6 +141,11 @@ class router_actor final : public runtime::pinned_actor,
   void send_control_frame(node_id node, attempt_id attempt, capnp::MessageBuilder& message);
   /// Starts a call that resumes a stream, after `delay`.
   void resume_stream(call_ptr call, duration delay);
+  /// Calls `callback` with the current time once `attempt` is an open stream on `node`, which may be at once.
+  /// Drops `callback` if the attempt ends without opening a stream.
+  void when_stream_is_open(attempt_id attempt, node_id node, time_point now,
+                           const std::function<void(time_point)>& callback);
+  void move_streams_off_draining_node(node_id node, time_point now);
   void perform(router::finish& command, time_point now);
   void complete_call(call_ptr call);
   void deliver_to_caller(call_ptr call);

@@ -9,6 +9,7 @@
 #include <troupe/detail/wire/call.hpp>
 
 #include "router/router_actor.hpp"
+#include "runtime/clock.hpp"
 #include "wire/control_frames.hpp"
 
 namespace troupe::router {
@@ -40,7 +41,26 @@ void router_actor::on_node_change(const router::node_view& view, time_point now)
   for (const auto service : added_services)
     if (core_.is_served_by(view.self, service))
       streams_.on_replica_added(service, view.self, core_.replica_count(service), now);
-  if (view.status == router::node_status::draining) streams_.move_away_from(view.self.node);
+  if (view.status == router::node_status::draining) move_streams_off_draining_node(view.self.node, now);
+}
+
+// A stream that the router sends to the node later is not moved. The router picks a draining node only if it
+// has no alternative, so that stream would come straight back.
+void router_actor::move_streams_off_draining_node(node_id node, time_point now) {
+  for (const auto attempt : attempts_on(node))
+    when_stream_is_open(attempt, node, now,
+                        [this, attempt](time_point) { streams_.move_to_other_replica(attempt); });
+}
+
+void router_actor::when_stream_is_open(attempt_id attempt, node_id node, time_point now,
+                                       const std::function<void(time_point)>& callback) {
+  if (streams_.is_open(attempt, node)) return callback(now);
+  if (!core_.is_in_flight(attempt, node)) return;
+  if (!calls_[router::router_core::slot_of(router::router_core::call_of(attempt))]->response_stream) return;
+  const auto check_again = [this, attempt, node, callback] {
+    when_stream_is_open(attempt, node, runtime::now(), callback);
+  };
+  delayed_callbacks_.add({now + open_streams::check_interval, nullptr, check_again});
 }
 
 void router_actor::on_connection_up(node_id node, wire::feature_set features, time_point now) {
@@ -144,10 +164,14 @@ bool router_actor::is_in_flight(attempt_id attempt, node_id node) const {
   return core_.is_in_flight(attempt, node) || streams_.is_open(attempt, node);
 }
 
-void router_actor::on_connection_replaced(const std::set<attempt_id>& attempts, duration time_left,
-                                          time_point now) {
+void router_actor::on_connection_replaced(node_id node, const std::set<attempt_id>& attempts,
+                                          duration time_left, time_point now) {
   constexpr duration max_window = 30s;
-  for (const auto attempt : attempts) streams_.migrate(attempt, std::min(time_left / 2, max_window), now);
+  const auto deadline = now + std::min(time_left / 2, max_window);
+  for (const auto attempt : attempts)
+    when_stream_is_open(attempt, node, now, [this, attempt, deadline](time_point time) {
+      streams_.migrate(attempt, std::max(deadline - time, duration::zero()), time);
+    });
 }
 
 void router_actor::on_attempts_lost(node_id node, const std::set<attempt_id>& attempts,
