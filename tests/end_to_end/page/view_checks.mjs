@@ -118,6 +118,13 @@ async function checkTraces(page) {
     await page.keyboard.press("Enter");
     await waitForText(page, "#connection", "'nonsense' is not a valid call id");
   });
+  await check("trace: reports a call without a record, even if a node does not respond", async () => {
+    const failure = (code, message) => ({error: {code, message}});
+    const json = {"branch-1": failure("not_found", "no record"), "branch-2": failure("unavailable", "no connection")};
+    await page.route("**/api/explainCall?*", route => route.fulfill({json}), {times: 1});
+    await openView(page, "trace", "expired");
+    await waitForText(page, "#connection", /no running node has a record.*The data of branch-2 is missing/);
+  });
 }
 
 async function checkActors(page) {

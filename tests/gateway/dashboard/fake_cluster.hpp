@@ -96,7 +96,6 @@ class fake_cluster {
                        .connectivity_problem = connectivity_problem};
       for (auto& [name, node] : nodes) {
         node.status.uptime += interval;
-
         poll.members.push_back(node.member);
         if (node.member.state == membership::state::dead || node.member.state == membership::state::left)
           continue;

@@ -41,7 +41,7 @@ TEST_CASE("the calls that a node served before the gateway first polled it cause
   cluster.traffic = [&] { cluster.serve("cart-1", 20); };
   cluster.run(4s);
   CHECK(cluster.view("history", {{"service", "shop.Cart"}})["requests"] ==
-        json::parse("[null, null, 0, 10]"));
+        json::parse("[null, null, null, 10]"));
 }
 
 TEST_CASE_FIXTURE(cart_cluster, "the counters of a restarted node count from zero") {
@@ -57,6 +57,25 @@ TEST_CASE_FIXTURE(cart_cluster, "a node that misses polls leaves a gap, and no s
   nodes["cart-1"].poll_error.reset();
   run(2s);
   CHECK(cart_view("history")["replicas"][0]["requests"].back() == 50);
+}
+
+TEST_CASE_FIXTURE(cart_cluster,
+                  "a service whose replicas all miss a poll has no data, rather than no traffic") {
+  for (auto& [name, node] : nodes) node.poll_error = error{code::permission_denied, "not allowed"};
+  run(2s);
+  CHECK(cart_view("history")["requests"].back().is_null());
+  CHECK(view("history")["requests"].back().is_null());
+  CHECK(view("summary")["services"][0]["hasData"] == false);
+  for (auto& [name, node] : nodes) kill(name);
+  run(2s);
+  CHECK(cart_view("history")["requests"].back() == 0);
+}
+
+TEST_CASE_FIXTURE(cart_cluster, "the totals count the calls that fail without reaching a replica") {
+  traffic = [this] { unavailable_calls["shop.Cart"] = 100; };
+  run(12s);
+  CHECK(view("summary")["totals"]["errorShare"] == 0);
+  CHECK(view("summary")["totals"]["failedCallShare"] == 1);
 }
 
 TEST_CASE_FIXTURE(cart_cluster, "a killed replica stays listed as dead, with its history, for 15 minutes") {
@@ -199,6 +218,27 @@ TEST_CASE("the bottleneck is the service in which requests spend their time, unl
   cluster.hosted("front-1").counters.totals.shed["fair_queuing"] = 5;
   cluster.run(2s);
   CHECK(cluster.view("summary")["bottleneck"]["service"] == "Front");
+}
+
+TEST_CASE("a service is not named the bottleneck for waiting on another one") {
+  fake_cluster cluster;
+  cluster.add_nodes("front", 1, "Front");
+  cluster.add_nodes("index", 1, "Index");
+  auto& calls_to_index = cluster.nodes["front-1"].status.called["Index"];
+  cluster.traffic = [&] {
+    cluster.serve("front-1", 20, 100ms);
+    cluster.serve("index-1", 20, 1ms, code::ok, "Front");
+    add(calls_to_index.network["index-1"], {.responses = 20, .seconds = 20 * to_seconds(90ms)});
+  };
+  cluster.run(20s);
+  CHECK(cluster.view("summary")["bottleneck"]["service"] == "Index");  // Its network is slow.
+
+  cluster.traffic = [&] {
+    cluster.serve("front-1", 20, 1s);
+    calls_to_index.counters.calls.by_code[static_cast<std::size_t>(code::deadline_exceeded)] += 20;
+  };
+  cluster.run(20s);
+  CHECK_FALSE(cluster.view("summary").contains("bottleneck"));
 }
 
 }  // namespace troupe::dashboard::test

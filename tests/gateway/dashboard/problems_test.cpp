@@ -358,6 +358,16 @@ TEST_CASE_FIXTURE(cart_cluster,
   CHECK(problems.active()[0].detail.ends_with("Allow this gateway's node to call that method."));
 }
 
+TEST_CASE_FIXTURE(cart_cluster, "a store problem ends with the first response of the restarted node") {
+  hosted("cart-1").store_problem = "the actor store is unavailable";
+  run(14s);
+  REQUIRE(problem_titles() == strings{"shop.Cart cannot serve its actors"});
+  restart("cart-1");
+  nodes["cart-1"].status.uptime = 5s;
+  run(2s);
+  CHECK(problem_titles() == strings{"cart-1 has restarted"});
+}
+
 TEST_CASE_FIXTURE(cart_cluster, "a gateway that is cut off lists that problem first") {
   SUBCASE("gossip reports it") { connectivity_problem = "most members do not respond"; }
   SUBCASE("no node responds to polls") {

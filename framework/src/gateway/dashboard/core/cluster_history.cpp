@@ -42,6 +42,18 @@ service_point make_point(const replica_counters& server, const client_counters& 
           .p99 = percentile(.99)};
 }
 
+/// Returns true if `service` has running replicas, but none of them reported counters in the last poll.
+bool lacks_counters(const service_history& service) {
+  bool has_running_replica = false;
+  for (const auto& [node, replica] : service.replicas) {
+    if (!std::isnan(replica.points.back().requests)) return false;
+    has_running_replica |= !replica.departed_at;
+  }
+  return has_running_replica;
+}
+
+void clear_replica_rates(service_point& point) { point.requests = point.errors = point.shed = no_data; }
+
 template <class Counters>
 void drop_intervals(std::deque<interval<Counters>>& intervals, time_point until) {
   while (!intervals.empty() && intervals.front().end <= until) intervals.pop_front();
@@ -228,6 +240,10 @@ void cluster_history::add_status(const std::string& name, node_history& node, no
         static_cast<float>(std::max(to_seconds(status.cpu_time - previous->cpu_time), 0.) / node_seconds);
     add_counters(name, status, *previous, to_seconds(elapsed) / node_seconds);
   }
+  for (const auto& [service, hosted] : status.hosted)
+    if (auto* const replica = find_replica(service, name))
+      replica->store_problem_since =
+          hosted.store_problem.empty() ? never : std::min(replica->store_problem_since, now());
   add_ejections(name, status);
   for (const auto& action : status.actions) {
     const std::pair position(status.epoch, action.number);
@@ -256,8 +272,6 @@ void cluster_history::add_counters(const std::string& name, const node_status& s
     const auto counters = increase(hosted.counters, find_or_empty(previous.hosted, service).counters, scale);
     add(services_.at(service).intervals.back().counters.server, counters);
     add(replica->intervals.back().counters, counters.totals);
-    replica->store_problem_since =
-        hosted.store_problem.empty() ? never : std::min(replica->store_problem_since, now());
     replica->points.back().requests = 0;  // `end_interval` sets the rate of each replica that has data
   }
   for (const auto& [service, called] : status.called) {
@@ -298,6 +312,7 @@ void cluster_history::end_interval(duration elapsed) {
   for (auto& [name, service] : services_) {
     const auto& [server, client] = service.intervals.back().counters;
     service.points.push_back(make_point(server.totals, client, seconds));
+    if (lacks_counters(service)) clear_replica_rates(service.points.back());
     add(cluster_server, server.totals);
     add(cluster_client, client);
     for (auto& [node, replica] : service.replicas) {
@@ -310,6 +325,9 @@ void cluster_history::end_interval(duration elapsed) {
     service.current = sum_since(service.intervals, window_start());
   }
   cluster_points_.push_back(make_point(cluster_server, cluster_client, seconds));
+  if (!services_.empty() &&
+      std::ranges::all_of(services_, [](const auto& service) { return lacks_counters(service.second); }))
+    clear_replica_rates(cluster_points_.back());
   // The window begins with the last poll before its first interval ended.
   const auto first_in_window = std::ranges::upper_bound(times_, window_start());
   window_seconds_ =

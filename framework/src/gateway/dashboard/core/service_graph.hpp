@@ -22,8 +22,9 @@ struct bottleneck {
   std::string reason;  // a sentence for the user
 };
 /// Returns the service that sheds the most requests. If no service sheds any, returns the one with the most
-/// self time: the total latency of its requests, minus that of the calls that its handlers make. Returns
-/// nothing unless that time is at least 1.5 times that of every other service.
+/// self time: the total latency of its requests including the network, minus that of the calls that its
+/// handlers make. Returns nothing if that time is less than 1.5 times that of another service, or if it is
+/// unknown because calls to a dependency time out.
 std::optional<bottleneck> find_bottleneck(const cluster_history& history);
 
 }  // namespace troupe::dashboard

@@ -94,13 +94,14 @@ std::string render_problem(const view_source& source, const problem& entry) {
 std::string render_service_row(const cluster_history& history, const std::string& name,
                                const service_history& service) {
   std::size_t running = 0, lost = 0;
-  bool has_actors = false;
+  bool has_data = false, has_actors = false;
   for (const auto& [node, replica] : service.replicas) {
     if (is_down(history.nodes().at(node)) && history.nodes().at(node).hosts(name))
       ++lost;
     else if (!replica.departed_at)
       ++running;
     const auto* const hosted = history.find_hosted(node, name);
+    has_data |= hosted != nullptr;
     has_actors |= hosted != nullptr && hosted->has_actors;
   }
   const auto& [server, client] = service.current;
@@ -111,6 +112,7 @@ std::string render_service_row(const cluster_history& history, const std::string
       .add_json("shedRate", json_number(history.rate_of(server.totals.total_shed())))
       .add_json("retriedRate", json_number(history.rate_of(client.retried)))
       .add_json("callerRate", json_number(history.rate_of(client.calls.total())))
+      .add_json("hasData", json_bool(has_data))
       .add_json("hasActors", json_bool(has_actors))
       .text();
 }
@@ -127,10 +129,10 @@ std::string render_edge(const cluster_history& history, const graph_edge& edge) 
 
 std::string render_totals(const cluster_history& history) {
   call_counts calls;
-  double retried = 0;
+  client_counters client;
   for (const auto& [name, service] : history.services()) {
     add(calls, service.current.server.totals.calls);
-    retried += service.current.client.retried;
+    add(client, service.current.client);
   }
   std::size_t nodes = 0, alive = 0;
   for (const auto& [name, node] : history.nodes()) {
@@ -138,7 +140,8 @@ std::string render_totals(const cluster_history& history) {
     alive += state_of(node) == "alive" ? 1 : 0;
   }
   return metrics_of(history, calls)
-      .add_json("retriedRate", json_number(history.rate_of(retried)))
+      .add_json("failedCallShare", json_number(client.calls.errors() / client.calls.total()))
+      .add_json("retriedRate", json_number(history.rate_of(client.retried)))
       .add_json("nodes", std::to_string(nodes))
       .add_json("aliveNodes", std::to_string(alive))
       .text();

@@ -14,9 +14,9 @@ let selection = {};
 let calls = [];
 
 /// Adds the properties `caller` and `endedAt` to the calls in `responses`, and returns them as one list.
-export const callsOf = responses =>
+export const callsOf = (responses, now = Date.now()) =>
   responses.flatMap(([caller, {calls}]) =>
-    calls.map(call => ({...call, caller, endedAt: Date.now() - Number(call.agoMicros) / 1000})),
+    calls.map(call => ({...call, caller, endedAt: now - Number(call.agoMicros) / 1000})),
   );
 
 /// Returns a call from the list. A busy node may have dropped its own record by the time the user opens it.

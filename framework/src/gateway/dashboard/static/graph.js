@@ -18,7 +18,7 @@ const showEdges = createTable(byId("graph-edges"), {
     {title: "Service", content: ({to}) => ({text: to, route: ["service", to]})},
     numberColumn("Requests/s", edge => formatRate(edge.rate)),
     numberColumn("Mean latency", edge => formatDuration(edge.mean)),
-    numberColumn("Errors", edge => (edge.errorShare ? {text: formatPercent(edge.errorShare), className: "bad"} : "–")),
+    numberColumn("Errors", edge => (edge.rate ? formatPercent(edge.errorShare) : "–")),
   ],
 });
 

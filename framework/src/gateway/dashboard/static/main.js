@@ -140,7 +140,6 @@ async function update() {
   } catch (error) {
     if (!isCurrent()) return;
     shownPollTime = 0;
-
     reportError(error);
   } finally {
     const elapsed = performance.now() - start;

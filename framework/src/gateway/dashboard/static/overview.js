@@ -34,7 +34,9 @@ function featuredServiceOf({problems, resolved, services}) {
 
 function renderTotals({totals, services}) {
   setText(byId("total-rate"), formatRate(totals.rate));
-  setText(byId("total-errors"), totals.rate ? formatPercent(totals.errorShare) : "–");
+  // The replicas do not see the calls that fail to reach them, and the callers' counts omit clients outside the cluster.
+  const errorShare = Math.max(totals.errorShare, totals.failedCallShare ?? 0);
+  setText(byId("total-errors"), totals.rate || errorShare ? formatPercent(errorShare) : "–");
   setText(byId("total-retried"), formatRate(totals.retriedRate));
   setText(byId("total-p99"), formatDuration(totals.p99));
   setText(byId("total-services"), String(services.filter(({running, lost}) => running + lost > 0).length));

@@ -7,13 +7,13 @@ import {createTable, metricColumns, numberColumn} from "./table.js";
 
 let services = [];
 
-const describeHealth = ({problems, running}) =>
-  marksOf(problems.filter(({kind}) => kind !== "node_down")) ??
-  (problems.length
-    ? {text: "replica lost", status: worstStatusOf(problems)}
-    : running
-      ? {text: "healthy", status: "good"}
-      : {text: "stopped", status: "faint"});
+function describeHealth({problems, running, hasData}) {
+  const marks = marksOf(problems.filter(({kind}) => kind !== "node_down"));
+  if (marks) return marks;
+  if (problems.length) return {text: "replica lost", status: worstStatusOf(problems)};
+  if (!running) return {text: "stopped", status: "faint"};
+  return hasData ? {text: "healthy", status: "good"} : {text: "no data", status: "faint"};
+}
 
 const showServices = createTable(byId("services-table"), {
   caption: "Services",

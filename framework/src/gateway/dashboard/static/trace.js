@@ -132,7 +132,6 @@ function render({traceId, calls, logLines, failures}) {
   byId("trace-partial").hidden = !rows.some(row => row.depth === 0 && row.call.parentSpan);
   const warnings = [
     describeFailures(failures),
-
     calls.length > maxCalls && `Only ${maxCalls} of ${calls.length} calls are shown.`,
   ];
   setTextOrHide(byId("trace-missing"), warnings.filter(Boolean).join(" "));
@@ -149,13 +148,13 @@ async function findCall(id) {
   const {responses, failures} = await queryAll("explainCall", {call: id});
   const [call] = callsOf(responses.map(([node, response]) => [node, {calls: [response.call]}]));
   if (call) return call;
-  const [, error] = failures.find(([, {code}]) => code !== "not_found") ?? [];
-  throw (
-    error ??
-    new ApiError(
-      "not_found",
-      `no running node has a record of the call ${id}; its caller may not be a member, or newer calls have replaced it`,
-    )
+  const errors = failures.filter(([, {code}]) => code !== "not_found");
+  const rejection = errors.find(([, error]) => !error.isTransient);
+  if (rejection) throw rejection[1];
+  throw new ApiError(
+    "not_found",
+    `no running node has a record of the call ${id}. Its caller may not be a member, or newer calls have replaced ` +
+      `it. ${describeFailures(errors)}`.trimEnd(),
   );
 }
 

@@ -50,10 +50,10 @@ export function layOutTrace(calls) {
     }
   };
 
-  // If the trace has several calls without a recorded parent, only their age gives their order.
+  // If the trace has several calls without a recorded parent, only the page's own clock gives their order.
   const spans = new Set(calls.flatMap(call => call.attempts.map(({span}) => span)));
-  const age = call => Number(call.agoMicros) + Number(call.elapsedMicros);
-  const roots = calls.filter(({parentSpan}) => !spans.has(parentSpan)).sort((a, b) => age(b) - age(a));
-  for (const root of roots) addCall(root, age(roots[0]) - age(root), 0);
+  const startOf = call => 1000 * call.endedAt - Number(call.elapsedMicros);
+  const roots = calls.filter(({parentSpan}) => !spans.has(parentSpan)).sort((a, b) => startOf(a) - startOf(b));
+  for (const root of roots) addCall(root, startOf(root) - startOf(roots[0]), 0);
   return rows;
 }
