@@ -13,7 +13,9 @@
 #include <vector>
 
 #include <capnp/message.h>
+#include <capnp/serialize.h>
 
+#include <troupe/admin.capnp.h>
 #include <troupe/call.capnp.h>
 #include <troupe/detail/wire/call.hpp>
 #include <troupe/detail/wire/stream.hpp>
@@ -354,6 +356,53 @@ void write_handshakes(const seed_directory& directory) {
         control_frame(wire::hello{.cluster = "fuzz", .from = {{2}, {10}}, .name = "node-2"}));
 }
 
+// --- Node statuses -------------------------------------------------------------------------------------
+
+void fill_hosted_service(admin::ServiceInfo::Builder service, std::uint64_t count) {
+  service.setName("shop.Cart");
+  service.initActors().setError("the store is unavailable");
+  auto method = service.initMethods(1)[0];
+  method.setName("get");
+  method.setCountsByCode({count, 0, count});
+  method.initDurations(12)[11].setCount(count);
+  auto caller = service.initCallers(1)[0];
+  caller.setService("shop.Checkout");
+  caller.setCompleted(count);
+  auto rejections = service.initRejections(1)[0];
+  rejections.setReason("in_flight_limit");
+  rejections.setCount(count);
+  rejections.setLastMessage("too many requests are in flight");
+}
+
+void fill_called_service(admin::CalledService::Builder service, std::uint64_t count) {
+  service.setName("shop.Cart");
+  service.setCountsByCode({count, 0, count});
+  auto replica = service.initReplicas(1)[0];
+  replica.setNode("cart-2");
+  replica.setResponses(count);
+  replica.setEjectionReason("consecutive failures");
+}
+
+void write_statuses(const seed_directory& directory) {
+  bytes input;
+  for (std::uint64_t poll = 1; poll <= 3; ++poll) {
+    capnp::MallocMessageBuilder message;
+    auto status = message.initRoot<admin::Admin::StatusResults>().initStatus();
+    status.setEpoch(1);
+    status.setUptimeMicros(poll * to_micros(2s));
+    status.initCertificates(1)[0].setNeedsRenewal(true);
+    auto action = status.initActions(1)[0];
+    action.setNumber(poll);
+    action.setDescription("injected a fault");
+    fill_hosted_service(status.initServices(1)[0], poll * 100);
+    fill_called_service(status.initCalledServices(1)[0], poll * 100);
+    const auto words = capnp::messageToFlatArray(message);
+    const auto encoded = std::as_bytes(std::span(words.begin(), words.size()));
+    input.insert(input.end(), encoded.begin(), encoded.end());
+  }
+  directory.write("three_polls", input);
+}
+
 }  // namespace
 
 int main(int count, char** arguments) {
@@ -366,4 +415,5 @@ int main(int count, char** arguments) {
   write_packets({corpus / "packet"});
   write_syncs({corpus / "sync"});
   write_handshakes({corpus / "handshake"});
+  write_statuses({corpus / "status"});
 }

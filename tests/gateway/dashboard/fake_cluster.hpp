@@ -10,8 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include <doctest/doctest.h>
-
 #include "gateway/dashboard/core/problem_rules.hpp"
 #include "gateway/dashboard/core/views.hpp"
 
