@@ -250,6 +250,20 @@ TEST_CASE("an injected fault delays or fails requests") {
   CHECK(fixture.echo.admission.counters().failed == 1);
 }
 
+TEST_CASE("an injected delay is reported as suspension, so that callers learn to avoid the replica") {
+  dispatcher_fixture fixture;
+  fixture.echo.admission.set_fault({.delay = 50ms});
+  fixture.send();
+  fixture.dispatcher.deliver_due(fixture.wake_time);
+  const auto requests = fixture.take_queued();
+  auto& request = *requests.at(0);
+  REQUIRE(request.try_start(nullptr, request.arrived() + 52ms));
+  request.complete(request.execution_start(), request.execution_start() + 1ms);
+  CHECK(request.timings().queued == 2ms);
+  CHECK(request.timings().executing == 1ms);
+  CHECK(request.timings().suspended == 50ms);
+}
+
 TEST_CASE("results above the message size limit are replaced by an error") {
   dispatcher_fixture fixture;
   fixture.shared.connection_limits.frames.max_message_size = 1u << 10;

@@ -82,7 +82,7 @@ bool incoming_request::try_start(admission::request_queue* queue, time_point now
   }
   execution_start_ = now;
   queue_ = queue;
-  if (shared_state_ != nullptr) shared_state_->estimator.on_start(now - arrived_, now);
+  if (shared_state_ != nullptr) shared_state_->estimator.on_start(queue_time(), now);
   return true;
 }
 

@@ -7,6 +7,7 @@
 // one. See framework/docs/concepts/life-of-a-call.md.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -187,7 +188,8 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   /// its deadline or has opened a stream. Called by the server actor.
   void release_slot_early() { slot_released_early_ = true; }
   bool was_slot_released_early() const { return slot_released_early_; }
-  /// Records the delay added by an injected fault, which the request queue does not count as queueing time.
+  /// Records the delay added by an injected fault. It counts as suspension, as if the handler had slept.
+  /// Callers would ignore it as queue time, because they predict that from the replica's current load.
   void set_injected_delay(duration delay) { injected_delay_ = delay; }
   /// Returns the entry that represents this request in the request queue. REQUIRES: `set_sender` has been
   /// called.
@@ -271,9 +273,9 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   /// to its first suspension and its run after the last one. Everything in between counts as suspension.
   /// REQUIRES: `was_completed()`.
   rpc::time_spent timings() const {
-    return {.queued = execution_start_ - arrived_,
+    return {.queued = queue_time(),
             .executing = execution_time_,
-            .suspended = completed_ - execution_start_ - execution_time_};
+            .suspended = completed_ - arrived_ - queue_time() - execution_time_};
   }
   time_point completed() const { return completed_; }
   /// Returns the error that ended the stream, or nothing if it ended normally. REQUIRES: `has_stream()`, and
@@ -290,6 +292,10 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   enum class outcome : std::uint8_t { pending, deferred, succeeded, failed };
   enum class stream : std::uint8_t { none, open, ended, failed };
 
+  /// Returns how long the request waited for its handler to start, not counting an injected delay.
+  duration queue_time() const {
+    return std::max(execution_start_ - arrived_ - injected_delay_, duration::zero());
+  }
   void record_execution(time_point now) const;
   /// Counts the response against the caller's memory budget. This runs on the handler's thread rather than
   /// the event loop, so that backpressure already applies to the next request that the service starts.

@@ -87,7 +87,7 @@ void add_fault_command(command_line& cli) {
   const auto options = std::make_shared<fault_options>();
   auto* command =
       cli.add_command("fault", "Inject or clear latency, errors or packet loss on a node",
-                      "  # Delay every response of a service\n"
+                      "  # Delay every response of a service, as if its handlers slept\n"
                       "  troupe fault cart-2 shop.Cart --delay 50ms\n\n"
                       "  # Reject 20% of requests without executing them, so that callers retry elsewhere\n"
                       "  troupe fault cart-2 shop.Cart --reject 20\n\n"
