@@ -37,7 +37,7 @@ TEST_CASE("the description of the next step explains why the call was or was not
   CHECK(describe_next_step(first, &next, rpc::idempotency::idempotent) ==
         "retried on another replica: the method is idempotent");
   CHECK(describe_next_step(first, nullptr, rpc::idempotency::idempotent) ==
-        "not retried: out of replicas, attempts, retry budget or time");
+        "no further attempt: out of replicas, attempts, retry budget or time");
   CHECK(describe_next_step(first, nullptr, rpc::idempotency::none) ==
         "not retried: the request may have been executed, and the method is non-idempotent");
   next.node = {1};

@@ -296,7 +296,8 @@ TEST_CASE("a call is not retried on the only replica while that replica rejects 
     fixture.reject(fixture.last<send_attempt>().attempt, code::resource_exhausted);
   }
   CHECK(calls == 20);  // the 20th call fails; the first 19 are still waiting to be retried
-  CHECK(contains(fixture.last<finish>().failure.message, "not retried, because no other replica"));
+  CHECK(contains(fixture.last<finish>().failure.message,
+                 "no further attempt was made, because no other replica"));
 }
 
 TEST_CASE("do-not-retry advice is followed if there is no other replica") {
@@ -306,7 +307,8 @@ TEST_CASE("do-not-retry advice is followed if there is no other replica") {
   fixture.reject_no_retry(fixture.last<send_attempt>().attempt);
   REQUIRE(fixture.finished_count() == 1);
   CHECK(fixture.last<finish>().advice == retry_advice::do_not_retry);
-  CHECK(contains(fixture.last<finish>().failure.message, "not retried, because no other replica"));
+  CHECK(contains(fixture.last<finish>().failure.message,
+                 "no further attempt was made, because no other replica"));
 }
 
 // --- Lost attempts ------------------------------------------------------------------------------------

@@ -32,7 +32,7 @@ std::string reason_not_to_retry(retry::retry_decision decision) {
     case retry::retry_decision::always_free:
     case retry::retry_decision::free_once:
     case retry::retry_decision::from_budget:
-      return "not retried: out of replicas, attempts, retry budget or time";
+      return "no further attempt: out of replicas, attempts, retry budget or time";
     case retry::retry_decision::not_retryable:
       return "not retried: the request may have been executed, and the method is non-idempotent";
     case retry::retry_decision::final_response:

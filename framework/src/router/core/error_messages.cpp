@@ -191,8 +191,8 @@ error poison_call_error(const failure_view& view, const attempt_record& last) {
 error budget_exhausted_error(const failure_view& view, const attempt_record& last) {
   const auto code = last.code == code::ok ? code::unavailable : last.code;
   return {code, describe_last_attempt(view, last) +
-                    "; not retried, because the service's retry budget is exhausted. Retries are limited to "
-                    "a fraction of recent calls (retry.budget_ratio). " +
+                    "; no further attempt was made, because the service's retry budget is exhausted. Retries "
+                    "are limited to a fraction of recent calls (retry.budget_ratio). " +
                     describe_replicas(view)};
 }
 
@@ -203,7 +203,7 @@ error rate_limited_error(const failure_view& view, const attempt_record& last) {
 error service_overloaded_error(const failure_view& view, const attempt_record& last) {
   return {code::resource_exhausted,
           describe_last_attempt(view, last) +
-              "; not retried, because no other replica is likely to have spare capacity."};
+              "; no further attempt was made, because no other replica is likely to have spare capacity."};
 }
 
 }  // namespace troupe::router
