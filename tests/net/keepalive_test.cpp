@@ -67,7 +67,7 @@ TEST_CASE("an unresponsive peer is detected within the interval plus the timeout
   }
 }
 
-TEST_CASE("pings can be postponed only while no expected data is missing") {
+TEST_CASE("a ping cannot be postponed while data is expected") {
   keep_alive monitor({.interval = 2s}, at(0s));
   monitor.expect_data();
   monitor.on_receive(at(1s));

@@ -44,8 +44,9 @@ void router_actor::on_node_change(const router::node_view& view, time_point now)
   if (view.status == router::node_status::draining) move_streams_off_draining_node(view.self.node, now);
 }
 
-// A stream that the router sends to the node later is not moved. The router picks a draining node only if it
-// has no alternative, so that stream would come straight back.
+// Moves the streams that are open or opening now. A stream that starts after the drain has begun is not
+// moved: the router picks a draining node only if it has no alternative, so that stream would come straight
+// back.
 void router_actor::move_streams_off_draining_node(node_id node, time_point now) {
   for (const auto attempt : attempts_on(node))
     when_stream_is_open(attempt, node, now,

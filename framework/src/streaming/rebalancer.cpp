@@ -6,8 +6,9 @@ namespace troupe::streaming {
 
 void rebalancer::on_replica_added(attempt_id stream, identity replica, std::uint32_t replica_count,
                                   time_point now) {
-  if (const auto earlier = moves_.find(stream.value); earlier != moves_.end() && !earlier->second.target)
-    return;
+  const auto earlier = moves_.find(stream.value);
+  const bool is_leaving_replaced_connection = earlier != moves_.end() && !earlier->second.target;
+  if (is_leaving_replaced_connection) return;
   if (window_ <= duration{0} || random_.below(replica_count) != 0) return;
   const auto delay = std::chrono::duration_cast<duration>(window_ * random_.uniform());
   moves_.insert_or_assign(stream.value, move{stream, replica, now + delay});

@@ -44,7 +44,7 @@ class keep_alive {
   }
   /// Records that the owner is waiting for the peer. This disables `postpone_ping` until data is received.
   void expect_data() { is_expecting_data_ = true; }
-  /// Restarts the wait before the next ping, unless expected data has not arrived.
+  /// Restarts the wait before the next ping. Does nothing between `expect_data` and the next `on_receive`.
   void postpone_ping(time_point now) {
     if (!is_expecting_data_) last_received_ = now;
   }
