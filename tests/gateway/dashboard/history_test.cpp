@@ -109,6 +109,21 @@ TEST_CASE("a larger cluster is polled less often") {
   CHECK(cluster.history.poll_interval() == 5s);
 }
 
+TEST_CASE("a change to a member is not listed if it would repeat that member's previous event") {
+  event_timeline timeline;
+  membership::past_event change;
+  change.kind = membership::event_kind::changed;
+  change.subject.state = membership::state::alive;
+  for (const auto* const name : {"cart-1", "cart-2", "cart-1"}) {
+    change.subject.name = name;
+    timeline.add_membership_event(change, false);
+  }
+  CHECK(timeline.membership_events().size() == 2);
+  change.subject.degraded = true;
+  timeline.add_membership_event(change, false);
+  CHECK(timeline.membership_events().size() == 3);
+}
+
 TEST_CASE("nodes and services that come and go cannot fill the gateway's memory") {
   fake_cluster cluster;
   for (int round = 0; round < 30; ++round) {

@@ -1,5 +1,6 @@
 #include "gateway/dashboard/core/event_timeline.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -46,11 +47,19 @@ void event_timeline::add_membership_event(const membership::past_event& change, 
   // Such a change would only repeat the event that made the member suspect or dead.
   if (change.kind == membership::event_kind::changed && change.subject.state != membership::state::alive)
     return;
+  auto description = is_restart ? "restarted" : describe_event(change);
+  // Some changes, such as that of a service's health, do not appear in the description.
+  const auto previous =
+      std::find_if(membership_events_.rbegin(), membership_events_.rend(),
+                   [&](const event& entry) { return entry.nodes.contains(change.subject.name); });
+  if (change.kind == membership::event_kind::changed && !is_restart &&
+      previous != membership_events_.rend() && previous->description == description)
+    return;
   append(membership_events_, {.time = change.time,
                               .kind = std::string(is_restart ? "restarted" : to_string(change.kind)),
                               .nodes = {change.subject.name},
                               .service = {},
-                              .description = is_restart ? "restarted" : describe_event(change)});
+                              .description = std::move(description)});
 }
 
 void event_timeline::add_action(time_point time, const std::string& node, const std::string& service,
