@@ -250,7 +250,8 @@ void print_nodes(const common_options& common, const local::local_cluster& clust
         "The gateway exposes all methods without $Troupe.expose(false), unlike a production gateway; "
         "set gateway.expose in the cluster file to change that");
   if (const auto token = operator_token_of(cluster); !token.empty())
-    std::printf("Operator token, for the dashboard and the admin API: %s\n", token.c_str());
+    std::printf("Operator token, for the dashboard and the admin API: %s\nDashboard: http://%s/#token=%s\n",
+                token.c_str(), http.c_str(), token.c_str());
 }
 
 void add_signal_command(command_line& cli, const std::string& name, const std::string& description,
