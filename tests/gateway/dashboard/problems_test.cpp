@@ -25,6 +25,12 @@ TEST_CASE_FIXTURE(cart_cluster, "normal operation causes no problem, not even br
     };
   }
   SUBCASE("cancelled hedges") { serve("cart-1", 500, 1ms, code::cancelled); }
+  SUBCASE("callers that cancel their requests at every replica") {
+    traffic = [this] {
+      for (const auto* const node : {"cart-1", "cart-2", "cart-3"})
+        reject(hosted(node), code::cancelled, 100);
+    };
+  }
   SUBCASE("a single internal error") {
     traffic = nullptr;
     run(20s);
@@ -166,6 +172,30 @@ TEST_CASE_FIXTURE(cart_cluster, "a service whose few requests all fail is report
   CHECK(problem_titles() == strings{"shop.Cart has 100% server errors (INTERNAL)"});
 }
 
+TEST_CASE_FIXTURE(cart_cluster, "resolved errors do not return when the traffic stops") {
+  serve("cart-1", 500, 1ms, code::internal);
+  run(14s);
+  traffic = nullptr;
+  for (int poll = 0; poll < 40; ++poll) {
+    REQUIRE(problem_titles() == strings{});
+    run(2s);
+  }
+}
+
+TEST_CASE_FIXTURE(cart_cluster,
+                  "a replica that loses every hedged call is reported as slow, until it recovers") {
+  traffic = [this] {
+    serve("cart-1", 150);
+    serve("cart-2", 150);
+    reject(hosted("cart-3"), code::cancelled, 5);
+  };
+  run(4s);
+  CHECK(problem_titles() == strings{"shop.Cart on cart-3 is slow"});
+  traffic = [this] { serve_evenly(); };
+  run(4s);
+  CHECK(problem_titles() == strings{});
+}
+
 TEST_CASE_FIXTURE(cart_cluster, "a service that rejects almost all requests is reported, whatever the code") {
   traffic = [this] { serve("cart-1", 100, 1ms, code::not_found); };
   run(1h);
@@ -212,7 +242,7 @@ TEST_CASE_FIXTURE(cart_cluster, "load shedding is reported with its stage, until
   run(2min);
   REQUIRE(problem_titles() == strings{"shop.Cart is shedding 25% of its load (priority_shedding)"});
   CHECK(problems.active()[0].detail ==
-        "Rejections per second, by stage of overload control: priority_shedding 50. This affects cart-3. "
+        "Rejections by stage of overload control: 50/s by priority_shedding. This affects cart-3. "
         "Latest rejection: "
         "the queue is too long.");
   hosted("cart-3").is_congested = false;

@@ -29,6 +29,11 @@ bool is_clearly_above(double count, double total, double expected) {
   return count / total >= expected + std::max(.2, 3 * deviation);
 }
 
+/// Returns the number of requests that were cancelled before the replica had executed them.
+double abandoned_of(const call_counts& calls) {
+  return std::min(calls.by_code[static_cast<std::size_t>(code::cancelled)], calls.total() - calls.executed());
+}
+
 /// Returns the stage that has shed the most requests. REQUIRES: `counters.total_shed()` is positive.
 std::string main_stage_of(const replica_counters& counters) {
   return std::ranges::max_element(counters.shed, {}, [](const auto& stage) { return stage.second; })->first;
@@ -97,8 +102,8 @@ class service_check {
     std::string detail;
     for (const auto& [name, count] : stages)
       if (count > 0)
-        detail += (detail.empty() ? "Rejections per second, by stage of overload control: " : ", ") + name +
-                  " " + format_number(history_.rate_of(count));
+        detail += (detail.empty() ? "Rejections by stage of overload control: " : ", ") +
+                  format_number(history_.rate_of(count)) + "/s by " + name;
     detail += ". ";
     const auto nodes = nodes_with(history_.window_start(), std::mem_fn(&replica_counters::total_shed));
     if (!nodes.empty()) detail += describe_last_rejection(nodes);
@@ -132,11 +137,24 @@ class service_check {
                  ". If the load rises further, requests will be rejected.");
   }
 
+  /// Returns the start of the current window. If requests are rare, the window is extended until it holds
+  /// `min_calls` of them, but no further, so that old errors stay resolved.
+  time_point error_window_start() const {
+    std::map<time_point, double, std::greater<>> requests_by_interval;
+    for (const auto& [node, replica] : running_)
+      for (const auto& entry : replica->intervals)
+        requests_by_interval[entry.end] += entry.counters.calls.total();
+    double later_requests = 0;
+    for (const auto& [end, requests] : requests_by_interval) {
+      if (end <= history_.window_start() && later_requests >= min_calls) return end;
+      later_requests += requests;
+    }
+    return history_.now() - counter_retention;
+  }
+
   void check_errors() {
     if (running_.empty()) return;  // `check_replica_count` reports the cause.
-    // If requests are rare, the current window has too few of them.
-    const bool is_quiet = service_.current.server.totals.calls.total() < min_calls;
-    const auto start = is_quiet ? history_.now() - counter_retention : history_.window_start();
+    const auto start = error_window_start();
     replica_counters totals;
     for (const auto& [node, replica] : running_) add(totals, sum_since(replica->intervals, start));
     const auto& client = service_.current.client.calls;
@@ -232,7 +250,7 @@ class service_check {
     nodes = nodes_with(history_.window_start(), std::mem_fn(&replica_counters::store_errors));
     if (!nodes.empty())
       report(problem_kind::store, severity::warning, "", "Store operations of " + name_ + " are failing",
-             "The log of " + list_names(nodes) + " has the errors.");
+             "The errors are logged on " + list_names(nodes) + ".");
   }
 
   /// Checks for rare events, which stay on the list for a minute.
@@ -240,7 +258,7 @@ class service_check {
     const auto start = history_.now() - recent_event_window;
     if (const auto nodes = nodes_with(start, std::mem_fn(&replica_counters::restarts)); !nodes.empty())
       report(problem_kind::crash, severity::warning, "", name_ + " has crashed and restarted",
-             "The log of " + list_names(nodes) + " has the cause.");
+             "The cause is logged on " + list_names(nodes) + ".");
     if (const auto nodes = nodes_with(start, std::mem_fn(&replica_counters::dead_letters)); !nodes.empty())
       report(problem_kind::dead_letters, severity::warning, "", name_ + " has new dead letters",
              "Reminders or messages have used up their attempts. List them with troupe actor pending.");
@@ -275,19 +293,34 @@ class service_check {
     for (auto entry = replica.intervals.rbegin(); entry != replica.intervals.rend(); ++entry) {
       add(sum, entry->counters);
       // Two intervals keep a brief pause from making a replica slow.
-      if (++interval_count >= 2 && sum.calls.executed() >= min_calls) return sum;
+      if (++interval_count >= 2 && std::max(sum.calls.executed(), abandoned_of(sum.calls)) >= min_calls)
+        return sum;
     }
     return std::nullopt;
   }
 
   void check_latencies() {
     std::map<std::string, replica_counters> measured;
-    std::vector<double> latencies;
+    std::vector<std::string> abandoned;
     for (const auto& [node, replica] : running_)
       if (auto counters = latest_calls_of(*replica)) {
-        latencies.push_back(typical_latency(*counters));
-        measured.emplace(node, *std::move(counters));
+        if (abandoned_of(counters->calls) > counters->calls.executed())
+          abandoned.push_back(node);
+        else
+          measured.emplace(node, *std::move(counters));
       }
+    if (measured.empty()) return;
+    for (const auto& node : abandoned)
+      report(problem_kind::slow, severity::warning, node, name_ + " on " + node + " is slow",
+             "Callers cancel most of its requests before it has executed them, usually because a hedged "
+             "attempt on another replica responded first.");
+    compare_latencies(measured);
+  }
+
+  void compare_latencies(const std::map<std::string, replica_counters>& measured) {
+    std::vector<double> latencies;
+    latencies.reserve(measured.size());
+    for (const auto& [node, counters] : measured) latencies.push_back(typical_latency(counters));
     if (latencies.size() < 2) return;
     // Take the lower median, so that one slow replica out of two is compared with the fast one.
     std::ranges::sort(latencies);
