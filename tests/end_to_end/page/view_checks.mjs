@@ -81,7 +81,7 @@ async function checkStatistics(page) {
   });
   await check("load balancing: shows the input of each term in its own unit", async () => {
     await openView(page, "balancing", "library.Shelf");
-    for (const text of [/[µm]s per successful call/, /requests in flight/, /same zone/, /same node/])
+    for (const text of [/[µm]s per successful call/, /Requests queued or running/, /same zone/, /same node/])
       await waitForText(page, "#candidates td", text);
     await waitForText(page, "#balancing-legend", "In a cluster without zones");
   });
@@ -252,9 +252,15 @@ export async function checkUpdates(browser) {
   const page = await openPage(browser);
   await check("updates: reports an unreachable gateway, and recovers when it returns", async () => {
     await page.route("**/api/**", route => route.abort());
-    await waitForText(page, "#connection", "has not responded");
+    await waitForText(page, "#connection", /has not responded.*This view was last updated at/);
     await page.unroute("**/api/**");
     await page.locator("#connection").waitFor({state: "hidden"});
+  });
+  await check("updates: the loss of all nodes that host topics is not shown as an empty list", async () => {
+    await page.route("**/api/dashboard/service?*", route => route.fulfill({json: {replicas: [{state: "dead"}]}}));
+    await openView(page, "topics");
+    await waitForText(page, "#connection", "troupe.Topic has no running replica");
+    await page.unroute("**/api/dashboard/service?*");
   });
   await check("updates: after a failed update, a view does not show the previous item", async () => {
     await openView(page, "actor", "library.Book", `a/b#${hostileText}`);

@@ -52,7 +52,7 @@ bool lacks_counters(const service_history& service) {
   return has_running_replica;
 }
 
-void clear_replica_rates(service_point& point) { point.requests = point.errors = point.shed = no_data; }
+void mark_rates_unknown(service_point& point) { point.requests = point.errors = point.shed = no_data; }
 
 template <class Counters>
 void drop_intervals(std::deque<interval<Counters>>& intervals, time_point until) {
@@ -312,7 +312,7 @@ void cluster_history::end_interval(duration elapsed) {
   for (auto& [name, service] : services_) {
     const auto& [server, client] = service.intervals.back().counters;
     service.points.push_back(make_point(server.totals, client, seconds));
-    if (lacks_counters(service)) clear_replica_rates(service.points.back());
+    if (lacks_counters(service)) mark_rates_unknown(service.points.back());
     add(cluster_server, server.totals);
     add(cluster_client, client);
     for (auto& [node, replica] : service.replicas) {
@@ -327,7 +327,7 @@ void cluster_history::end_interval(duration elapsed) {
   cluster_points_.push_back(make_point(cluster_server, cluster_client, seconds));
   if (!services_.empty() &&
       std::ranges::all_of(services_, [](const auto& service) { return lacks_counters(service.second); }))
-    clear_replica_rates(cluster_points_.back());
+    mark_rates_unknown(cluster_points_.back());
   // The window begins with the last poll before its first interval ended.
   const auto first_in_window = std::ranges::upper_bound(times_, window_start());
   window_seconds_ =

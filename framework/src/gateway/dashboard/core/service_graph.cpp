@@ -59,7 +59,8 @@ std::optional<bottleneck> find_bottleneck(const cluster_history& history) {
       *std::ranges::max_element(self_seconds, {}, [](const auto& service) { return service.second; });
   for (const auto& [name, other_seconds] : self_seconds)
     if (name != slowest && seconds < clear_lead * other_seconds) return std::nullopt;
-  // A replica does not measure a request that it never completes, so the wait would count as the caller's.
+  // A replica does not measure a request that it never completes, so the wait for it would count as the
+  // calling service's self time.
   if (has_dependency_with_timeouts(history, slowest)) return std::nullopt;
   return bottleneck{slowest, "Requests spend " + format_percent(seconds / total) + " of their time in it."};
 }

@@ -416,7 +416,7 @@ result<std::string> render_view(const view_source& source, std::string_view name
   const auto service = history.services().find(service_name);
   if (service == history.services().end())
     return error{code::not_found,
-                 "the cluster has had no service named '" + service_name + "' in the last 15 minutes"};
+                 "the gateway has seen no service named '" + service_name + "' in the last 15 minutes"};
   if (name == "service") return render_service(history, service->first, service->second);
   return render_service_history(source, service->first, service->second);
 }

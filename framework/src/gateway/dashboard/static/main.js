@@ -57,6 +57,7 @@ let latestUpdateId = 0;
 let shownPollTime = 0; // The time of the gateway's poll that the view shows, or 0.
 let latestRequestNumber = 0;
 let lastResponseTime = Date.now();
+const updateTimes = new Map(); // When each view last showed new data.
 let isPaused = false;
 
 function parseFragment() {
@@ -106,7 +107,11 @@ function reportError(error) {
   }
   if (!(error instanceof NetworkError)) throw error;
 
-  setBanner(`The gateway has not responded since ${formatTime(lastResponseTime)}, so this page is out of date.`);
+  const updateTime = updateTimes.get(currentView);
+  setBanner(
+    `The gateway has not responded since ${formatTime(lastResponseTime)}, so this page is out of date.` +
+      (updateTime ? ` This view was last updated at ${formatTime(updateTime)}.` : ""),
+  );
 }
 
 async function updatePage(isCurrent) {
@@ -122,6 +127,7 @@ async function updatePage(isCurrent) {
     await views.get(currentView).refresh({summary, isCurrent, requestNumber, isLatestRequest});
     if (!isCurrent()) return;
     shownPollTime = summary.time;
+    updateTimes.set(currentView, Date.now());
     setLoaded(true);
   }
   setBanner(

@@ -63,7 +63,7 @@ function createProblemItem() {
       age,
       problem.resolvedAt
         ? `${formatTime(problem.since)} to ${formatTime(problem.resolvedAt)}`
-        : `${problem.severity}, since ${formatTime(problem.since)} (${formatAge((problem.now - problem.since) * 1000)})`,
+        : `${problem.severity}, first seen ${formatTime(problem.since)} (${formatAge((problem.now - problem.since) * 1000)} ago)`,
     );
     setText(detail, problem.detail);
     setContent(links, linksOf(problem));

@@ -6,8 +6,9 @@ import {formatDuration, formatPercent} from "./format.js";
 const explanations = {
   cost:
     "The expected time until a call succeeds, including the time lost to failures. The value is x / (1 + x), where x " +
-    "is that time relative to the median of all replicas, so a typical replica has 0.50. Before they are divided, both " +
-    "times lose the network latency that all replicas share, and gain a small constant that dampens tiny differences.",
+    "is that time relative to the median of all replicas, so a typical replica has 0.50. Damping keeps tiny " +
+    "differences from mattering: before the two times are divided, the network latency that all replicas share is " +
+    "subtracted from both, and a constant is added to both (1 to 4 ms by default).",
   load:
     "The utilization u that the replica would have with one more request. The value is u / (1 + u). An idle replica " +
     "that serves one request at a time has u = 1, and therefore 0.50.",
@@ -48,8 +49,10 @@ function describeCost({measured, latencyMicros, successRate, costMicros, medianC
     successRate < 0.995
       ? ` Latency is ${formatDuration(latencyMicros)}, and ${formatPercent(1 - successRate)} of calls fail.`
       : "";
-  const comparison = `the median is ${formatDuration(medianCostMicros)}, so x = ${relativeCost.toFixed(2)}`;
-  return `${formatDuration(costMicros)} per successful call; ${comparison}.${failures}`;
+  return (
+    `${formatDuration(costMicros)} per successful call; the median is ${formatDuration(medianCostMicros)}. ` +
+    `After damping, x = ${relativeCost.toFixed(2)}.${failures}`
+  );
 }
 
 const formatRequests = count => String(Number(count.toFixed(1)));
@@ -61,8 +64,10 @@ export function describeInput(name, {inputs, inFlight, terms, isZoneShared}) {
       return describeCost(inputs);
     case "load":
       return (
-        `${formatRequests(inputs.load)} requests in flight (${inFlight} from this caller), plus this one, ` +
-        `for a capacity of ${formatRequests(inputs.capacity)}, so u = ${((inputs.load + 1) / inputs.capacity).toFixed(2)}`
+        `Requests queued or running: about ${formatRequests(inputs.load)}. ` +
+        `Capacity: ${formatRequests(inputs.capacity)}. ` +
+        `With one more request, u = ${((inputs.load + 1) / inputs.capacity).toFixed(2)}. ` +
+        `In flight from this caller: ${inFlight}.`
       );
     case "zone":
       return isZoneShared ? `${inputs.distance}, like all replicas, so it has no effect` : inputs.distance;

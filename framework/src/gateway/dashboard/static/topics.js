@@ -1,7 +1,7 @@
 // The Topics view: the active topics, and how far their subscribers lag behind.
 
 import {runningNodesOf} from "./actors.js";
-import {fetchView, onDemand, queryEach} from "./api.js";
+import {ApiError, fetchView, onDemand, queryEach} from "./api.js";
 import {byId, setText, setTextOrHide} from "./dom.js";
 import {compareNames, describeFailures, formatCount, formatDuration, pluralize} from "./format.js";
 import {createTable, numberColumn} from "./table.js";
@@ -39,7 +39,9 @@ const showSubscribers = createTable(byId("subscribers-table"), {
 
 async function fetchTopics(summary) {
   if (!summary.services.some(({name}) => name === topicService)) return {responses: [], failures: []};
-  return queryEach("topics", runningNodesOf(await fetchView("service", {service: topicService})), {});
+  const nodes = runningNodesOf(await fetchView("service", {service: topicService}));
+  if (!nodes.length) throw new ApiError("unavailable", `${topicService} has no running replica`);
+  return queryEach("topics", nodes, {});
 }
 
 export const refresh = onDemand(async ({summary, isCurrent}) => {

@@ -93,6 +93,7 @@ function labelOf({call, attempt, number}) {
 
 function createRow(row, totalMicros, logLines) {
   const code = row.attempt && row.call.attempts.length > 1 ? row.attempt.code : row.call.code;
+  const duration = {text: formatDuration(row.micros), className: "duration"};
   const node = element(
     "li",
     {class: row.call.name === requestedId ? "selected" : ""},
@@ -101,7 +102,7 @@ function createRow(row, totalMicros, logLines) {
       {class: "span-row"},
       withContent(element("span", {class: "label"}), labelOf(row)),
       createBar(row, totalMicros),
-      withContent(element("span", {class: "result"}), [describeStatus(code), ` ${formatDuration(row.micros)}`]),
+      withContent(element("span", {class: "result"}), [describeStatus(code), " ", duration]),
     ),
     element("div", {class: "notes"}, ...notesOf(row, logLines).filter(Boolean), createDetails(row)),
   );
@@ -151,11 +152,10 @@ async function findCall(id) {
   const errors = failures.filter(([, {code}]) => code !== "not_found");
   const rejection = errors.find(([, error]) => !error.isTransient);
   if (rejection) throw rejection[1];
-  throw new ApiError(
-    "not_found",
-    `no running node has a record of the call ${id}. Its caller may not be a member, or newer calls have replaced ` +
-      `it. ${describeFailures(errors)}`.trimEnd(),
-  );
+  const message =
+    `no running node has a record of the call ${id}. Only the caller keeps one, until newer calls replace it. ` +
+    "If the caller was a command such as 'troupe call', its error message has all the details.";
+  throw new ApiError("not_found", `${message} ${describeFailures(errors)}`.trimEnd());
 }
 
 const loadTrace = onDemand(async ({isCurrent}) => {

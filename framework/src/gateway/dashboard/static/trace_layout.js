@@ -50,7 +50,7 @@ export function layOutTrace(calls) {
     }
   };
 
-  // If the trace has several calls without a recorded parent, only the page's own clock gives their order.
+  // Order the calls without a recorded parent by their start times, estimated with the browser's clock.
   const spans = new Set(calls.flatMap(call => call.attempts.map(({span}) => span)));
   const startOf = call => 1000 * call.endedAt - Number(call.elapsedMicros);
   const roots = calls.filter(({parentSpan}) => !spans.has(parentSpan)).sort((a, b) => startOf(a) - startOf(b));
