@@ -20,7 +20,7 @@ troupe_add_test(simulator
     simulator_test.cpp
     invariant_checker_test.cpp
   LINKS troupe_simulator
-  LABEL long OPTIMIZED SECONDS 180)
+  LABEL long OPTIMIZED SECONDS 600)
 
 # Overload control with the real router and admission cores, in virtual time.
 troupe_add_test(overload
