@@ -24,13 +24,6 @@ TEST_CASE_FIXTURE(cart_cluster, "normal operation causes no problem, not even br
       serve("cart-1", 20, 1ms, code::not_found);
     };
   }
-  SUBCASE("cancelled hedges") { serve("cart-1", 500, 1ms, code::cancelled); }
-  SUBCASE("callers that cancel their requests at every replica") {
-    traffic = [this] {
-      for (const auto* const node : {"cart-1", "cart-2", "cart-3"})
-        reject(hosted(node), code::cancelled, 100);
-    };
-  }
   SUBCASE("a single internal error") {
     traffic = nullptr;
     run(20s);
@@ -76,6 +69,19 @@ TEST_CASE_FIXTURE(cart_cluster, "normal operation causes no problem, not even br
   }
   SUBCASE("scaling in") {
     for (const auto* const node : {"cart-1", "cart-2", "cart-3"}) leave(node);
+  }
+  run(5min);
+  CHECK(problem_titles() == strings{});
+  CHECK(problems.resolved().empty());
+}
+
+TEST_CASE_FIXTURE(cart_cluster, "ordinary cancellations cause no problem, not even briefly") {
+  SUBCASE("cancelled hedges") { serve("cart-1", 500, 1ms, code::cancelled); }
+  SUBCASE("callers that cancel their requests at every replica") {
+    traffic = [this] {
+      for (const auto* const node : {"cart-1", "cart-2", "cart-3"})
+        reject(hosted(node), code::cancelled, 100);
+    };
   }
   run(5min);
   CHECK(problem_titles() == strings{});
