@@ -189,7 +189,7 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   void release_slot_early() { slot_released_early_ = true; }
   bool was_slot_released_early() const { return slot_released_early_; }
   /// Records the delay added by an injected fault. It counts as suspension, as if the handler had slept.
-  /// Callers would ignore it as queue time, because they predict that from the replica's current load.
+  /// If it counted as queue time, routers would ignore it: they estimate queue time from the current load.
   void set_injected_delay(duration delay) { injected_delay_ = delay; }
   /// Returns the entry that represents this request in the request queue. REQUIRES: `set_sender` has been
   /// called.
@@ -270,7 +270,8 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   /// Returns true if the handler ran to completion or opened a stream.
   bool was_completed() const { return completed_ != time_point{}; }
   /// Splits the request's time into queueing, execution and suspension. Execution covers the handler's run up
-  /// to its first suspension and its run after the last one. Everything in between counts as suspension.
+  /// to its first suspension and its run after the last one. Everything in between counts as suspension,
+  /// and so does an injected delay.
   /// REQUIRES: `was_completed()`.
   rpc::time_spent timings() const {
     return {.queued = queue_time(),

@@ -48,7 +48,8 @@ void event_timeline::add_membership_event(const membership::past_event& change, 
   if (change.kind == membership::event_kind::changed && change.subject.state != membership::state::alive)
     return;
   auto description = is_restart ? "restarted" : describe_event(change);
-  // Some changes, such as that of a service's health, do not appear in the description.
+  // Skip a change that reads the same as the node's previous event. This happens because the description
+  // omits some details, such as the health of each service.
   const auto previous =
       std::find_if(membership_events_.rbegin(), membership_events_.rend(),
                    [&](const event& entry) { return entry.nodes.contains(change.subject.name); });

@@ -30,7 +30,7 @@ bool is_clearly_above(double count, double total, double expected) {
 }
 
 /// Returns the number of requests that were cancelled before the replica had executed them.
-double abandoned_of(const call_counts& calls) {
+double cancelled_before_execution(const call_counts& calls) {
   return std::min(calls.by_code[static_cast<std::size_t>(code::cancelled)], calls.total() - calls.executed());
 }
 
@@ -293,7 +293,8 @@ class service_check {
     for (auto entry = replica.intervals.rbegin(); entry != replica.intervals.rend(); ++entry) {
       add(sum, entry->counters);
       // Two intervals keep a brief pause from making a replica slow.
-      if (++interval_count >= 2 && std::max(sum.calls.executed(), abandoned_of(sum.calls)) >= min_calls)
+      if (++interval_count >= 2 &&
+          std::max(sum.calls.executed(), cancelled_before_execution(sum.calls)) >= min_calls)
         return sum;
     }
     return std::nullopt;
@@ -301,16 +302,17 @@ class service_check {
 
   void check_latencies() {
     std::map<std::string, replica_counters> measured;
-    std::vector<std::string> abandoned;
+    std::vector<std::string> mostly_cancelled;
     for (const auto& [node, replica] : running_)
       if (auto counters = latest_calls_of(*replica)) {
-        if (abandoned_of(counters->calls) > counters->calls.executed())
-          abandoned.push_back(node);
+        if (cancelled_before_execution(counters->calls) > counters->calls.executed())
+          mostly_cancelled.push_back(node);
         else
           measured.emplace(node, *std::move(counters));
       }
+    // If all replicas have mostly cancellations, none of them is slower than the others.
     if (measured.empty()) return;
-    for (const auto& node : abandoned)
+    for (const auto& node : mostly_cancelled)
       report(problem_kind::slow, severity::warning, node, name_ + " on " + node + " is slow",
              "Callers cancel most of its requests before it has executed them, usually because a hedged "
              "attempt on another replica responded first.");
