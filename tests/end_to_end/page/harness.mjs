@@ -74,7 +74,8 @@ export function startTraffic(method, concurrency = 1) {
   };
 }
 
-/// Opens the dashboard in a new tab. Its script errors, and its requests to other hosts, go into `browserErrors`.
+/// Opens the dashboard in a new tab, and waits until the overview has data. The page's script errors, and its requests
+/// to other hosts, go into `browserErrors`.
 export async function openPage(browser, {hasToken = true, ...options} = {}) {
   const page = await browser.newPage({viewport: {width: 1400, height: 900}, ...options});
   page.setDefaultTimeout(stepTimeoutMs);
@@ -87,7 +88,19 @@ export async function openPage(browser, {hasToken = true, ...options} = {}) {
     if (["error", "warning"].includes(message.type()) && !isFailedCall) browserErrors.push(message.text());
   });
   await page.goto(hasToken ? `${origin}/#token=${token}` : origin);
+  await page.locator("#overview-charts canvas[aria-label]").first().waitFor();
   return page;
+}
+
+/// Calls `run` while `handler` intercepts the page's requests that match `url`. The handler is removed even if `run`
+/// throws, so that a failed check does not break the next ones.
+export async function withRoute(page, url, handler, run) {
+  await page.route(url, handler);
+  try {
+    await run();
+  } finally {
+    await page.unrouteAll({behavior: "ignoreErrors"});
+  }
 }
 
 export async function openView(page, ...segments) {

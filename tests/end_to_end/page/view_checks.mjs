@@ -16,6 +16,7 @@ import {
   screenshot,
   token,
   waitForText,
+  withRoute,
 } from "./harness.mjs";
 
 export const sampledTraceId = "0af7651916cd43dd8448eb211c80319c";
@@ -121,9 +122,11 @@ async function checkTraces(page) {
   await check("trace: reports a call without a record, even if a node does not respond", async () => {
     const failure = (code, message) => ({error: {code, message}});
     const json = {"branch-1": failure("not_found", "no record"), "branch-2": failure("unavailable", "no connection")};
-    await page.route("**/api/explainCall?*", route => route.fulfill({json}), {times: 1});
-    await openView(page, "trace", "expired");
-    await waitForText(page, "#connection", /no running node has a record.*The data of branch-2 is missing/);
+    const respondWithFailures = route => route.fulfill({json});
+    await withRoute(page, "**/api/explainCall?*", respondWithFailures, async () => {
+      await openView(page, "trace", "expired");
+      await waitForText(page, "#connection", /no running node has a record.*The data of branch-2 is missing/);
+    });
   });
 }
 
@@ -179,36 +182,47 @@ export async function checkViews(browser) {
   });
   await check("text from services, nodes and URLs never becomes markup", async () => {
     // A compromised node can put anything into the fields that the gateway passes on.
-    await page.route("**/api/dashboard/**", async route => {
+    const insertHostileText = async route => {
       const response = await route.fetch();
       const text = (await response.text()).replace(
         /"(title|detail|description|nodes|zone|version|address|reason|errorCode|cluster|from)":"/g,
         `$&${JSON.stringify(hostileText).slice(1, -1)}`,
       );
       await route.fulfill({response, body: text});
-    });
-    for (const view of [
+    };
+    const views = [
       ["overview"],
       ["graph"],
       ["nodes"],
       ["node", "branch-1"],
       ["service", "library.Desk"],
       ["service", hostileText],
-    ]) {
-      await openView(page, ...view);
-      await waitForText(page, "main section, #connection", hostileText);
-    }
-    await page.unrouteAll({behavior: "ignoreErrors"});
+    ];
+    await withRoute(page, "**/api/dashboard/**", insertHostileText, async () => {
+      for (const view of views) {
+        await openView(page, ...view);
+        await waitForText(page, "main section, #connection", hostileText);
+      }
+    });
     expect(!(await page.evaluate(() => window.isHacked || document.querySelector("img, b"))), "text became markup");
   });
   await page.close();
 }
 
+/// Returns whether the page starts a request within 2.5 s. It watches inside the page, because Playwright's request
+/// events are delayed and could report an earlier request.
 const sendsRequestSoon = page =>
-  page.waitForRequest("**/api/**", {timeout: 2500}).then(
-    () => true,
-    () => false,
-  );
+  page.evaluate(async () => {
+    const originalFetch = window.fetch;
+    let hasSentRequest = false;
+    window.fetch = (...args) => {
+      hasSentRequest = true;
+      return originalFetch(...args);
+    };
+    await new Promise(resolve => setTimeout(resolve, 2500));
+    window.fetch = originalFetch;
+    return hasSentRequest;
+  });
 
 export async function checkAccess(browser) {
   const page = await openPage(browser, {hasToken: false});
@@ -251,24 +265,27 @@ export async function checkAccess(browser) {
 export async function checkUpdates(browser) {
   const page = await openPage(browser);
   await check("updates: reports an unreachable gateway, and recovers when it returns", async () => {
-    await page.route("**/api/**", route => route.abort());
-    await waitForText(page, "#connection", /has not responded.*This view was last updated at/);
-    await page.unroute("**/api/**");
+    const abort = route => route.abort();
+    await withRoute(page, "**/api/**", abort, () =>
+      waitForText(page, "#connection", /has not responded.*This view was last updated at/),
+    );
     await page.locator("#connection").waitFor({state: "hidden"});
   });
   await check("updates: the loss of all nodes that host topics is not shown as an empty list", async () => {
-    await page.route("**/api/dashboard/service?*", route => route.fulfill({json: {replicas: [{state: "dead"}]}}));
-    await openView(page, "topics");
-    await waitForText(page, "#connection", "troupe.Topic has no running replica");
-    await page.unroute("**/api/dashboard/service?*");
+    const reportDeadReplica = route => route.fulfill({json: {replicas: [{state: "dead"}]}});
+    await withRoute(page, "**/api/dashboard/service?*", reportDeadReplica, async () => {
+      await openView(page, "topics");
+      await waitForText(page, "#connection", "troupe.Topic has no running replica");
+    });
   });
   await check("updates: after a failed update, a view does not show the previous item", async () => {
     await openView(page, "actor", "library.Book", `a/b#${hostileText}`);
     await waitForText(page, "#actor-state", "onerror");
-    await page.route("**/api/dashboard/summary*", route => route.fulfill({status: 502, body: "Bad Gateway"}));
-    await openView(page, "actor", "library.Book", "unknown");
-    await waitForText(page, "#connection", "out of date");
-    await page.unroute("**/api/dashboard/summary*");
+    const respondWithBadGateway = route => route.fulfill({status: 502, body: "Bad Gateway"});
+    await withRoute(page, "**/api/dashboard/summary*", respondWithBadGateway, async () => {
+      await openView(page, "actor", "library.Book", "unknown");
+      await waitForText(page, "#connection", "out of date");
+    });
     await waitForText(page, "#actor-state", "has no saved state");
   });
   await check("updates: a hidden tab sends no requests", async () => {
@@ -277,6 +294,7 @@ export async function checkUpdates(browser) {
         Object.defineProperty(document, "visibilityState", {value, configurable: true});
         document.dispatchEvent(new Event("visibilitychange"));
       }, state);
+    await eventually("the visible tab sends a request", () => sendsRequestSoon(page));
     await setVisibility("hidden");
     expect(!(await sendsRequestSoon(page)), "the hidden tab sent a request");
     const nextRequest = page.waitForRequest("**/api/**");
