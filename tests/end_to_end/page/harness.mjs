@@ -132,3 +132,17 @@ export async function readChart(page, title) {
     return {lines: Object.fromEntries(lines), events: chart.markedEvents.map(({kind, nodes}) => `${nodes} ${kind}`)};
   });
 }
+
+/// Like `readChart`, but waits until the chart's lines satisfy `predicate`.
+export async function waitForChart(page, title, predicate) {
+  let chart;
+  try {
+    await eventually("the chart has the expected values", async () => {
+      chart = await readChart(page, title);
+      return predicate(chart.lines);
+    });
+  } catch (error) {
+    throw new Error(`${error.message}\nthe chart '${title}' shows ${JSON.stringify(chart?.lines)}`);
+  }
+  return chart;
+}

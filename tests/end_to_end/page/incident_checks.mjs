@@ -9,12 +9,12 @@ import {
   openPage,
   openView,
   origin,
-  readChart,
   rowOf,
   screenshot,
   startTraffic,
   token,
   troupe,
+  waitForChart,
   waitForText,
 } from "./harness.mjs";
 
@@ -51,8 +51,8 @@ async function checkFaults(page) {
     await openView(page, "overview");
     await problemLink(page, "library.Desk on branch-2 is slow").click();
     await rowOf(page, "Replicas", "branch-2").filter({hasText: "slow"}).waitFor();
-    const {lines, events} = await readChart(page, "Median latency by replica");
-    expect(Math.max(...lines["branch-2"]) > 200000, `the chart shows ${lines["branch-2"]}`);
+    // If hedged attempts win, the replica is reported as slow before any of its slow calls has finished.
+    const {events} = await waitForChart(page, "Median latency by replica", lines => lines["branch-2"].at(-1) > 200000);
     expect(events.includes("branch-2 action"), `the fault is not marked on the chart: ${events}`);
     await screenshot(page, "incident-slow");
     await setFault("branch-2", "Clear fault");
@@ -118,10 +118,10 @@ export async function checkIncidents(browser) {
     await rowOf(page, "Services", "library.Shelf").filter({hasText: "2 running, 1 lost"}).waitFor();
     await page.getByRole("link", {name: "library.Desk"}).click();
     await rowOf(page, "Replicas", "branch-3").filter({hasText: "dead"}).waitFor();
-    const {lines, events} = await readChart(page, "Share of requests");
+    const showsFailover = lines =>
+      Math.max(...lines["branch-3"]) > 0 && lines["branch-1"].at(-1) + lines["branch-2"].at(-1) > 0.999;
+    const {events} = await waitForChart(page, "Share of requests", showsFailover);
     expect(events.includes("branch-3 died"), `the kill is not marked on the chart: ${events}`);
-    const survivors = lines["branch-1"].at(-1) + lines["branch-2"].at(-1);
-    expect(Math.max(...lines["branch-3"]) > 0 && survivors > 0.999, "the chart does not show the failover");
     await screenshot(page, "incident-kill");
   });
   await check("actions: a drain needs confirmation, and is listed among the events", async () => {
