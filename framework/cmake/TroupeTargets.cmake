@@ -67,10 +67,11 @@ endfunction()
 
 # troupe_optimize_lightly(<target>...)
 #
-# Uses -O1 instead of -O2, to reduce the compile time of code that is not performance-critical.
+# Uses -O1 instead of -O2, to reduce the compile time of code that is not performance-critical. Does nothing if the
+# build already uses a lower level.
 function(troupe_optimize_lightly)
   foreach(target IN LISTS ARGN)
-    if(NOT CMAKE_CXX_FLAGS_RELWITHDEBINFO MATCHES "-O0")
+    if(CMAKE_CXX_FLAGS_RELWITHDEBINFO MATCHES "-O[23]")
       target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
     endif()
   endforeach()
