@@ -21,19 +21,21 @@ const views = [
   [["form"], "#form-hint:not(:empty)"],
 ];
 
-/// Presses Tab until the focus is on an element whose text starts with `text`. Every stop must show the focus.
-async function tabTo(page, text) {
+/// Presses Tab until the focus is on an element that matches `selector` and whose text starts with `text`. Every stop
+/// must show the focus.
+async function tabTo(page, text, selector = "*") {
   for (let i = 0; i < 80; ++i) {
     await page.keyboard.press("Tab");
-    const focus = await page.evaluate(() => {
+    const focus = await page.evaluate(wanted => {
       const active = document.activeElement;
       return {
         text: active.textContent.trim(),
+        matchesSelector: active.matches(wanted),
         isVisible: active === document.body || getComputedStyle(active).outlineStyle !== "none",
       };
-    });
+    }, selector);
     expect(focus.isVisible, `the focus on '${focus.text}' is not visible`);
-    if (focus.text.startsWith(text)) return;
+    if (focus.matchesSelector && focus.text.startsWith(text)) return;
   }
   throw new Error(`Tab does not reach '${text}'`);
 }
@@ -57,7 +59,7 @@ export async function checkKeyboard(browser) {
   await check("keyboard: a service in the graph keeps the focus through updates, and opens with Enter", async () => {
     await openView(page, "graph");
     await waitForText(page, "#graph .vertex", "library.Shelf");
-    await tabTo(page, "library.Shelf");
+    await tabTo(page, "library.Shelf", ".vertex");
     const edges = await page.locator("#graph").textContent();
     await eventually("the graph is updated", async () => (await page.locator("#graph").textContent()) !== edges);
     await page.keyboard.press("Enter");

@@ -88,12 +88,16 @@ export async function openPage(browser, {hasToken = true, ...options} = {}) {
     if (["error", "warning"].includes(message.type()) && !isFailedCall) browserErrors.push(message.text());
   });
   await page.goto(hasToken ? `${origin}/#token=${token}` : origin);
-  await page.locator("#overview-charts canvas[aria-label]").first().waitFor();
+  try {
+    await page.locator("#overview-charts canvas[aria-label]").first().waitFor();
+  } catch (error) {
+    throw new Error(`the overview did not load; browser errors: ${browserErrors.join("\n")}`, {cause: error});
+  }
   return page;
 }
 
-/// Calls `run` while `handler` intercepts the page's requests that match `url`. The handler is removed even if `run`
-/// throws, so that a failed check does not break the next ones.
+/// Calls `run` while `handler` intercepts the page's requests that match `url`. Then removes all of the page's
+/// handlers, even if `run` throws, so that a failed check does not break the next ones.
 export async function withRoute(page, url, handler, run) {
   await page.route(url, handler);
   try {
@@ -133,16 +137,16 @@ export async function readChart(page, title) {
   });
 }
 
-/// Like `readChart`, but waits until the chart's lines satisfy `predicate`.
+/// Like `readChart`, but waits until the result satisfies `predicate`.
 export async function waitForChart(page, title, predicate) {
   let chart;
   try {
     await eventually("the chart has the expected values", async () => {
       chart = await readChart(page, title);
-      return predicate(chart.lines);
+      return predicate(chart);
     });
   } catch (error) {
-    throw new Error(`${error.message}\nthe chart '${title}' shows ${JSON.stringify(chart?.lines)}`);
+    throw new Error(`${error.message}\nthe chart '${title}' shows ${JSON.stringify(chart)}`, {cause: error});
   }
   return chart;
 }

@@ -51,9 +51,8 @@ async function checkFaults(page) {
     await openView(page, "overview");
     await problemLink(page, "library.Desk on branch-2 is slow").click();
     await rowOf(page, "Replicas", "branch-2").filter({hasText: "slow"}).waitFor();
-    // If hedged attempts win, the replica is reported as slow before any of its slow calls has finished.
-    const {events} = await waitForChart(page, "Median latency by replica", lines => lines["branch-2"].at(-1) > 200000);
-    expect(events.includes("branch-2 action"), `the fault is not marked on the chart: ${events}`);
+    const showsFault = ({lines, events}) => lines["branch-2"].at(-1) > 200000 && events.includes("branch-2 action");
+    await waitForChart(page, "Median latency by replica", showsFault);
     await screenshot(page, "incident-slow");
     await setFault("branch-2", "Clear fault");
   });
@@ -118,10 +117,11 @@ export async function checkIncidents(browser) {
     await rowOf(page, "Services", "library.Shelf").filter({hasText: "2 running, 1 lost"}).waitFor();
     await page.getByRole("link", {name: "library.Desk"}).click();
     await rowOf(page, "Replicas", "branch-3").filter({hasText: "dead"}).waitFor();
-    const showsFailover = lines =>
-      Math.max(...lines["branch-3"]) > 0 && lines["branch-1"].at(-1) + lines["branch-2"].at(-1) > 0.999;
-    const {events} = await waitForChart(page, "Share of requests", showsFailover);
-    expect(events.includes("branch-3 died"), `the kill is not marked on the chart: ${events}`);
+    const showsKillAndFailover = ({lines, events}) =>
+      events.includes("branch-3 died") &&
+      Math.max(...lines["branch-3"]) > 0 &&
+      lines["branch-1"].at(-1) + lines["branch-2"].at(-1) > 0.999;
+    await waitForChart(page, "Share of requests", showsKillAndFailover);
     await screenshot(page, "incident-kill");
   });
   await check("actions: a drain needs confirmation, and is listed among the events", async () => {

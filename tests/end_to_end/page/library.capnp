@@ -6,8 +6,9 @@ using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("library");
 
 interface Desk $Troupe.service("library.Desk") $Troupe.timeout("5s") $Troupe.idempotency(readOnly) {
-  find @0 (title :Text) -> ();
-  # Logs the title unless it is empty, and calls `Shelf.look`.
+  find @0 (title :Text) -> () $Troupe.hedgeOnStall(false);
+  # Logs the title unless it is empty, and calls `Shelf.look`. It is not hedged, so that a pause on a busy machine does
+  # not add an attempt to its trace.
 
   wait @1 () -> ();
   # Takes 300 ms. The service admits only a few requests at a time.

@@ -14,14 +14,19 @@ import {
   readChart,
   rowOf,
   screenshot,
+  sleep,
   token,
   waitForText,
   withRoute,
 } from "./harness.mjs";
 
 export const sampledTraceId = "0af7651916cd43dd8448eb211c80319c";
+const severalPollsMs = 2500;
 
 async function checkStatistics(page) {
+  await check("the token is removed from the address bar", () =>
+    expect(!page.url().includes(token), "the address still contains the token"),
+  );
   await check("overview: the charts cover the time before the page was opened", async () => {
     const historyLength = async () =>
       (await (await fetch(`${origin}/api/dashboard/history`)).json()).requests.filter(rate => rate > 0).length;
@@ -30,7 +35,6 @@ async function checkStatistics(page) {
     await openView(page, "overview");
     const {lines} = await readChart(page, "Requests per second");
     expect(lines.Requests.filter(rate => rate > 0).length >= 3, `the chart has only ${lines.Requests}`);
-    expect(!page.url().includes(token), "the token is still in the address bar");
   });
   await check("charts: dragging zooms in, and the time range zooms out again", async () => {
     const box = await page.locator("#overview-charts canvas").last().boundingBox();
@@ -41,6 +45,7 @@ async function checkStatistics(page) {
     const range = page.locator("#overview-charts select");
     await eventually("the charts are zoomed in", async () => (await range.inputValue()) === "zoom");
     await range.selectOption("15");
+    await range.locator("option[value=zoom][hidden]").waitFor({state: "attached"});
   });
   await check("services: shows the rate and latency of a service, its replicas and its methods", async () => {
     await openView(page, "services");
@@ -190,38 +195,32 @@ export async function checkViews(browser) {
       );
       await route.fulfill({response, body: text});
     };
-    const views = [
-      ["overview"],
-      ["graph"],
-      ["nodes"],
-      ["node", "branch-1"],
-      ["service", "library.Desk"],
-      ["service", hostileText],
-    ];
     await withRoute(page, "**/api/dashboard/**", insertHostileText, async () => {
-      for (const view of views) {
+      for (const view of [["overview"], ["graph"], ["nodes"], ["node", "branch-1"], ["service", "library.Desk"]]) {
         await openView(page, ...view);
-        await waitForText(page, "main section, #connection", hostileText);
+        await waitForText(page, "main section", hostileText);
       }
+      await openView(page, "service", hostileText);
+      await waitForText(page, "#connection", hostileText);
     });
     expect(!(await page.evaluate(() => window.isHacked || document.querySelector("img, b"))), "text became markup");
   });
   await page.close();
 }
 
-/// Returns whether the page starts a request within 2.5 s. It watches inside the page, because Playwright's request
-/// events are delayed and could report an earlier request.
-const sendsRequestSoon = page =>
-  page.evaluate(async () => {
-    const originalFetch = window.fetch;
-    let hasSentRequest = false;
-    window.fetch = (...args) => {
-      hasSentRequest = true;
-      return originalFetch(...args);
-    };
-    await new Promise(resolve => setTimeout(resolve, 2500));
-    window.fetch = originalFetch;
-    return hasSentRequest;
+/// Returns how many requests the page has started since the first call of this function. It counts inside the page,
+/// because Playwright's request events arrive with a delay.
+const countRequests = page =>
+  page.evaluate(() => {
+    if (window.requestCount === undefined) {
+      const originalFetch = window.fetch;
+      window.requestCount = 0;
+      window.fetch = (...args) => {
+        ++window.requestCount;
+        return originalFetch(...args);
+      };
+    }
+    return window.requestCount;
   });
 
 export async function checkAccess(browser) {
@@ -246,7 +245,9 @@ export async function checkAccess(browser) {
   await check("access: an invalid token is reported and not sent again, and a valid one opens the view", async () => {
     await enterToken("invalid-0123456789");
     await waitForText(page, "#connection", "unknown bearer token");
-    expect(!(await sendsRequestSoon(page)), "the dashboard kept polling with a rejected token");
+    const requestCount = await countRequests(page);
+    await sleep(severalPollsMs);
+    expect((await countRequests(page)) === requestCount, "the dashboard kept polling with a rejected token");
     await enterToken(token);
     await rowOf(page, "Topics", hostileText).waitFor();
   });
@@ -289,17 +290,20 @@ export async function checkUpdates(browser) {
     await waitForText(page, "#actor-state", "has no saved state");
   });
   await check("updates: a hidden tab sends no requests", async () => {
+    // Returns the number of requests before the change.
     const setVisibility = state =>
       page.evaluate(value => {
+        const countBefore = window.requestCount;
         Object.defineProperty(document, "visibilityState", {value, configurable: true});
         document.dispatchEvent(new Event("visibilitychange"));
+        return countBefore;
       }, state);
-    await eventually("the visible tab sends a request", () => sendsRequestSoon(page));
-    await setVisibility("hidden");
-    expect(!(await sendsRequestSoon(page)), "the hidden tab sent a request");
-    const nextRequest = page.waitForRequest("**/api/**");
+    await eventually("the visible tab sends a request", () => countRequests(page));
+    const requestCount = await setVisibility("hidden");
+    await sleep(severalPollsMs);
+    expect((await countRequests(page)) === requestCount, "the hidden tab sent a request");
     await setVisibility("visible");
-    await nextRequest;
+    await eventually("the tab sends requests again", async () => (await countRequests(page)) > requestCount);
   });
   await page.close();
 }
