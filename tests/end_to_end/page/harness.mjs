@@ -74,6 +74,19 @@ export function startTraffic(method, concurrency = 1) {
   };
 }
 
+/// Runs in the browser, and counts the page's requests in `window.requestCount`. Playwright's request events arrive
+/// with a delay, so they cannot show exactly when the page stopped sending requests.
+function installRequestCounter() {
+  const originalFetch = window.fetch;
+  window.requestCount = 0;
+  window.fetch = (...args) => {
+    ++window.requestCount;
+    return originalFetch(...args);
+  };
+}
+
+export const requestCountOf = page => page.evaluate(() => window.requestCount);
+
 /// Opens the dashboard in a new tab, and waits until the overview has data. The page's script errors, and its requests
 /// to other hosts, go into `browserErrors`.
 export async function openPage(browser, {hasToken = true, ...options} = {}) {
@@ -87,6 +100,7 @@ export async function openPage(browser, {hasToken = true, ...options} = {}) {
       message.text().startsWith("Failed to load resource") && !message.location().url.includes("/page/");
     if (["error", "warning"].includes(message.type()) && !isFailedCall) browserErrors.push(message.text());
   });
+  await page.addInitScript(installRequestCounter);
   await page.goto(hasToken ? `${origin}/#token=${token}` : origin);
   try {
     await page.locator("#overview-charts canvas[aria-label]").first().waitFor();
@@ -137,7 +151,7 @@ export async function readChart(page, title) {
   });
 }
 
-/// Like `readChart`, but waits until the result satisfies `predicate`.
+/// Waits until the result of `readChart` satisfies `predicate`.
 export async function waitForChart(page, title, predicate) {
   let chart;
   try {
@@ -148,5 +162,4 @@ export async function waitForChart(page, title, predicate) {
   } catch (error) {
     throw new Error(`${error.message}\nthe chart '${title}' shows ${JSON.stringify(chart)}`, {cause: error});
   }
-  return chart;
 }

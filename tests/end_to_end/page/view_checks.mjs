@@ -12,6 +12,7 @@ import {
   openView,
   origin,
   readChart,
+  requestCountOf,
   rowOf,
   screenshot,
   sleep,
@@ -208,21 +209,6 @@ export async function checkViews(browser) {
   await page.close();
 }
 
-/// Returns how many requests the page has started since the first call of this function. It counts inside the page,
-/// because Playwright's request events arrive with a delay.
-const countRequests = page =>
-  page.evaluate(() => {
-    if (window.requestCount === undefined) {
-      const originalFetch = window.fetch;
-      window.requestCount = 0;
-      window.fetch = (...args) => {
-        ++window.requestCount;
-        return originalFetch(...args);
-      };
-    }
-    return window.requestCount;
-  });
-
 export async function checkAccess(browser) {
   const page = await openPage(browser, {hasToken: false});
   const enterToken = async text => {
@@ -245,9 +231,9 @@ export async function checkAccess(browser) {
   await check("access: an invalid token is reported and not sent again, and a valid one opens the view", async () => {
     await enterToken("invalid-0123456789");
     await waitForText(page, "#connection", "unknown bearer token");
-    const requestCount = await countRequests(page);
+    const requestCount = await requestCountOf(page);
     await sleep(severalPollsMs);
-    expect((await countRequests(page)) === requestCount, "the dashboard kept polling with a rejected token");
+    expect((await requestCountOf(page)) === requestCount, "the dashboard kept polling with a rejected token");
     await enterToken(token);
     await rowOf(page, "Topics", hostileText).waitFor();
   });
@@ -286,11 +272,12 @@ export async function checkUpdates(browser) {
     await withRoute(page, "**/api/dashboard/summary*", respondWithBadGateway, async () => {
       await openView(page, "actor", "library.Book", "unknown");
       await waitForText(page, "#connection", "out of date");
+      expect(!(await page.locator("#actor-state").isVisible()), "the view still shows the previous actor's state");
     });
     await waitForText(page, "#actor-state", "has no saved state");
   });
   await check("updates: a hidden tab sends no requests", async () => {
-    // Returns the number of requests before the change.
+    // Returns the request count from just before the change, so that no poll can fall between the two.
     const setVisibility = state =>
       page.evaluate(value => {
         const countBefore = window.requestCount;
@@ -298,12 +285,11 @@ export async function checkUpdates(browser) {
         document.dispatchEvent(new Event("visibilitychange"));
         return countBefore;
       }, state);
-    await eventually("the visible tab sends a request", () => countRequests(page));
     const requestCount = await setVisibility("hidden");
     await sleep(severalPollsMs);
-    expect((await countRequests(page)) === requestCount, "the hidden tab sent a request");
+    expect((await requestCountOf(page)) === requestCount, "the hidden tab sent a request");
     await setVisibility("visible");
-    await eventually("the tab sends requests again", async () => (await countRequests(page)) > requestCount);
+    await eventually("the tab sends requests again", async () => (await requestCountOf(page)) > requestCount);
   });
   await page.close();
 }
