@@ -32,7 +32,8 @@ std::unique_ptr<two_nodes> connect_to_each_loop() {
   constexpr int max_attempts = 10;
   for (int attempt = 1;; ++attempt) {
     auto nodes = std::make_unique<two_nodes>(service_config{.runs_on = placement::per_loop});
-    if (attempt == max_attempts || handler_loops(*nodes).size() == loop_count) return nodes;
+    if (handler_loops(*nodes).size() == loop_count) return nodes;
+    REQUIRE_MESSAGE(attempt < max_attempts, "two routers shared a server loop in every attempt");
   }
 }
 
