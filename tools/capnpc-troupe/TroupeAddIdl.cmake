@@ -5,6 +5,9 @@
 # <target> can be an executable or any kind of library, defined in any directory. With an INTERFACE library, all
 # dependent targets share one compiled copy.
 #
+# All generated code of a target is compiled as one translation unit, because most of its compile time is spent on
+# headers. Put schemas into separate targets to compile them in parallel.
+#
 # IMPORT_DIRS are searched for `import "/..."`, after Troupe's own schemas and before the system's. Include a generated
 # header by the schema's path relative to its import directory, or otherwise to the current source directory, such as
 # "shop/cart.troupe.hpp". The file name alone, "cart.troupe.hpp", also works if it is unique.
@@ -82,6 +85,22 @@ function(_troupe_idl_prefix result file import_dirs others)
   set(${result} "${prefix}" PARENT_SCOPE)
 endfunction()
 
+# Adds generated sources to the file <unit>, which includes all generated sources of <target> and is compiled instead
+# of them. The file is written after the last call, when CMake generates the build system.
+function(_troupe_idl_add_to_unit target unit)
+  get_property(has_unit TARGET ${target} PROPERTY TROUPE_IDL_INCLUDES SET)
+  if(NOT has_unit)
+    file(GENERATE OUTPUT "${unit}" CONTENT "$<TARGET_PROPERTY:${target},TROUPE_IDL_INCLUDES>")
+    # The user's warning flags and unity builds do not apply to generated code.
+    set_source_files_properties("${unit}" PROPERTIES COMPILE_OPTIONS -w SKIP_UNITY_BUILD_INCLUSION ON)
+    target_sources(${target} PRIVATE "${unit}")
+  endif()
+  set_source_files_properties(${ARGN} PROPERTIES HEADER_FILE_ONLY ON)
+  foreach(source IN LISTS ARGN)
+    set_property(TARGET ${target} APPEND_STRING PROPERTY TROUPE_IDL_INCLUDES "#include \"${source}\"\n")
+  endforeach()
+endfunction()
+
 function(troupe_add_idl target)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "IMPORT_DIRS")
   set(schemas ${arg_UNPARSED_ARGUMENTS})
@@ -146,11 +165,11 @@ function(troupe_add_idl target)
     cmake_path(GET name PARENT_PATH directory)
     list(APPEND include_dirs "${out}/${directory}")
     _troupe_idl_imports(dependencies "${schema}" "${import_dirs}")
-    set(generated "${out}/${name}.h" "${out}/${stem}.troupe.hpp"
-      "${out}/${name}.c++" "${out}/${stem}.troupe.cpp")
+    set(headers "${out}/${name}.h" "${out}/${stem}.troupe.hpp")
+    set(sources "${out}/${name}.c++" "${out}/${stem}.troupe.cpp")
     # Run capnpc-troupe first, so that no files are written if it rejects the schema.
     add_custom_command(
-      OUTPUT ${generated}
+      OUTPUT ${headers} ${sources}
       COMMAND "${CMAKE_COMMAND}" -E env --unset=PWD  # make leaves PWD stale, which makes capnp print a warning.
         "${CAPNP_EXECUTABLE}" compile "-o$<TARGET_FILE:troupe::capnpc-troupe>:${out}"
         "-o${CAPNPC_CXX_EXECUTABLE}:${out}" "--src-prefix=${prefix}" ${import_options} "${schema}"
@@ -158,10 +177,8 @@ function(troupe_add_idl target)
       COMMENT "Compiling ${name}"
       VERBATIM)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${dependencies})
-    # Do not apply the user's warning flags, precompiled headers or unity builds to generated code.
-    set_source_files_properties(${generated} PROPERTIES
-      COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
-    target_sources(${compiled} PRIVATE ${generated})
+    target_sources(${compiled} PRIVATE ${headers} ${sources})
+    _troupe_idl_add_to_unit(${compiled} "${out}/schemas.cpp" ${sources})
   endforeach()
   list(TRANSFORM include_dirs REPLACE "/$" "")
   list(REMOVE_DUPLICATES include_dirs)
