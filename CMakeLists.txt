@@ -30,7 +30,8 @@ find_package(tsl-robin-map REQUIRED)
 # Dependencies of the optional components.
 find_package(prometheus-cpp QUIET)
 find_package(cjose QUIET)
-find_package(Boost 1.81 CONFIG QUIET)
+file(GLOB unpacked_boost build/unpacked/libboost*-dev/usr)  # See tools/lib/build.bash.
+find_package(Boost 1.81 CONFIG QUIET PATHS ${unpacked_boost})
 find_package(nghttp2 QUIET)
 find_package(Protobuf 3.21 QUIET)
 find_package(ZLIB QUIET)

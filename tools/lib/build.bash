@@ -1,15 +1,23 @@
 # Shell helpers for tools/demo, tools/test and the other scripts. Progress messages go to stderr, so that stdout is left
 # to the program that runs afterwards.
 #
-#   install_packages        installs the missing packages in $packages, if this system uses apt
-#   configure [option]...   configures build/release; with TROUPE_WERROR=ON in the environment, warnings become errors
+#   install_packages        installs the missing packages in $packages, if this system uses apt; never removes any
+#   unpack_package NAME     unpacks a package into build/unpacked/NAME, and leaves the system unchanged
+#   use_preset NAME         selects a CMake preset other than `release`, and its directory build/NAME
+#   configure [option]...   configures the build; with TROUPE_WERROR=ON in the environment, warnings become errors
 #   build [target]...       builds with all cores
 #   first_and_last_core     prints two of the usable cores, for benchmarks that keep client and server apart
 #
 # Set TROUPE_PACKAGES=skip to install nothing.
 
 troupe_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-troupe_build=$troupe_root/build/release
+troupe_unpacked=$troupe_root/build/unpacked
+
+use_preset() { troupe_preset=$1 troupe_build=$troupe_root/build/$1; }
+use_preset release
+
+# The targets that build everything except the tests.
+product_targets=(framework/all tools/all examples/all)
 
 # Debian package names.
 packages=(
@@ -18,8 +26,6 @@ packages=(
   libcli11-dev libtomlplusplus-dev nlohmann-json3-dev robin-map-dev libxxhash-dev libssl-dev openssl
   prometheus-cpp-dev libcjose-dev libsqlite3-dev libpq-dev libnghttp2-dev libprotobuf-dev zlib1g-dev libjs-chart.js
 )
-# The default Boost of Debian 12 is 1.74, whose HTTP parser lacks later fixes.
-if grep -qs '^12' /etc/debian_version; then packages+=(libboost1.81-dev); else packages+=(libboost-dev); fi
 
 say() { printf 'troupe: %s\n' "$*" >&2; }
 
@@ -29,54 +35,101 @@ fail_to_install() {
   exit 1
 }
 
-# Prints the packages in $packages that are not installed. Needs no network access.
+uses_apt() { command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; }
+may_use_apt() { [ "${TROUPE_PACKAGES:-}" != skip ] && uses_apt; }
+
+# Prints those of the given packages that are not installed. Needs no network access.
 missing_packages() {
   local installed name
-  installed=" $(dpkg-query -W -f '${Package}=${db:Status-Status} ' "${packages[@]}" 2>/dev/null || true) "
-  for name in "${packages[@]}"; do
+  installed=" $(dpkg-query -W -f '${Package}=${db:Status-Status} ' "$@" 2>/dev/null || true) "
+  for name; do
     [[ $installed == *" $name=installed "* ]] || echo "$name"
   done
 }
 
 is_available() { [[ $(LC_ALL=C apt-cache policy "$1" 2>/dev/null) == *"Candidate: "[^\(]* ]]; }
 
-apt() { "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=120 "$@" >&2; }
+apt_as_root() {
+  local as_root=()
+  if [ "$(id -u)" -ne 0 ]; then
+    command -v sudo >/dev/null || fail_to_install "This command needs root or sudo: apt-get $*"
+    as_root=(sudo)
+  fi
+  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=120 "$@" >&2
+}
+
+# With --no-remove, apt fails instead of removing an installed package that conflicts with a new one.
+apt_install() { apt_as_root install -y --no-remove --no-install-recommends "$@"; }
+
+update_package_lists() {
+  say "Updating the package lists, and trying again"
+  apt_as_root update || say "apt-get could not update all package lists; its messages are above."
+}
 
 install_packages() {
   [ "${TROUPE_PACKAGES:-}" != skip ] || return 0
-  if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then
-    say "This system does not use apt, so nothing is installed. Required Debian packages: ${packages[*]}"
+  if ! uses_apt; then
+    say "This system does not use apt, so nothing is installed. Required Debian packages: ${packages[*]} libboost-dev"
     say "Continuing; CMake reports any library that it cannot find."
     return 0
   fi
-  local name missing available=() unavailable=() as_root=()
-  mapfile -t missing < <(missing_packages)
+  local name missing available=() unavailable=()
+  mapfile -t missing < <(missing_packages "${packages[@]}")
   [ ${#missing[@]} -gt 0 ] || return 0
 
-  if [ "$(id -u)" -ne 0 ]; then
-    command -v sudo >/dev/null || fail_to_install "Installing these packages needs root or sudo: ${missing[*]}"
-    as_root=(sudo)
-  fi
   say "Installing ${missing[*]}"
-  ! apt install -y --no-install-recommends "${missing[@]}" || return 0
-  say "Updating the package lists, and trying again"
-  apt update || say "apt-get could not update all package lists; its messages are above."
+  ! apt_install "${missing[@]}" || return 0
+  update_package_lists
   for name in "${missing[@]}"; do
     if is_available "$name"; then available+=("$name"); else unavailable+=("$name"); fi
   done
   [ ${#unavailable[@]} -eq 0 ] ||
     say "Skipping packages that this system's apt sources lack (Debian 12 and 13 have them): ${unavailable[*]}"
   [ ${#available[@]} -gt 0 ] || return 0
-  apt install -y --no-install-recommends "${available[@]}" ||
-    fail_to_install "apt-get could not install ${available[*]}; its messages are above."
+  apt_install "${available[@]}" ||
+    fail_to_install "apt-get could not install ${available[*]}, and removed nothing; its messages are above."
 }
+
+# Use this for a package that would conflict with others, or start a server, if it were installed. Its dependencies are
+# not installed, and its programs are put on the PATH. Does nothing if the package is already installed.
+unpack_package() {
+  local directory=$troupe_unpacked/$1
+  PATH=$PATH:$directory/usr/bin:$directory/usr/sbin
+  may_use_apt && [ ! -d "$directory" ] && [ -n "$(missing_packages "$1")" ] || return 0
+  say "Unpacking $1 into $directory"
+  # The directory gets its name only when it is complete, so an interrupted run does no harm.
+  (
+    scratch=$(mkdir -p "$troupe_unpacked" && mktemp -d "$directory.XXXXXX") && cd "$scratch" || exit
+    trap 'rm -rf "$scratch"' EXIT
+    [ "$(id -u)" -ne 0 ] || chown _apt .  # apt downloads as this user.
+    { apt-get download "$1" || { update_package_lists && apt-get download "$1"; }; } >&2 &&
+      dpkg-deb --extract ./*.deb files && mv -T files "$directory"
+  ) || [ -d "$directory" ] || fail_to_install "Could not download and unpack $1; the messages are above."
+}
+
+# The gateway needs the headers of Boost 1.81 or later, because the HTTP parser of older versions has known holes.
+# Debian's versions of Boost conflict with each other, so none is installed. CMakeLists.txt finds the unpacked headers.
+unpack_boost() {
+  may_use_apt && ! compgen -G "$troupe_unpacked/libboost*-dev" >/dev/null || return 0
+  local installed name
+  installed=$(sed -n 's/^#define BOOST_VERSION //p' /usr/include/boost/version.hpp 2>/dev/null) || installed=0
+  [ "$installed" -lt 108100 ] || return 0
+  [ -n "$(oldest_suitable_boost)" ] || update_package_lists
+  name=$(oldest_suitable_boost)
+  [ -n "$name" ] || fail_to_install "This system's apt sources lack Boost 1.81 or later (Debian 12 and 13 have it)."
+  unpack_package "$name"
+}
+
+oldest_suitable_boost() { apt-cache pkgnames libboost1. | sort -V | awk -F '[.-]' '/^[^-]*-dev$/ && $2 >= 81 && !n++'; }
 
 first_and_last_core() { python3 -c 'import os; cores = os.sched_getaffinity(0); print(min(cores), max(cores))'; }
 
 configure() {
   command -v cmake >/dev/null || { say "cmake was not found. Install CMake 3.25 or later, and Ninja."; exit 1; }
+  unpack_boost
   say "Configuring $troupe_build"
-  (cd "$troupe_root" && cmake --preset release ${TROUPE_WERROR:+"-DTROUPE_WERROR=$TROUPE_WERROR"} --log-level=WARNING "$@") >&2
+  cmake -S "$troupe_root" --preset "$troupe_preset" ${TROUPE_WERROR:+"-DTROUPE_WERROR=$TROUPE_WERROR"} \
+    --log-level=WARNING "$@" >&2
 }
 
 build() {
