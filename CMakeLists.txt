@@ -51,6 +51,9 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 # Defines troupe_add_idl, which is also installed for downstream projects.
 include("${PROJECT_SOURCE_DIR}/tools/capnpc-troupe/TroupeAddIdl.cmake")
 
+# In a unity build, each target is one translation unit, so that it parses headers and instantiates templates only once.
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+
 add_subdirectory(idl)
 add_subdirectory(framework)
 add_subdirectory(tools)

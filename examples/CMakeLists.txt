@@ -7,17 +7,23 @@ endif()
 if(TARGET troupe::sqlite AND TARGET troupe::gateway)
   list(APPEND examples rides)
 endif()
+# The examples are so small that most of their compile time would be spent on Troupe's headers.
+troupe_add_precompiled(troupe_example_headers HEADERS <capnp/capability.h> <troupe/troupe.hpp> LINKS troupe::troupe)
+troupe_optimize_lightly(troupe_example_headers)
 foreach(example IN LISTS examples)
   add_subdirectory(${example})
   get_directory_property(targets DIRECTORY ${example} BUILDSYSTEM_TARGETS)
   list(FILTER targets EXCLUDE REGEX "_api$")
   troupe_optimize_lightly(${targets})
+  foreach(target IN LISTS targets)
+    set_property(TARGET ${target} PROPERTY POSITION_INDEPENDENT_CODE)  # The flags must match those of the header.
+    target_precompile_headers(${target} REUSE_FROM troupe_example_headers)
+  endforeach()
 endforeach()
 # Only the source code of this example is installed, so that Troupe's packages do not depend on gRPC.
 if(TROUPE_GRPC)
   add_subdirectory(grpc)
-  target_compile_options(grpc_prices_api PRIVATE ${troupe_test_optimization})
-  target_compile_options(grpc_facade PRIVATE ${troupe_test_optimization})
+  troupe_skip_optimization(grpc_prices_api grpc_facade)
 endif()
 
 # Install each example's executables next to its cluster file, which is the first place that `troupe up` looks.

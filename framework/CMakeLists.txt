@@ -4,7 +4,6 @@
 if(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
 endif()
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
 # The same object files go into static and shared libraries. These options avoid the cost of calls through the PLT.
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
@@ -35,6 +34,14 @@ if(CMAKE_UNITY_BUILD)
   endforeach()
 endif()
 
+# Adds the outputs of a custom command to a module. The command gets a target of its own, because it would otherwise
+# wait for all libraries that the module links, and the largest modules would be compiled one after another.
+function(troupe_add_generated_sources module name)
+  add_custom_target(troupe_generate_${name} DEPENDS ${ARGN})
+  add_dependencies(${module} troupe_generate_${name})
+  target_sources(${module} PRIVATE ${ARGN})
+endfunction()
+
 # Troupe's own compiler plugin generates the stubs of the built-in services, next to the code generated from idl/.
 set(idl_root "${PROJECT_SOURCE_DIR}/idl")
 set(generated_root "${PROJECT_BINARY_DIR}/idl/generated")
@@ -47,7 +54,7 @@ function(troupe_add_builtin_stubs target schema)
     DEPENDS capnpc-troupe "${idl_root}/troupe/${schema}.capnp" "${idl_root}/troupe/annotations.capnp"
     COMMENT "Generating ${schema}.troupe.hpp"
     VERBATIM)
-  target_sources(${target} PRIVATE ${stubs})
+  troupe_add_generated_sources(${target} ${schema}_stubs ${stubs})
 endfunction()
 troupe_add_builtin_stubs(troupe_admin admin)
 troupe_add_builtin_stubs(troupe_virtual_actors job)
@@ -71,7 +78,7 @@ if(TARGET troupe_gateway)
     DEPENDS "${dashboard}/embed_dashboard.cmake" ${dashboard_files}
     COMMENT "Embedding the dashboard"
     VERBATIM)
-  target_sources(troupe_gateway PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cpp")
+  troupe_add_generated_sources(troupe_gateway dashboard "${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cpp")
   # A change to the page then recompiles only this file.
   set_source_files_properties("${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cpp" PROPERTIES
     SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)

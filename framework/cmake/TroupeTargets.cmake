@@ -1,5 +1,5 @@
 # Build settings for Troupe's own targets (language standard, warnings, compiler cache, linker), and helper functions
-# such as troupe_add_tool and troupe_add_test. Not installed.
+# such as troupe_add_tool. Not installed.
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -87,59 +87,14 @@ function(troupe_add_tool name)
   troupe_set_warnings(${name})
 endfunction()
 
-# With sanitizers, unoptimized tests would run too slowly.
-if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
-  set(troupe_test_optimization -O0)
-endif()
-
-# troupe_add_test(<name> [SOURCES <file>...] [LINKS <target>...] [LABEL <unit|cluster|...>] [SECONDS <limit>]
-#                 [SERIAL] [OPTIMIZED])
+# troupe_skip_optimization(<target>...)
 #
-# Adds the doctest program troupe_test_<name>, and registers it with ctest as <name>. SECONDS is its timeout (default:
-# 60). SERIAL runs it alone, for tests that start many processes. Test code is built without optimization, which
-# compiles several times faster; use OPTIMIZED for CPU-heavy tests. Include shared fixtures by their path relative to
-# tests/. The test runs with TROUPE_BIN_DIR (the directory of the built programs) and TROUPE_SOURCE_DIR set.
-function(troupe_add_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "SERIAL;OPTIMIZED" "LABEL;SECONDS" "SOURCES;LINKS")
-  set(target troupe_test_${name})
-  add_executable(${target} ${arg_SOURCES} $<TARGET_OBJECTS:troupe_test_main>)
-  target_link_libraries(${target} PRIVATE ${arg_LINKS} doctest::doctest)
-  target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}/tests")
-  troupe_set_warnings(${target})
-  # Unlike GCC, clang enables this warning with -Wconversion. It fires on loops over lists of literals.
-  target_compile_options(${target} PRIVATE -Wno-sign-conversion)
-  if(NOT arg_OPTIMIZED)
-    target_compile_options(${target} PRIVATE ${troupe_test_optimization})
-    target_precompile_headers(${target} REUSE_FROM troupe_test_precompiled)
-  endif()
-  add_test(NAME ${name} COMMAND ${target})
-  if(NOT arg_LABEL)
-    set(arg_LABEL unit)
-  endif()
-  # Each label has a target that builds its tests. For example, unit_tests builds the tests of `ctest -L unit`.
-  if(NOT TARGET ${arg_LABEL}_tests)
-    add_custom_target(${arg_LABEL}_tests)
-  endif()
-  add_dependencies(${arg_LABEL}_tests ${target})
-  troupe_limit_test(${name} LABEL "${arg_LABEL}" SECONDS "${arg_SECONDS}")
-  set_tests_properties(${name} PROPERTIES RUN_SERIAL ${arg_SERIAL}
-    ENVIRONMENT "TROUPE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};TROUPE_SOURCE_DIR=${PROJECT_SOURCE_DIR}")
-endfunction()
-
-# troupe_limit_test(<name> [LABEL <label>] [SECONDS <limit>])
-#
-# Sets a test's label (default: unit) and timeout (default: 60 seconds).
-function(troupe_limit_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "LABEL;SECONDS" "")
-  if(NOT arg_LABEL)
-    set(arg_LABEL unit)
-  endif()
-  if(NOT arg_SECONDS)
-    set(arg_SECONDS 60)
-  endif()
-  set(seconds ${arg_SECONDS})
-  if(TROUPE_TEST_TIMEOUT_FACTOR)  # Slow builds, such as those with sanitizers, scale all timeouts.
-    math(EXPR seconds "${arg_SECONDS} * ${TROUPE_TEST_TIMEOUT_FACTOR}")
-  endif()
-  set_tests_properties(${name} PROPERTIES LABELS "${arg_LABEL}" TIMEOUT ${seconds})
+# Compiles the targets as fast as possible, for code whose speed does not matter. Sanitizer builds keep their level,
+# because GCC takes longer to instrument unoptimized code.
+function(troupe_skip_optimization)
+  foreach(target IN LISTS ARGN)
+    if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+      target_compile_options(${target} PRIVATE -O0)
+    endif()
+  endforeach()
 endfunction()

@@ -17,9 +17,9 @@ troupe_add_test(api
     upload_test.cpp
     waits_test.cpp
     when_all_test.cpp
-  LINKS troupe_static_testing
+  LINKS troupe_test_schemas troupe_static_testing
   SECONDS 120)
 include(annotation_combinations.cmake)
 write_annotation_combinations("${CMAKE_CURRENT_BINARY_DIR}/combinations.capnp")
-troupe_add_idl(troupe_test_api booking.capnp feed.capnp grown.capnp lab.capnp odd_names.capnp ring.capnp store.capnp waits.capnp
+troupe_add_idl(troupe_test_api feed.capnp grown.capnp odd_names.capnp ring.capnp waits.capnp
   "${CMAKE_CURRENT_BINARY_DIR}/combinations.capnp")

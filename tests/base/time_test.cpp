@@ -9,7 +9,7 @@ using namespace troupe;
 
 namespace {
 
-duration must_parse(std::string_view text) {
+duration must_parse_duration(std::string_view text) {
   const auto value = parse_duration(text);
   REQUIRE_MESSAGE(value, text);
   return *value;
@@ -18,25 +18,25 @@ duration must_parse(std::string_view text) {
 }  // namespace
 
 TEST_CASE("a duration is parsed from a number and a unit from nanoseconds to hours") {
-  CHECK(must_parse("250ns") == 250ns);
-  CHECK(must_parse("250us") == 250us);
-  CHECK(must_parse("300ms") == 300ms);
-  CHECK(must_parse("1.5s") == 1500ms);
-  CHECK(must_parse("2m") == 2min);
-  CHECK(must_parse("1h") == 1h);
-  CHECK(must_parse("0s") == 0s);
+  CHECK(must_parse_duration("250ns") == 250ns);
+  CHECK(must_parse_duration("250us") == 250us);
+  CHECK(must_parse_duration("300ms") == 300ms);
+  CHECK(must_parse_duration("1.5s") == 1500ms);
+  CHECK(must_parse_duration("2m") == 2min);
+  CHECK(must_parse_duration("1h") == 1h);
+  CHECK(must_parse_duration("0s") == 0s);
 }
 
 TEST_CASE("a fractional duration is rounded to the nearest nanosecond") {
-  CHECK(must_parse("0.3s") == 300ms);
-  CHECK(must_parse("1.001ms") == 1001us);
-  CHECK(must_parse("4.035us") == 4035ns);
-  CHECK(must_parse("1.1h") == 66min);
-  CHECK(must_parse("0.29s") == 290ms);
+  CHECK(must_parse_duration("0.3s") == 300ms);
+  CHECK(must_parse_duration("1.001ms") == 1001us);
+  CHECK(must_parse_duration("4.035us") == 4035ns);
+  CHECK(must_parse_duration("1.1h") == 66min);
+  CHECK(must_parse_duration("0.29s") == 290ms);
 }
 
 TEST_CASE("a duration longer than 24 hours is rejected") {
-  CHECK(must_parse("24h") == 24h);
+  CHECK(must_parse_duration("24h") == 24h);
   CHECK_FALSE(parse_duration("24.1h"));
   CHECK_FALSE(parse_duration("1e300s"));
   CHECK_FALSE(parse_duration("inf s"));
@@ -90,7 +90,7 @@ TEST_CASE("a formatted duration parses back to three digits once its space is re
     auto text = format_duration(original);
     CAPTURE(text);
     text.erase(text.find(' '), 1);
-    const auto reparsed = must_parse(text);
+    const auto reparsed = must_parse_duration(text);
     CHECK(to_seconds(reparsed) == doctest::Approx(to_seconds(original)).epsilon(0.006));
   }
 }

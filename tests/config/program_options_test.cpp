@@ -10,6 +10,8 @@
 
 #include <troupe/config/options.hpp>
 
+#include "contains.hpp"
+
 using namespace troupe;
 
 namespace {
@@ -50,10 +52,6 @@ struct test_program {
   shape selected_shape = shape::round;
   program_options declared{"One replica of one shard."};
 };
-
-bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
 
 }  // namespace
 

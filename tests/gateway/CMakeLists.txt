@@ -26,7 +26,7 @@ troupe_add_test(gateway
     streams_test.cpp
     trace_export_test.cpp
     traces_test.cpp
-  LINKS troupe_static_gateway nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL nghttp2::nghttp2
+  LINKS troupe_test_schemas troupe_static_gateway nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL nghttp2::nghttp2
   SECONDS 120)
-troupe_add_idl(troupe_test_gateway ../reflection/desk.capnp ../api/booking.capnp ../api/lab.capnp ../api/store.capnp
+troupe_add_idl(troupe_test_gateway
   ../guides/authentication.capnp ../guides/custom_metrics.capnp public_api.capnp)

@@ -16,6 +16,7 @@
 #include <troupe/gateway.capnp.h>
 
 #include "api/lab.hpp"
+#include "contains.hpp"
 #include "gateway/http.hpp"
 #include "gateway/jwt/test_issuer.hpp"
 #include "guides/authentication_services.hpp"
@@ -74,10 +75,6 @@ struct scripted_authenticator final : authenticator {
   }
   std::atomic<bool> was_destroyed{false};
 };
-
-bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
 
 struct gateway_node {
   gateway_node() {

@@ -6,6 +6,7 @@
 #include <spdlog/sinks/ringbuffer_sink.h>
 
 #include "api/lab.hpp"
+#include "contains.hpp"
 #include "gateway/http.hpp"
 #include "http/codec/gzip.hpp"
 
@@ -42,20 +43,16 @@ struct proxied_gateway {
   node server;
 };
 
-bool has_text(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
-
 TEST_CASE_FIXTURE(proxied_gateway,
                   "a handler gets the client's address from a trusted proxy, but not from the client") {
   const std::string request =
       "GET /lab.Bench/about?message=%7B%22key%22:%22client-ip%22%7D HTTP/1.0\r\nX-Forwarded-For: "
       "203.0.113.9\r\n"
       "Troupe-Meta-Client-Ip: 6.6.6.6\r\n\r\n";
-  CHECK(has_text(raw_http::send_raw(address(), request).body, R"("metadata": "203.0.113.9")"));
+  CHECK(contains(raw_http::send_raw(address(), request).body, R"("metadata": "203.0.113.9")"));
   raw_http::connection untrusted(address(), "127.0.0.2");
   untrusted.send(request);
-  CHECK(has_text(untrusted.read_all(), R"("metadata": "127.0.0.2")"));
+  CHECK(contains(untrusted.read_all(), R"("metadata": "127.0.0.2")"));
 }
 
 TEST_CASE_FIXTURE(proxied_gateway, "every route is also served under the path prefix") {
@@ -63,7 +60,7 @@ TEST_CASE_FIXTURE(proxied_gateway, "every route is also served under the path pr
        {"/", "/live", "/openapi.json", "/api/members", "/lab.Bench/echo", "/lab%2eBench/%65cho"})
     for (const char* prefix : {"", "/rpc"})
       CHECK_MESSAGE(raw_http::get(address(), prefix + path).status == 200, prefix, path);
-  CHECK(has_text(raw_http::get(address(), "/rpc").head, "location: /rpc/"));
+  CHECK(contains(raw_http::get(address(), "/rpc").head, "location: /rpc/"));
   for (const char* path : {"/rpc/../live", "/rpc/%2e%2e/live", "/rpc//live", "/rpc%2flive", "/rpc/rpc/live"})
     CHECK_MESSAGE(raw_http::get(address(), path).status == 404, path);
 }
@@ -73,10 +70,10 @@ TEST_CASE_FIXTURE(proxied_gateway, "bodies are compressed in both directions if 
   const auto response =
       raw_http::post(address(), "/lab.Bench/echo", http::gzip(R"({"text": ")" + text + "\"}"),
                      {"Content-Encoding: gzip", "Accept-Encoding: br, gzip"});
-  CHECK(has_text(response.head, "content-encoding: gzip"));
-  CHECK(has_text(http::gunzip(response.body, 1 << 20).value(), text));
+  CHECK(contains(response.head, "content-encoding: gzip"));
+  CHECK(contains(http::gunzip(response.body, 1 << 20).value(), text));
   CHECK_FALSE(
-      has_text(raw_http::post(address(), "/lab.Bench/echo", "{}", {"Accept-Encoding: gzip"}).head, "gzip"));
+      contains(raw_http::post(address(), "/lab.Bench/echo", "{}", {"Accept-Encoding: gzip"}).head, "gzip"));
   CHECK(raw_http::post(address(), "/lab.Bench/echo", "{}", {"Content-Encoding: gzip"}).status == 400);
   CHECK(raw_http::post(address(), "/lab.Bench/echo", "{}", {"Content-Encoding: br"}).status == 415);
 }
@@ -98,8 +95,8 @@ TEST_CASE("the access log has one line for each request, without its query, and 
                   {"X-Forwarded-For: 203.0.113.9"});
     proxied.server.stop();
     const auto logged = proxied.logged();
-    CHECK(has_text(logged, "access:") == is_enabled);
-    CHECK(has_text(logged,
+    CHECK(contains(logged, "access:") == is_enabled);
+    CHECK(contains(logged,
                    R"(client=203.0.113.9 principal="anonymous" request="GET /lab.Bench/fail HTTP/1.1" )"
                    "status=404 code=NOT_FOUND bytes=") == is_enabled);
   }

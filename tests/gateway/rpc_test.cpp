@@ -143,7 +143,7 @@ TEST_CASE_FIXTURE(rpc_client_fixture, "a Python client can call a service with p
   }
   const std::string source_dir = std::getenv("TROUPE_SOURCE_DIR");
   const auto command = "python3 " + source_dir + "/tests/gateway/pycapnp_client.py " +
-                       to_string(*server.rpc_address()) + " " + source_dir + "/tests/api " + source_dir +
+                       to_string(*server.rpc_address()) + " " + source_dir + "/tests/schemas " + source_dir +
                        "/idl";
   FILE* const python = ::popen(command.c_str(), "r");
   REQUIRE(python != nullptr);

@@ -19,14 +19,13 @@ troupe_add_test(node
     encryption_test.cpp
     ../telemetry/logging/stderr_sink_test.cpp
     trust_test.cpp
-  LINKS troupe_static_gateway OpenSSL::Crypto
+  LINKS troupe_test_schemas troupe_static_gateway OpenSSL::Crypto
   SECONDS 240)
-troupe_add_idl(troupe_test_node guard.capnp ../api/lab.capnp)
+troupe_add_idl(troupe_test_node guard.capnp)
 
 # Runs the tests with misbehaving peers again over TLS, with a cluster key that the nodes and the peers share. The
 # excluded cases send unencrypted gossip, which a node with a key rejects.
 add_test(NAME node_private COMMAND troupe_test_node "--source-file=*hostile_test*,*greedy_test*"
   "--test-case-exclude=UDP*,*or a second sync closes*,*unresponsive after the handshake*")
-troupe_limit_test(node_private SECONDS 120)
-set_tests_properties(node_private PROPERTIES
+troupe_configure_test(node_private SECONDS 120
   ENVIRONMENT "TROUPE_CLUSTER_KEY=AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=")

@@ -10,6 +10,7 @@
 
 #include <doctest/doctest.h>
 
+#include "contains.hpp"
 #include "node/raw_peer_fixture.hpp"
 #include "node/test_pki.hpp"
 #include "security/cipher.hpp"
@@ -41,10 +42,6 @@ std::string psk_arguments(const security::key& key) {
   std::string hex;
   for (const auto byte : secret.secret()) hex += to_hex(byte).substr(14);
   return "-psk_identity " + to_string(key.id()) + " -psk " + hex;
-}
-
-bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
 }
 
 struct keyed_server {

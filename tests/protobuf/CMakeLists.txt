@@ -5,9 +5,7 @@ troupe_add_test(protobuf
     limits_test.cpp
     proto_file_test.cpp
     round_trip_test.cpp
-  LINKS idl_check troupe_protobuf troupe_test_random_schema protobuf::libprotobuf)
-# One translation unit, so that the headers of libprotobuf and Cap'n Proto are parsed once.
-set_target_properties(troupe_test_protobuf PROPERTIES UNITY_BUILD ON)
+  LINKS troupe_static_troupe idl_check troupe_protobuf troupe_test_random_schema protobuf::libprotobuf)
 
 find_program(protoc protoc)
 if(NOT protoc)

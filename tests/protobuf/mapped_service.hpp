@@ -15,6 +15,7 @@
 #include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/text_format.h>
 
+#include "contains.hpp"
 #include "protobuf/service_mapping.hpp"
 #include "reflection/random_schema.hpp"
 
@@ -26,10 +27,6 @@ using troupe::protobuf::service_mapping;
 using troupe::reflection::interface_view;
 
 inline constexpr std::size_t max_message_bytes = 4u << 20;
-
-inline bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
 
 /// Compiles a service that has the `methods`. `types` holds further declarations.
 inline interface_view compile(const std::string& methods, const std::string& types = "",

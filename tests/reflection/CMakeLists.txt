@@ -6,7 +6,7 @@ target_link_libraries(troupe_test_random_schema PUBLIC troupe_reflection PRIVATE
 target_include_directories(troupe_test_random_schema PUBLIC "${PROJECT_SOURCE_DIR}/tests")
 target_compile_definitions(troupe_test_random_schema PRIVATE
   TROUPE_IDL_DIR="${PROJECT_SOURCE_DIR}/idl" CAPNP_INCLUDE_DIRECTORY="${CAPNP_INCLUDE_DIRECTORY}")
-target_compile_options(troupe_test_random_schema PRIVATE ${troupe_test_optimization})
+troupe_skip_optimization(troupe_test_random_schema)
 troupe_set_warnings(troupe_test_random_schema)
 
 troupe_add_test(reflection
@@ -19,6 +19,5 @@ troupe_add_test(reflection
     schema_validation_test.cpp
     redaction_test.cpp
     stream_position_test.cpp
-  LINKS troupe_static_troupe troupe_test_random_schema CapnProto::capnp-json
+  LINKS troupe_test_schemas troupe_static_troupe troupe_test_random_schema CapnProto::capnp-json
   SECONDS 120)
-troupe_add_idl(troupe_test_reflection catalog.capnp desk.capnp vault.capnp ../api/lab.capnp)

@@ -5,9 +5,8 @@
 # troupe_reported(<symptom> <test program> <test case name or its prefix>)
 function(troupe_reported symptom test case)
   add_test(NAME "${symptom}" CONFIGURATIONS reported COMMAND troupe_test_${test} "--test-case=${case}*")
-  troupe_limit_test("${symptom}" LABEL reported)
+  troupe_configure_test("${symptom}" LABEL reported NEEDS troupe_test_${test})
   set_tests_properties("${symptom}" PROPERTIES
-    ENVIRONMENT "TROUPE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};TROUPE_SOURCE_DIR=${PROJECT_SOURCE_DIR}"
     # doctest succeeds if the filter matches no test case, so require at least one.
     PASS_REGULAR_EXPRESSION "test cases: +[1-9][0-9]* \\| +[1-9][0-9]* passed \\| 0 failed")
 endfunction()

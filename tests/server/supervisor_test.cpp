@@ -24,7 +24,7 @@ using namespace troupe;
 using namespace troupe::server;
 using phase = admission::service_lifecycle::phase;
 
-constexpr auto service_name = "test.Echo";
+constexpr auto echo_name = "test.Echo";
 
 /// The actor that owns the supervisor.
 class host_actor final : public runtime::pinned_actor {
@@ -76,7 +76,7 @@ class supervisor_fixture {
   supervisor& services() { return host.services; }
 
   service_spec spec(placement runs_on = placement::pool) {
-    return {.name = service_name, .config = {.runs_on = runs_on}, .make_handler = [this](std::size_t) {
+    return {.name = echo_name, .config = {.runs_on = runs_on}, .make_handler = [this](std::size_t) {
               constructor_threads.push_back(std::this_thread::get_id());
               if (constructor_throws) throw std::runtime_error("no disk");
               return std::make_unique<idle_handler>();
@@ -94,7 +94,7 @@ class supervisor_fixture {
   }
   phase current_phase() {
     return run_on_host([&] {
-      return find_service(services().services(), service_name)->admission.lifecycle().current_phase();
+      return find_service(services().services(), echo_name)->admission.lifecycle().current_phase();
     });
   }
   /// Crashes the service by throwing from its actor. Returns a lower and an upper bound for the time of the
@@ -103,7 +103,7 @@ class supervisor_fixture {
     const auto before = runtime::now();
     const int previous_exits = run_on_host([&] { return host.exit_count; });
     run_on_host([&] {
-      find_service(services().services(), service_name)->instances[0].queue->post([] {
+      find_service(services().services(), echo_name)->instances[0].queue->post([] {
         throw std::runtime_error("a bug");
       });
     });
@@ -127,9 +127,7 @@ class supervisor_fixture {
   bool is_running() {
     auto ran = std::make_shared<std::promise<void>>();
     run_on_host([&] {
-      find_service(services().services(), service_name)->instances[0].queue->post([ran] {
-        ran->set_value();
-      });
+      find_service(services().services(), echo_name)->instances[0].queue->post([ran] { ran->set_value(); });
     });
     return ran->get_future().wait_for(net::wait_timeout) == std::future_status::ready;
   }
@@ -173,7 +171,7 @@ TEST_CASE("a second service with the same name is rejected and the first keeps r
   const auto duplicate = fixture.start(fixture.spec());
   REQUIRE_FALSE(duplicate);
   CHECK(duplicate.error().code == code::already_exists);
-  CHECK(duplicate.error().message.find(service_name) != std::string::npos);
+  CHECK(duplicate.error().message.find(echo_name) != std::string::npos);
   CHECK(fixture.constructor_threads.size() == 1);
   CHECK(fixture.is_running());
 }
@@ -243,7 +241,7 @@ TEST_CASE("a restarted service gets a new queue and the old queue rejects furthe
   REQUIRE(fixture.start(fixture.spec()));
   const auto queue = [&] {
     return fixture.run_on_host(
-        [&] { return find_service(fixture.services().services(), service_name)->instances[0].queue; });
+        [&] { return find_service(fixture.services().services(), echo_name)->instances[0].queue; });
   };
   const auto first = queue();
   fixture.crash();
@@ -256,8 +254,7 @@ TEST_CASE("a restarted service gets a new queue and the old queue rejects furthe
 TEST_CASE("a fault can be injected only into a service that the node hosts") {
   supervisor_fixture fixture;
   REQUIRE(fixture.start(fixture.spec()));
-  CHECK(
-      fixture.run_on_host([&] { return fixture.services().set_fault(service_name, {.fail_percent = 50}); }));
+  CHECK(fixture.run_on_host([&] { return fixture.services().set_fault(echo_name, {.fail_percent = 50}); }));
   const auto unknown = fixture.run_on_host([&] { return fixture.services().set_fault("test.Other", {}); });
   REQUIRE_FALSE(unknown);
   CHECK(unknown.error().code == code::not_found);

@@ -1,8 +1,8 @@
 add_library(troupe_tested_shop STATIC)
 troupe_add_idl(troupe_tested_shop "${PROJECT_SOURCE_DIR}/examples/shop/shop.capnp")
-troupe_add_idl(troupe_tested_shop "${PROJECT_SOURCE_DIR}/tests/virtual_actors/cell.capnp")
 target_include_directories(troupe_tested_shop PUBLIC "${PROJECT_SOURCE_DIR}/examples")
-target_link_libraries(troupe_tested_shop PUBLIC troupe_static_testing)
+target_link_libraries(troupe_tested_shop PUBLIC troupe_test_schemas troupe_static_testing)
+troupe_skip_optimization(troupe_tested_shop)
 
 troupe_add_test(testing
   SOURCES
@@ -12,7 +12,7 @@ troupe_add_test(testing
     planted_bugs_test.cpp
     simulation_test.cpp
     store_health_test.cpp
-  LINKS troupe_tested_shop
+  LINKS troupe_tested_shop troupe_static_testing
   SECONDS 180)
 troupe_add_idl(troupe_test_testing lifecycle.capnp)
 
@@ -20,9 +20,9 @@ troupe_add_idl(troupe_test_testing lifecycle.capnp)
 function(troupe_try_test_library name target)
   if(TARGET ${target})
     troupe_add_tool(troupe_test_${name} SOURCES ${name}_test.cpp LINKS troupe_tested_shop ${target})
-    target_compile_options(troupe_test_${name} PRIVATE -O0)
+    troupe_skip_optimization(troupe_test_${name})
     add_test(NAME testing_by_${name} COMMAND troupe_test_${name})
-    troupe_limit_test(testing_by_${name} LABEL package)
+    troupe_configure_test(testing_by_${name} LABEL package NEEDS troupe_test_${name})
   endif()
 endfunction()
 find_package(GTest QUIET)

@@ -9,9 +9,8 @@ troupe_add_test(tools
     traffic/stats_test.cpp
     cli/cluster_file_test.cpp
     cli/local_cluster_test.cpp
-  LINKS local_cluster troupe_traffic troupe_static_troupe nlohmann_json::nlohmann_json
+  LINKS troupe_test_schemas local_cluster troupe_traffic troupe_static_troupe nlohmann_json::nlohmann_json
   SECONDS 120)
-troupe_add_idl(troupe_test_tools ../reflection/vault.capnp)
 target_include_directories(troupe_test_tools PRIVATE "${PROJECT_SOURCE_DIR}")
 add_dependencies(troupe_test_tools capnpc-troupe)
 target_compile_definitions(troupe_test_tools PRIVATE

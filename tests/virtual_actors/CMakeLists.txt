@@ -10,6 +10,5 @@ troupe_add_test(virtual_actors
     schedule_test.cpp
     store_monitor_test.cpp
     world_fixture.cpp
-  LINKS troupe_static_sqlite troupe_static_postgres
+  LINKS troupe_test_schemas troupe_static_sqlite troupe_static_postgres
   OPTIMIZED SECONDS 480)
-troupe_add_idl(troupe_test_virtual_actors cell.capnp)

@@ -16,11 +16,11 @@ troupe_add_test(cluster
     upgrade_test.cpp
     wait_test.cpp
     dev_workflow_test.cpp
-  LINKS troupe_static_gateway idl_check local_cluster troupe_load nlohmann_json::nlohmann_json
+  LINKS troupe_test_schemas troupe_static_gateway idl_check local_cluster troupe_load nlohmann_json::nlohmann_json
   LABEL cluster SECONDS 300 SERIAL)
 troupe_add_idl(troupe_test_cluster
   ../../../examples/feed/feed.capnp ../../../examples/hello/hello.capnp ../../../examples/search/search.capnp
-  ../../../examples/shop/shop.capnp ../../api/store.capnp)
+  ../../../examples/shop/shop.capnp)
 add_dependencies(troupe_test_cluster troupe_command bank_branch
   feed_ticker hello_greeter policy_desk policy_ask search_shard search_front shop_cart shop_inventory shop_office shop_payment)
 

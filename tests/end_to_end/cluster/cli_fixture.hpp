@@ -11,6 +11,7 @@
 #include <doctest/doctest.h>
 #include <sys/wait.h>
 
+#include "contains.hpp"
 #include "scratch_directory.hpp"
 
 using json = nlohmann::ordered_json;
@@ -83,9 +84,5 @@ class cli_fixture {
   scratch_directory directory_;
   std::string program_;
 };
-
-inline bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
 
 inline constexpr const char* greet_command = "call hello.Greeter.greet '{\"name\": \"Ann\"}'";

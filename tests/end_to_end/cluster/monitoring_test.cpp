@@ -35,13 +35,13 @@ class prometheus {
         << "global: {scrape_interval: 200ms, evaluation_interval: 200ms}\nrule_files: ["
         << required_env("TROUPE_SOURCE_DIR") << "/examples/monitoring/rules.yml]\n"
         << "scrape_configs: [{job_name: troupe, static_configs: [{targets: ['" << target << "']}]}]\n";
-    const auto started =
-        local::start_process({.program = "/usr/bin/prometheus",
-                              .arguments = {"--config.file=" + (directory / "prometheus.yml").string(),
-                                            "--storage.tsdb.path=" + (directory / "data").string(),
-                                            "--web.listen-address=" + to_string(api_)},
-                              .log = directory / "prometheus.log",
-                              .lifetime = local::lifetime::bound});
+    const auto started = local::start_process(
+        {.program = "/usr/bin/env",
+         .arguments = {"prometheus", "--config.file=" + (directory / "prometheus.yml").string(),
+                       "--storage.tsdb.path=" + (directory / "data").string(),
+                       "--web.listen-address=" + to_string(api_)},
+         .log = directory / "prometheus.log",
+         .lifetime = local::lifetime::bound});
     REQUIRE(started);
     process_ = *started;
   }
@@ -86,7 +86,7 @@ class prometheus {
 }  // namespace
 
 TEST_CASE("Prometheus scrapes a cluster while a node is killed and every dashboard query returns data") {
-  if (std::system("test -x /usr/bin/prometheus") != 0) {
+  if (std::system("command -v prometheus >/dev/null") != 0) {
     MESSAGE("skipped: prometheus is not installed; ./tools/test --all installs it");
     return;
   }

@@ -10,6 +10,7 @@
 #include <troupe/authenticator.hpp>
 
 #include "api/lab.hpp"
+#include "contains.hpp"
 #include "gateway/grpc/framed_protocol.hpp"
 #include "gateway/grpc/http2_client.hpp"
 #include "gateway/http/base64.hpp"
@@ -32,10 +33,6 @@ std::string frame(const std::string& message, char flags = 0) {
   std::string bytes(1, flags);
   for (int shift = 24; shift >= 0; shift -= 8) bytes += static_cast<char>(message.size() >> shift);
   return bytes + message;
-}
-
-bool has_text(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
 }
 
 class echoing_store final : public store::StoreService {
@@ -128,7 +125,7 @@ TEST_CASE_FIXTURE(grpc_fixture, "an invalid gRPC request gets the status that th
                   {{"grpc-encoding", "gzip"}}) == "8");
   CHECK(status_of("/lab.Bench/Echo", frame(hello), {{"grpc-timeout", "1n"}}) == "4");
   CHECK(post("/lab.Bench/Echo", "grpc", frame(hello)).status == 505);
-  CHECK(has_text(decode_base64(post("/lab.Bench/Echo", "grpc-web-text", "!!!!").body).value(),
+  CHECK(contains(decode_base64(post("/lab.Bench/Echo", "grpc-web-text", "!!!!").body).value(),
                  "grpc-status: 3"));
   CHECK(post("/store.Store/Talk", "json", "{}").status == 415);
   CHECK(handler_state->executed == 0);
@@ -264,9 +261,9 @@ TEST_CASE_FIXTURE(grpc_fixture, "server reflection lists the services and return
           .call("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
                 frame(field(7, "")) + frame(field(4, "store.Store")) + frame(field(4, "x.Y")))
           .body;
-  CHECK(has_text(answers, field(1, field(1, "lab.Bench"))));
-  CHECK(has_text(answers, field(1, "Talk")));
-  CHECK(has_text(answers, "no exposed service defines 'x.Y'"));
+  CHECK(contains(answers, field(1, field(1, "lab.Bench"))));
+  CHECK(contains(answers, field(1, "Talk")));
+  CHECK(contains(answers, "no exposed service defines 'x.Y'"));
 }
 
 TEST_CASE_FIXTURE(grpc_fixture,

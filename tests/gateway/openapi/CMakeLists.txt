@@ -2,6 +2,5 @@
 # which shows that a schema can use $Json.name without it.
 troupe_add_test(openapi
   SOURCES conformance_test.cpp document_test.cpp
-  LINKS troupe_static_gateway troupe_test_random_schema nlohmann_json::nlohmann_json
+  LINKS troupe_test_schemas troupe_static_gateway troupe_test_random_schema nlohmann_json::nlohmann_json
   SECONDS 120)
-troupe_add_idl(troupe_test_openapi ../../reflection/catalog.capnp)

@@ -9,14 +9,12 @@
 
 #include <troupe/base/random.hpp>
 
+#include "make_claim.hpp"
+
 using namespace troupe;
 using namespace troupe::membership;
 
 namespace {
-
-claim make_claim(std::uint64_t epoch_number, std::uint64_t incarnation, state member_state) {
-  return {epoch{epoch_number}, incarnation, member_state};
-}
 
 std::vector<claim> all_claims() {
   std::vector<claim> claims;

@@ -13,6 +13,7 @@
 
 #include <troupe/base/random.hpp>
 
+#include "contains.hpp"
 #include "swim_test_helpers.hpp"
 
 using namespace troupe;
@@ -21,10 +22,6 @@ using namespace troupe::membership;
 namespace {
 
 constexpr std::size_t max_members = 20'000;
-
-bool has_text(const std::string& text, const char* expected) {
-  return text.find(expected) != std::string::npos;
-}
 
 std::shared_ptr<const registration> make_registration(std::uint64_t version) {
   return std::make_shared<const registration>(
@@ -276,25 +273,25 @@ TEST_CASE("an out-of-order or out-of-bounds sync message is rejected with a spec
   };
   CHECK(opening_error([](auto&) {}) == "no error");
   CHECK(reply_error([](auto&) {}) == "no error");
-  CHECK(has_text(opening_error([](auto& msg) { msg.kind = sync_kind::turn; }), "stage of the sync"));
-  CHECK(has_text(opening_error([](auto& msg) { msg.kind = sync_kind::busy; }), "stage of the sync"));
-  CHECK(has_text(opening_error([](auto& msg) { msg.log2_buckets = 30; }),
+  CHECK(contains(opening_error([](auto& msg) { msg.kind = sync_kind::turn; }), "stage of the sync"));
+  CHECK(contains(opening_error([](auto& msg) { msg.kind = sync_kind::busy; }), "stage of the sync"));
+  CHECK(contains(opening_error([](auto& msg) { msg.log2_buckets = 30; }),
                  "invalid membership sync bucket count"));
-  CHECK(has_text(opening_error([](auto& msg) { msg.sums.pop_back(); }), "invalid range sums"));
-  CHECK(has_text(opening_error([](auto& msg) { msg.sums[3].range = 2; }), "invalid range sums"));
-  CHECK(has_text(opening_error([](auto& msg) { msg.sums_level = 10; }), "invalid range sums"));
-  CHECK(has_text(opening_error([](auto& msg) { msg.covered = {9}; }), "invalid digest ranges"));
-  CHECK(has_text(opening_error([](auto& msg) { msg.covered_level = 99; }), "invalid digest ranges"));
-  CHECK(has_text(opening_error([](auto& msg) { msg.digests.resize(1); }), "digest without a node id"));
-  CHECK(has_text(opening_error([](auto& msg) { msg.from = {{5}, {}}; }), "sender's node id"));
-  CHECK(has_text(opening_error([](auto& msg) { msg.wants.resize(101); }), "membership.max_members"));
-  CHECK(has_text(opening_error([](auto& msg) { msg.updates.resize(101); }), "limit of 100 updates"));
-  CHECK(has_text(reply_error([](auto& msg) { msg.kind = sync_kind::open; }), "stage of the sync"));
-  CHECK(has_text(reply_error([](auto& msg) { msg.kind = sync_kind::pong; }), "stage of the sync"));
-  CHECK(has_text(reply_error([](auto& msg) { msg.from = {}; }), "sender's node id"));
-  CHECK(has_text(reply_error([](auto& msg) { msg.more = true; }), "'more' flag set"));
-  CHECK(has_text(reply_error([](auto& msg) { msg.alternatives.resize(9); }), "lists 9 alternative nodes"));
-  CHECK(has_text(reply_error([](auto& msg) {
+  CHECK(contains(opening_error([](auto& msg) { msg.sums.pop_back(); }), "invalid range sums"));
+  CHECK(contains(opening_error([](auto& msg) { msg.sums[3].range = 2; }), "invalid range sums"));
+  CHECK(contains(opening_error([](auto& msg) { msg.sums_level = 10; }), "invalid range sums"));
+  CHECK(contains(opening_error([](auto& msg) { msg.covered = {9}; }), "invalid digest ranges"));
+  CHECK(contains(opening_error([](auto& msg) { msg.covered_level = 99; }), "invalid digest ranges"));
+  CHECK(contains(opening_error([](auto& msg) { msg.digests.resize(1); }), "digest without a node id"));
+  CHECK(contains(opening_error([](auto& msg) { msg.from = {{5}, {}}; }), "sender's node id"));
+  CHECK(contains(opening_error([](auto& msg) { msg.wants.resize(101); }), "membership.max_members"));
+  CHECK(contains(opening_error([](auto& msg) { msg.updates.resize(101); }), "limit of 100 updates"));
+  CHECK(contains(reply_error([](auto& msg) { msg.kind = sync_kind::open; }), "stage of the sync"));
+  CHECK(contains(reply_error([](auto& msg) { msg.kind = sync_kind::pong; }), "stage of the sync"));
+  CHECK(contains(reply_error([](auto& msg) { msg.from = {}; }), "sender's node id"));
+  CHECK(contains(reply_error([](auto& msg) { msg.more = true; }), "'more' flag set"));
+  CHECK(contains(reply_error([](auto& msg) { msg.alternatives.resize(9); }), "lists 9 alternative nodes"));
+  CHECK(contains(reply_error([](auto& msg) {
                    msg.tombstones.push_back({identity_of(7), 0, 0, state::alive});
                  }),
                  "tombstone whose state is alive or suspect"));
@@ -302,9 +299,9 @@ TEST_CASE("an out-of-order or out-of-bounds sync message is rejected with a spec
   request.wants = {{{5}, 0}};
   auto other_sender = request;
   other_sender.from = identity_of(4);
-  CHECK(has_text(first_error(sync_session::side::initiator, {request, other_sender}), "identity changed"));
-  CHECK(has_text(first_error(sync_session::side::initiator, {turn, turn}), "after the sync ended"));
+  CHECK(contains(first_error(sync_session::side::initiator, {request, other_sender}), "identity changed"));
+  CHECK(contains(first_error(sync_session::side::initiator, {turn, turn}), "after the sync ended"));
   auto late_sums = request;
   late_sums.sums = {{0, 1}};
-  CHECK(has_text(first_error(sync_session::side::initiator, {request, late_sums}), "not expected"));
+  CHECK(contains(first_error(sync_session::side::initiator, {request, late_sums}), "not expected"));
 }

@@ -3,16 +3,10 @@
 
 #include <doctest/doctest.h>
 
+#include "make_claim.hpp"
+
 using namespace troupe;
 using namespace troupe::membership;
-
-namespace {
-
-claim make_claim(std::uint64_t epoch_number, std::uint64_t incarnation, state member_state) {
-  return {epoch{epoch_number}, incarnation, member_state};
-}
-
-}  // namespace
 
 TEST_CASE("a tombstone rejects claims that are not newer and the oldest tombstone is evicted first") {
   tombstones reaped(2);

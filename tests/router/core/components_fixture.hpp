@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "contains.hpp"
 #include "router/core/call_manager.hpp"
 #include "router/core/peer_manager.hpp"
 #include "router/core/service_table.hpp"
@@ -25,10 +26,6 @@ inline node_view view_of(int number, std::string service = "test.Echo") {
   view.zone = "eu/a";
   view.services.push_back({std::move(service), 100});
   return view;
-}
-
-inline bool contains(const std::string& text, std::string_view part) {
-  return text.find(part) != std::string::npos;
 }
 
 /// Returns the actions of type `Action` in `out`, in order.

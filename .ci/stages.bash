@@ -1,0 +1,34 @@
+# Shell helpers for .ci/run and .ci/release. A stage is a function named stage_NAME, and stops at its first failure.
+#
+#   run_stage NAME MINUTES   runs a stage with a time limit, and keeps its output in build/ci/NAME.log
+#   report_stages            prints the duration and the outcome of each stage, and fails if any stage failed
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+mkdir -p build/ci
+
+# `timeout` gives each stage its own process group, which receives no Ctrl+C and cannot ask for a password.
+trap 'kill $(jobs -p) 2>/dev/null; exit 130' INT TERM
+[ "$(id -u)" -eq 0 ] || [ ! -t 0 ] || sudo -v
+
+stage_report=()
+failed_stages=()
+
+run_stage() {
+  local name=$1 minutes=$2 started=$SECONDS status outcome=passed
+  printf '\nci: %s (time limit: %s minutes)\n' "$name" "$minutes"
+  timeout --kill-after=20 "${minutes}m" bash -euo pipefail -c "$(declare -f); stage_$name 2>&1 | tee build/ci/$name.log" &
+  wait $!
+  status=$?
+  if [ "$status" -ne 0 ]; then
+    outcome="FAILED with status $status"
+    [ "$status" -ne 124 ] || outcome="FAILED: timed out"
+    failed_stages+=("$name")
+  fi
+  stage_report+=("$(printf '%-12s %5s s  %s' "$name" $((SECONDS - started)) "$outcome")")
+  echo "ci: ${stage_report[-1]}"
+}
+
+report_stages() {
+  printf '\nci: done after %s s\n' "$SECONDS"
+  printf 'ci: %s\n' "${stage_report[@]}"
+  [ ${#failed_stages[@]} -eq 0 ] || { echo "ci: FAILED: ${failed_stages[*]}"; return 1; }
+}

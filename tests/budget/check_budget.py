@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+"""Measures the figures of budget.toml in a build, and fails if they differ from that file.
+
+usage: check_budget.py BUILD_DIR
+"""
+
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import tomllib
+from pathlib import Path
+
+BUDGET = Path(__file__).with_name("budget.toml")
+TOLERANCE = {"interface": 0, "instructions_per_call": 0.03}
+CALLS = 6400
+
+
+def output_of(*command):
+    return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
+
+
+def measure_interface(build, prefix):
+    for component in "runtime", "development":
+        output_of("cmake", "--install", build, "--component", component, "--prefix", prefix)
+    option_tables = re.findall(r"^\| Option \|.*\n.*\n((?:\|.*\n)+)", output_of(build / "bin/troupe", "options"),
+                               re.MULTILINE)
+    return {
+        "options": sum(table.count("\n") for table in option_tables),
+        "installed_headers": sum(path.is_file() and path.suffix != ".capnp" for path in prefix.glob("include/**/*")),
+        "exported_symbols": sum(output_of("nm", "--dynamic", "--defined-only", library).count("\n")
+                                for library in prefix.rglob("*.so")),
+    }
+
+
+def measure_instructions(build, profile, in_flight):
+    """Subtracts a short run from a longer one, which cancels out startup, warm-up and shutdown."""
+    def count(calls):
+        output_of("valgrind", "--quiet", "--tool=callgrind", f"--callgrind-out-file={profile}",
+                  build / "bin/budget_calls", str(calls), str(in_flight))
+        return int(re.search(r"^totals: (\d+)", profile.read_text(), re.MULTILINE)[1])
+
+    return round((count(2 * CALLS) - count(CALLS)) / CALLS)
+
+
+def compare(measured, recorded):
+    """Prints each figure, and returns whether all match."""
+    all_match = True
+    for section, figures in measured.items():
+        for name, value in figures.items():
+            expected = recorded[section][name]
+            if abs(value - expected) <= TOLERANCE[section] * expected:
+                print(f"{section}.{name} is {value} (recorded: {expected})")
+                continue
+            all_match = False
+            change, remedy = ("rose", "undo the growth, or raise") if value > expected else ("fell", "lower")
+            print(f"{section}.{name} {change} from {expected} to {value}; {remedy} the figure in {BUDGET}")
+    return all_match
+
+
+def main():
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    if not shutil.which("valgrind"):
+        sys.exit("valgrind is not installed; run this test with `tools/test -L budget`")
+    build = Path(sys.argv[1]).resolve()
+    with tempfile.TemporaryDirectory() as scratch:
+        measured = {
+            "interface": measure_interface(build, Path(scratch, "prefix")),
+            "instructions_per_call": {f"{count}_in_flight": measure_instructions(build, Path(scratch, "profile"), count)
+                                      for count in (1, 64)},
+        }
+    sys.exit(0 if compare(measured, tomllib.loads(BUDGET.read_text())) else 1)
+
+
+if __name__ == "__main__":
+    main()
