@@ -6,7 +6,7 @@
   scenarios. String literals count, because they name options and counters; comments do not. In `a::name`, the first
   part must be a namespace or a type.
 
-Names from the standard library and from dependencies such as CAF and KJ are not checked, and neither is the changelog.
+Names from the standard library and from dependencies such as CAF and KJ are not checked.
 Further exceptions are listed, with reasons, in tools/checks/names_exceptions.txt.
 """
 
@@ -18,7 +18,7 @@ import sys
 import source_tree
 
 EXCEPTIONS = "tools/checks/names_exceptions.txt"
-SKIPPED_FILES = {"framework/docs/reference/changelog.md", EXCEPTIONS, "LICENSE"}
+SKIPPED_FILES = {EXCEPTIONS, "LICENSE"}
 EXTERNAL_SCOPES = {"std", "caf", "kj", "capnp", "doctest", "Catch", "CLI", "toml", "spdlog", "fmt", "nlohmann", "tsl"}
 EXTERNAL_SCOPES |= {"CAF", "CapnProto", "OpenSSL", "xxHash", "CLI11", "tomlplusplus", "nlohmann_json"}  # CMake targets
 
