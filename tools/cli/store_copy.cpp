@@ -86,7 +86,7 @@ void require_may_overwrite(storage::database& target, const copy_options& option
     throw command_error(exit_failed, "the target store contains actors; pass --overwrite to replace them");
 }
 
-/// Checks an existing target before opening it for writing, which upgrades the tables of an older release.
+/// Checks an existing target before opening it for writing, so that a rejected target stays unchanged.
 database_ptr connect_target(const std::string& location, const copy_options& options) {
   if (const auto existing = connect_store(location, storage::if_missing::fail)) {
     if (!options.force) require_no_live_nodes(**existing);

@@ -122,7 +122,7 @@ class sync_counter {
 
 TEST_CASE("the in-memory store satisfies the store contract") { check_contract("memory"); }
 
-TEST_CASE("SQLite satisfies the store contract and rejects a newer schema version") {
+TEST_CASE("SQLite satisfies the store contract and rejects an unknown schema version") {
   const scratch_directory directory;
   const std::string file = directory.path() / "a store.db";
   CHECK(open(file, if_missing::fail).error().code == code::not_found);
@@ -130,11 +130,12 @@ TEST_CASE("SQLite satisfies the store contract and rejects a newer schema versio
   CHECK(load(*value_or_fail(open("sqlite:" + file + "?durability=full")), {"s", "g"}).version == 2);
   sqlite3* raw = nullptr;
   sqlite3_open(file.c_str(), &raw);
-  sqlite3_exec(raw, "UPDATE troupe_schema SET version = 1", nullptr, nullptr, nullptr);
-  CHECK(load(*value_or_fail(open(file)), {"s", "g"}).version == 2);
   sqlite3_exec(raw, "UPDATE troupe_schema SET version = version + 1", nullptr, nullptr, nullptr);
   sqlite3_close(raw);
-  CHECK(open(file).error().code == code::failed_precondition);
+  const auto rejection = open(file).error();
+  CHECK(rejection.code == code::failed_precondition);
+  CHECK(rejection.message.find("has schema version 2, but this release supports version 1") !=
+        std::string::npos);
 }
 
 TEST_CASE("SQLite syncs each commit before acknowledging it, unless durability is relaxed") {
@@ -224,7 +225,7 @@ TEST_CASE("PostgreSQL satisfies the store contract and survives a crash and a fa
   CHECK(load(*backend, {"s", "ann"}).version == 2);
   CHECK(save(*backend, {"s", "ann", 3}) == save_result::ok);
 
-  standby.execute("UPDATE troupe_schema SET version = 1; DROP FUNCTION troupe_save");
+  standby.execute("DROP FUNCTION troupe_save");
   CHECK(save(*value_or_fail(open(standby.uri())), {"s", "ann", 4}) == save_result::ok);
   standby.execute("UPDATE troupe_schema SET version = version + 1");
   CHECK(open(standby.uri()).error().code == code::failed_precondition);

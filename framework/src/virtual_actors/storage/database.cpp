@@ -210,7 +210,7 @@ class batching_store final : public store {
 time_point current_time() { return time_point(std::chrono::steady_clock::now().time_since_epoch()); }
 
 result<void> check_schema(std::int64_t version, const std::string& store_name) {
-  if (version >= 1 && version <= schema_version) return {};
+  if (version == schema_version) return {};
   return error{code::failed_precondition, store_name + " has schema version " + std::to_string(version) +
                                               ", but this release supports version " +
                                               std::to_string(schema_version) +

@@ -16,11 +16,10 @@
 
 namespace troupe::storage {
 
-/// The version of the tables that this release writes. Version 1 has the same columns, but a release that
-/// writes it would drop the fields that rows have gained since.
-inline constexpr std::int64_t schema_version = 2;
-/// Fails with `failed_precondition` unless this release can read tables of `version`. `store_name` is used in
-/// the error message.
+/// The version of the tables that this release reads and writes.
+inline constexpr std::int64_t schema_version = 1;
+/// Fails with `failed_precondition` unless `version` is `schema_version`. `store_name` is used in the error
+/// message.
 result<void> check_schema(std::int64_t version, const std::string& store_name);
 
 /// Returns the smallest key that the page may contain, for a scan of one service.

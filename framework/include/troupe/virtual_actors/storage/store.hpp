@@ -76,8 +76,7 @@ class store {
   virtual void scan(scan_range range, callback<std::vector<row>> on_done) = 0;
 };
 
-/// What `open` does if the database file or Troupe's tables do not exist. `create` also upgrades the tables
-/// of an older release in place, after which older releases reject them. Stop their nodes first.
+/// What `open` does if the database file or Troupe's tables do not exist.
 enum class if_missing : bool { fail, create };
 
 /// Opens a store. It blocks, but makes only one attempt. `location` is one of:

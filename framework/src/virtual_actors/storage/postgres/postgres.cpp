@@ -8,7 +8,7 @@ namespace troupe::storage {
 
 namespace {
 
-// Creates or upgrades the tables and the function that saves a batch.
+// Creates the tables and the function that saves a batch.
 //
 // The server caches the plan of a function's statement, so saves need neither planning nor a prepared
 // statement. The planner settings keep a plan that was made for a small table fast when the table grows. They
@@ -25,9 +25,8 @@ constexpr const char* postgres_setup = R"(DO $setup$ BEGIN
       service text COLLATE "C", key bytea, version bigint NOT NULL, shard integer NOT NULL,
       due bigint NOT NULL, bytes bytea NOT NULL, PRIMARY KEY (service, key)) WITH (fillfactor = 80);
     CREATE INDEX IF NOT EXISTS troupe_rows_due ON troupe_rows (service, due, key) WHERE due > 0;
-    CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 2 AS version;
+    CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 1 AS version;
   END IF;
-  UPDATE troupe_schema SET version = 2 WHERE version = 1;
   CREATE OR REPLACE FUNCTION troupe_save(text[], bytea[], bigint[], bigint[], bigint[], bytea[], bigint[])
   RETURNS TABLE (unwritten_place bigint, was_current boolean) LANGUAGE plpgsql
   SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off
@@ -162,7 +161,7 @@ class postgres_database final : public database {
       if (!stored) return stored.error();
       const auto version = static_cast<std::int64_t>(stored->number(0, 0));
       if (auto status = check_schema(version, "the PostgreSQL store"); !status) return status;
-      is_complete = version == schema_version && exists->number(0, 1) != 0;
+      is_complete = exists->number(0, 1) != 0;
     } else if (on_missing == if_missing::fail) {
       return error{code::not_found,
                    "the PostgreSQL database does not contain Troupe's tables; check the database name"};

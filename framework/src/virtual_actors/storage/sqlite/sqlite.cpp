@@ -17,8 +17,7 @@ constexpr const char* sqlite_tables = R"(
     service TEXT NOT NULL, key BLOB NOT NULL, version INTEGER NOT NULL, shard INTEGER NOT NULL,
     due INTEGER NOT NULL, bytes BLOB NOT NULL, PRIMARY KEY (service, key));
   CREATE INDEX IF NOT EXISTS troupe_rows_due ON troupe_rows (service, due, key) WHERE due > 0;
-  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 2 AS version;
-  UPDATE troupe_schema SET version = 2 WHERE version = 1;
+  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 1 AS version;
   COMMIT)";
 constexpr const char* sqlite_load = R"(
   SELECT service, key, version, shard, due, CASE WHEN version <> ?3 THEN bytes END FROM troupe_rows
@@ -110,7 +109,7 @@ class sqlite_database final : public database {
     if (!execute("PRAGMA journal_size_limit = 67108864")) return roll_back_with_error();
     if (on_missing == if_missing::create && location.options.uses_write_ahead_log && !use_write_ahead_log())
       return roll_back_with_error();
-    if (on_missing == if_missing::create && version() < schema_version && !execute(sqlite_tables))
+    if (on_missing == if_missing::create && version() == 0 && !execute(sqlite_tables))
       return roll_back_with_error();
     if (version() == 0)
       return error{code::not_found, name_ + " does not contain Troupe's tables; check the path"};
