@@ -8,7 +8,7 @@ endif()
 
 add_subdirectory(capnpc-troupe)
 if(TROUPE_TOOLS OR TROUPE_EXAMPLES OR TROUPE_TESTS OR TROUPE_BENCHMARKS)
-  add_subdirectory(lib/load_generator)
+  add_subdirectory(lib/load)
   add_subdirectory(lib/local_cluster)
   add_subdirectory(simulator)
   add_subdirectory(lib/traffic)

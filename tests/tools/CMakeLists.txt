@@ -3,7 +3,8 @@ troupe_add_test(tools
   SOURCES
     capnpc_troupe/capnpc_troupe_test.cpp
     traffic/response_diff_test.cpp
-    traffic/load_driver_test.cpp
+    load/generator_test.cpp
+    load/tracker_test.cpp
     traffic/params_template_test.cpp
     traffic/recording_test.cpp
     traffic/stats_test.cpp

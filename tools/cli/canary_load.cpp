@@ -33,14 +33,13 @@ void canary_load::add_read_only_methods() {
     }
 }
 
-std::unique_ptr<load::steady_load> canary_load::start(double per_second) {
+std::unique_ptr<load::generator> canary_load::start(double per_second) {
   if (calls_.empty()) return nullptr;
-  return std::make_unique<load::steady_load>(
-      per_second, [this](std::uint64_t number, load::steady_load::done_callback on_done) {
-        auto pending = make_call(calls_[number % calls_.size()], number);
-        if (!pending) return on_done(pending.error().code, pending.error().message);
-        std::move(*pending).then(load::report_outcome(std::move(on_done)));
-      });
+  return std::make_unique<load::generator>(load::steady_rate(per_second), [this](auto number, auto on_done) {
+    auto pending = make_call(calls_[number % calls_.size()], number);
+    if (!pending) return on_done(pending.error().code, pending.error().message);
+    std::move(*pending).then(on_done);
+  });
 }
 
 canary_load::prepared_call canary_load::prepare_call(const reflection::method_view& method,
@@ -58,15 +57,6 @@ result<troupe::call<capnp::AnyPointer>> canary_load::make_call(prepared_call& pr
   auto pending = cluster_.observer().dynamic_client().start(*prepared.method, *params);
   caller_.apply_to(pending);
   return pending;
-}
-
-load::summary stop_and_summarize(load::steady_load& canary) {
-  canary.stop_sending();
-  (void)canary.wait_until_drained(1min);
-  auto totals = canary.records().summarize({}, never);
-  totals.failed += canary.sent() - totals.calls;
-  totals.calls = canary.sent();
-  return totals;
 }
 
 }  // namespace troupe::command

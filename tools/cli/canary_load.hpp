@@ -10,10 +10,13 @@
 
 #include "caller_options.hpp"
 #include "connection.hpp"
-#include "load_generator/open_loop_load.hpp"
+#include "load/generator.hpp"
 #include "traffic/params_template.hpp"
 
 namespace troupe::command {
+
+/// Canary calls that are still in flight this long after the load has stopped count as failed.
+inline constexpr duration canary_drain_timeout = 1min;
 
 class canary_load {
  public:
@@ -30,7 +33,7 @@ class canary_load {
 
   /// Starts calling the added methods round-robin, at a total of `per_second` calls per second (1 to
   /// 1,000,000). Returns null if no method was added. The returned load must not outlive this object.
-  std::unique_ptr<load::steady_load> start(double per_second);
+  std::unique_ptr<load::generator> start(double per_second);
 
  private:
   struct prepared_call {
@@ -47,9 +50,5 @@ class canary_load {
   std::vector<prepared_call> calls_;
   std::mutex params_mutex_;  // guards `calls_` in `make_call`, which several load threads may call at once
 };
-
-/// Stops the load and summarizes all of its calls. Calls that are still in flight after a minute count as
-/// failed.
-load::summary stop_and_summarize(load::steady_load& canary);
 
 }  // namespace troupe::command

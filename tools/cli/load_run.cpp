@@ -1,6 +1,7 @@
 #include "load_run.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <cmath>
 #include <csignal>
 #include <cstdio>
@@ -19,7 +20,7 @@ namespace {
 constexpr std::uint32_t max_load_concurrency = 20'000;
 
 /// Prints `latencies` as a text bar chart. The buckets end at 1, 2, 5, 10, 20, 50, ... microseconds.
-void print_latency_histogram(const traffic::histogram& latencies) {
+void print_latency_histogram(const load::histogram& latencies) {
   constexpr std::uint64_t width = 50;
   table bars({{"UPPER BOUND", align::right}, {"CALLS", align::right}, {""}});
   std::uint64_t calls_printed = 0;
@@ -35,11 +36,41 @@ void print_latency_histogram(const traffic::histogram& latencies) {
   bars.print();
 }
 
-simulator::curve latency_percentile_curve(const std::string& name, const traffic::histogram& latencies) {
+simulator::curve latency_percentile_curve(const std::string& name, const load::histogram& latencies) {
   simulator::curve curve{name, {}};
   for (int step = 0; std::pow(10, step / 20.) <= static_cast<double>(latencies.count()); ++step)
     curve.points.emplace_back(step / 20., to_millis(latencies.quantile(1 - std::pow(10, -step / 20.))));
   return curve;
+}
+
+/// Runs `plan` until it ends or the user interrupts it. Throws `command_error` if a call cannot be created.
+load::report run_with_progress(load::plan plan, const call_source& source) {
+  const until_interrupted running(duration::max());
+  result<void> status;
+  std::atomic<bool> has_failed = false;
+  load::generator calls(std::move(plan), [&](std::uint64_t number, load::completion done) {
+    if (has_failed) return done(code::cancelled);
+    auto pending = source.make_call(number);
+    if (!pending) {
+      status = pending.error();
+      has_failed = true;
+      return done(code::cancelled);
+    }
+    std::move(*pending).then([&source, number, done = std::move(done)](const any_response& reply) {
+      if (source.on_complete) source.on_complete(number, reply);
+      done(reply);
+    });
+  });
+  progress_line progress;
+  while (!calls.wait_for(100ms)) {
+    if (!running.should_continue()) std::signal(SIGINT, SIG_DFL);  // a second Ctrl+C exits immediately
+    if (!running.should_continue() || has_failed) calls.stop();
+    const auto totals = calls.totals();
+    progress.show(std::to_string(totals.calls) + " calls, " + std::to_string(totals.errors) + " failed");
+  }
+  progress.show("");
+  value_or_throw(std::move(status));
+  return calls.finish();
 }
 
 }  // namespace
@@ -78,12 +109,14 @@ traffic::recording open_recording(const std::string& path) {
 }
 
 load_run::load_run(const connection& cluster, const std::string& service, const load_options& options,
-                   traffic::plan plan)
+                   load::plan plan, const call_source& source)
     : service_(service), options_(options) {
   const auto pinned_node = options.node.empty() ? node_id{} : cluster.require_node(options.node);
   plan.max_in_flight = plan.scheduled_time ? max_load_concurrency : std::max(options.concurrency, 1u);
-  plan.make_call = [&, make = std::move(plan.make_call)](std::uint64_t number) {
-    auto pending = make(number);
+  plan.batch_interval =
+      100us;  // At high rates, one wakeup per call would cost more than the calls themselves.
+  const auto make_call = [&](std::uint64_t number) {
+    auto pending = source.make_call(number);
     if (!pending) return pending;
     (void)std::move(*pending).to_node(pinned_node);
     if (options.timeout > 0ns) (void)std::move(*pending).timeout(options.timeout);
@@ -101,14 +134,7 @@ load_run::load_run(const connection& cluster, const std::string& service, const 
     return cluster.admin().node().to_node(member.id.node).timeout(admin_call_timeout);
   });
 
-  const until_interrupted running(duration::max());
-  progress_line progress;
-  result_ = value_or_throw(traffic::run_load(plan, [&](std::uint64_t calls, std::uint64_t errors) {
-    progress.show(std::to_string(calls) + " calls, " + std::to_string(errors) + " failed");
-    if (!running.should_continue()) std::signal(SIGINT, SIG_DFL);  // a second Ctrl+C exits immediately
-    return running.should_continue();
-  }));
-  progress.show("");
+  result_ = run_with_progress(std::move(plan), {make_call, source.on_complete});
 
   std::map<node_id, std::string> names{{node_id{}, "(not sent)"}};
   for (const auto& members : {serving, cluster.members()})
@@ -117,22 +143,21 @@ load_run::load_run(const connection& cluster, const std::string& service, const 
     replicas_[names.contains(id) ? names[id] : to_hex(id.value)] = stats;
 }
 
-double load_run::per_second(const traffic::call_stats& stats) const {
+double load_run::per_second(const load::call_stats& stats) const {
   return static_cast<double>(stats.calls) / to_seconds(result_.elapsed);
 }
 
 void load_run::print() const {
   std::vector<column> columns{
       {"REPLICA"}, {"CALLS", align::right}, {"CALLS/S", align::right}, {"ERRORS", align::right}};
-  for (const auto& quantile : traffic::quantiles)
-    columns.push_back({std::string(quantile.name), align::right});
+  for (const auto& quantile : load::quantiles) columns.push_back({std::string(quantile.name), align::right});
   table rows(std::move(columns));
-  const auto add_stats_row = [&](const std::string& name, const traffic::call_stats& stats) {
+  const auto add_stats_row = [&](const std::string& name, const load::call_stats& stats) {
     std::vector<cell> row{name,
                           std::to_string(stats.calls),
                           format_fixed(per_second(stats), 0),
                           {std::to_string(stats.errors), stats.errors > 0 ? color::red : color::plain}};
-    for (const auto& quantile : traffic::quantiles)
+    for (const auto& quantile : load::quantiles)
       row.emplace_back(format_micros(to_micros(stats.latencies.quantile(quantile.fraction))));
     rows.add_row(std::move(row));
   };
@@ -140,9 +165,9 @@ void load_run::print() const {
   add_stats_row("total", total());
   rows.print();
   if (total().latencies.count() > 0) print_latency_histogram(total().latencies);
-  for (const auto& [status, count] : total().errors_by_code)
-    print_line("\n" + std::to_string(count) + " " + to_string(status) +
-               ", first error: " + result_.first_errors.at(status));
+  for (const auto& failure : result_.first_errors)
+    print_line("\n" + std::to_string(total().errors_by_code.at(failure.code)) + " " +
+               to_string(failure.code) + ", first error: " + failure.message);
   if (const auto lag = result_.schedule_lag.quantile(.99);
       lag > 1ms && lag > total().latencies.quantile(.99) / 10)
     print_line("\n1% of calls were sent at least " + format_duration(lag) +
@@ -152,12 +177,12 @@ void load_run::print() const {
 
 nlohmann::ordered_json load_run::as_json() const {
   using object = nlohmann::ordered_json;
-  const auto stats_to_json = [this](const traffic::call_stats& stats) {
+  const auto stats_to_json = [this](const load::call_stats& stats) {
     auto value =
         object::object({{"calls", stats.calls}, {"perSecond", per_second(stats)}, {"errors", stats.errors}});
     auto& codes = value["codes"] = object::object();
     for (const auto& [status, count] : stats.errors_by_code) codes[to_string(status)] = count;
-    for (const auto& quantile : traffic::quantiles)
+    for (const auto& quantile : load::quantiles)
       value["latencyMicros"][std::string(quantile.name)] =
           to_micros(stats.latencies.quantile(quantile.fraction));
     return value;

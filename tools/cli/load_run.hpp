@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
@@ -9,11 +10,22 @@
 
 #include "caller_options.hpp"
 #include "connection.hpp"
-#include "traffic/load_driver.hpp"
+#include "load/generator.hpp"
 #include "traffic/recording.hpp"
 #include "traffic/thresholds.hpp"
 
 namespace troupe::command {
+
+using any_call = call<capnp::AnyPointer>;
+using any_response = response<capnp::AnyPointer>;
+
+/// The calls of a load test, which are numbered from 0. The callbacks must not block or throw.
+struct call_source {
+  /// Creates a call, on one thread at a time. An error stops the test.
+  std::function<result<any_call>(std::uint64_t number)> make_call;
+  /// Optional. Runs on the event loop when a call completes.
+  std::function<void(std::uint64_t number, const any_response&)> on_complete;
+};
 
 struct load_options {
   std::uint32_t concurrency = 0;  // calls to keep in flight; 0 if --concurrency was not given
@@ -36,7 +48,7 @@ class load_run {
   /// Runs `plan` until it finishes or the user interrupts it. `options` must outlive this object. Throws
   /// `command_error` on failure.
   load_run(const connection& cluster, const std::string& service, const load_options& options,
-           traffic::plan plan);
+           load::plan plan, const call_source& source);
 
   void print() const;
   nlohmann::ordered_json as_json() const;
@@ -44,15 +56,15 @@ class load_run {
   /// write fails, a threshold is violated, or `failures` (error messages from the caller's own checks) is not
   /// empty.
   void finish(std::vector<std::string> failures) const;
-  const traffic::call_stats& total() const { return result_.all; }
+  const load::call_stats& total() const { return result_.all; }
 
  private:
-  double per_second(const traffic::call_stats& stats) const;
+  double per_second(const load::call_stats& stats) const;
 
   std::string service_;
   const load_options& options_;
-  traffic::load_result result_;
-  std::map<std::string, traffic::call_stats> replicas_;
+  load::report result_;
+  std::map<std::string, load::call_stats> replicas_;
 };
 
 }  // namespace troupe::command

@@ -84,24 +84,22 @@ fixture::~fixture() {
 void fixture::start_load(const settings& config) {
   ticks_ = std::make_unique<tick_reader>(observer_);
   const auto front = observer_.client<search::Front>();
-  queries_ = std::make_unique<load::steady_load>(
-      config.queries_per_second, [front](std::uint64_t number, load::steady_load::done_callback on_done) {
+  queries_ = std::make_unique<load::generator>(
+      load::steady_rate(config.queries_per_second), [front](auto number, auto on_done) {
         front
             .query([&](search::Front::QueryParams::Builder request) {
               request.setText(query_texts[number % query_texts.size()]);
             })
             .then([on_done = std::move(on_done)](auto reply) {
-              if (!reply) return on_done(reply.error().code, reply.error().explain());
               // A partial result means that a call to a shard failed, so count it as a failure.
-              if (reply->getPartial())
+              if (reply && reply->getPartial())
                 return on_done(code::unavailable, "partial result: a shard did not respond");
-              on_done(code::ok, "");
+              on_done(reply);
             });
       });
-  clicks_ = std::make_unique<load::steady_load>(
-      config.clicks_per_second, [front](std::uint64_t number, load::steady_load::done_callback on_done) {
-        front.recordClick(clicked_paths[number % clicked_paths.size()])
-            .then(load::report_outcome(std::move(on_done)));
+  clicks_ = std::make_unique<load::generator>(
+      load::steady_rate(config.clicks_per_second), [front](auto number, auto on_done) {
+        front.recordClick(clicked_paths[number % clicked_paths.size()]).then(on_done);
       });
 }
 
@@ -200,10 +198,9 @@ result<void> fixture::inject_delay(const std::string& node, const std::string& s
 }
 
 result<std::uint64_t> fixture::stop_and_count_duplicates() {
-  queries_->stop_sending();
-  clicks_->stop_sending();
-  (void)queries_->wait_until_drained(std::chrono::seconds(5));
-  (void)clicks_->wait_until_drained(std::chrono::seconds(5));
+  clicks_->stop();
+  queries_->finish(std::chrono::seconds(5));
+  clicks_->finish(std::chrono::seconds(5));
   const auto reply = observer_.client<search::Front>().clickReport().wait();
   if (!reply) return error{reply.error().code, reply.error().explain()};
   return reply->getExecutedTwice();

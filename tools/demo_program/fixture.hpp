@@ -4,7 +4,7 @@
 
 #include <cstdint>
 #include <filesystem>
-#include <load_generator/open_loop_load.hpp>
+#include <load/generator.hpp>
 #include <local_cluster/local_cluster.hpp>
 #include <map>
 #include <memory>
@@ -42,12 +42,10 @@ class fixture {
   fixture& operator=(const fixture&) = delete;
 
   local::local_cluster& cluster() { return *cluster_; }
-  const load::recorder& queries() const { return queries_->records(); }
-  const load::recorder& clicks() const { return clicks_->records(); }
+  const load::generator& queries() const { return *queries_; }
+  const load::generator& clicks() const { return *clicks_; }
   /// Returns the status of the stream of numbered ticks that the demo reads from the `feed.Ticker` service.
   tick_reader::status ticks() const { return ticks_->snapshot(); }
-  std::uint64_t queries_sent() const { return queries_->sent(); }
-  std::uint64_t clicks_sent() const { return clicks_->sent(); }
   std::vector<std::string> members() const;
   std::string member_state(const std::string& node) const;
 
@@ -78,8 +76,8 @@ class fixture {
   std::filesystem::path directory_;
   std::optional<local::local_cluster> cluster_;
   node observer_;
-  std::unique_ptr<load::steady_load> queries_;
-  std::unique_ptr<load::steady_load> clicks_;
+  std::unique_ptr<load::generator> queries_;
+  std::unique_ptr<load::generator> clicks_;
   std::unique_ptr<tick_reader> ticks_;
 };
 

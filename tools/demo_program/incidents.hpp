@@ -3,7 +3,7 @@
 #pragma once
 
 #include <functional>
-#include <load_generator/recorder.hpp>
+#include <load/tracker.hpp>
 #include <optional>
 #include <string>
 #include <vector>

@@ -38,10 +38,11 @@ std::string live_view::next_status_line() {
   const auto now = runtime::now();
   const auto summary = env_.queries().summarize(last_printed_, now);
   std::array<char, 160> buffer{};
-  std::snprintf(
-      buffer.data(), buffer.size(), "%5.1f s  %4.0f calls/s  p50 %-8s p99 %-8s total failed %llu  |",
-      to_seconds(now - started_), summary.per_second, format_duration(summary.p50).c_str(),
-      format_duration(summary.p99).c_str(), static_cast<unsigned long long>(env_.queries().failed()));
+  std::snprintf(buffer.data(), buffer.size(),
+                "%5.1f s  %4.0f calls/s  p50 %-8s p99 %-8s total failed %llu  |", to_seconds(now - started_),
+                static_cast<double>(summary.calls) / to_seconds(now - last_printed_),
+                format_duration(summary.p50).c_str(), format_duration(summary.p99).c_str(),
+                static_cast<unsigned long long>(env_.queries().totals().errors));
   std::string text = buffer.data();
   const auto counts = env_.request_counts();
   std::map<std::string, double> by_group;

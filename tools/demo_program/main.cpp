@@ -52,13 +52,13 @@ bool check_no_node_crashed(troupe::demo::fixture& env) {
 
 void add_call_totals(troupe::demo::fixture& env, troupe::time_point start_time,
                      troupe::demo::results& report) {
-  report.calls = env.queries_sent();
-  // Calls that never completed also count as failed.
-  report.failed = env.queries().failed() + (env.queries_sent() - env.queries().completed());
+  const auto queries = env.queries().wait(), clicks = env.clicks().wait();
+  report.calls = queries.all.calls;
+  report.failed = queries.all.errors;
   report.overall = env.queries().summarize(start_time, troupe::runtime::now());
-  report.non_idempotent_calls = env.clicks_sent();
-  report.non_idempotent_failed = env.clicks().failed();
-  report.failures = env.queries().failures();
+  report.non_idempotent_calls = clicks.all.calls;
+  report.non_idempotent_failed = clicks.all.errors;
+  for (const auto& failure : queries.first_errors) report.failures.push_back(failure.message);
   report.stream = env.ticks();
 }
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include <atomic>
-#include <load_generator/sequence.hpp>
+#include <load/sequence.hpp>
 #include <mutex>
 #include <string>
 #include <thread>

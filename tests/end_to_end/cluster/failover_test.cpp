@@ -1,7 +1,7 @@
 // Failover tests with real processes. One caller sends a steady load of idempotent calls to three replicas.
 // No call may fail while a replica is killed, paused, stopped or restarted.
 #include <csignal>
-#include <load_generator/open_loop_load.hpp>
+#include <load/generator.hpp>
 #include <optional>
 #include <string>
 #include <thread>
@@ -26,10 +26,10 @@ class loaded_greeters {
  public:
   loaded_greeters()
       : hello_("hello", {}, 3),
-        load_(calls_per_second, [greeter = hello_.node().client<hello::Greeter>()](
-                                    std::uint64_t, troupe::load::steady_load::done_callback done) {
-          greeter.greet("ann").then(troupe::load::report_outcome(std::move(done)));
-        }) {
+        load_(troupe::load::steady_rate(calls_per_second),
+              [greeter = hello_.node().client<hello::Greeter>()](auto, auto done) {
+                greeter.greet("ann").then(done);
+              }) {
     std::this_thread::sleep_for(500ms);  // Let the router measure all three replicas.
   }
 
@@ -61,17 +61,15 @@ class loaded_greeters {
   }
 
   void check_no_call_failed() {
-    load_.stop_sending();
-    CHECK(load_.wait_until_drained(10s));
-    for (const auto& failure : load_.records().failures()) FAIL_CHECK(failure);
-    CHECK(load_.records().failed() == 0);
-    CHECK(load_.records().completed() == load_.sent());
-    CHECK(load_.sent() > 0);
+    const auto report = load_.finish(10s);
+    for (const auto& failure : report.first_errors) FAIL_CHECK(failure.message);
+    CHECK(report.all.errors == 0);
+    CHECK(report.all.calls > 0);
   }
 
  private:
   example hello_;
-  troupe::load::steady_load load_;
+  troupe::load::generator load_;
 };
 
 std::optional<troupe::node_id> id_of(troupe::node& observer, const std::string& name) {

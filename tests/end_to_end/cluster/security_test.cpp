@@ -1,7 +1,7 @@
 // Tests cluster keys, certificates and authorization rules through the `troupe` command.
 #include <algorithm>
 #include <chrono>
-#include <load_generator/open_loop_load.hpp>
+#include <load/generator.hpp>
 #include <thread>
 
 #include <troupe/node/node.hpp>
@@ -125,10 +125,9 @@ TEST_CASE("no call fails while keys and certificates and the root CA are rotated
   options.trust.certificate = state_directory + "/certificates/operator.pem";
   options.connections.max_connection_age = std::chrono::milliseconds(200);
   const auto caller = troupe::connect(up.at("nodes")[0].at("address").get<std::string>(), options);
-  troupe::load::steady_load load(2000, [greeter = caller.client<hello::Greeter>()](
-                                           std::uint64_t, troupe::load::steady_load::done_callback done) {
-    greeter.greet("ann").then(troupe::load::report_outcome(std::move(done)));
-  });
+  troupe::load::generator load(
+      troupe::load::steady_rate(2000),
+      [greeter = caller.client<hello::Greeter>()](auto, auto done) { greeter.greet("ann").then(done); });
 
   const auto old_key =
       cli.run_ok("keyring -o json").as_json().at("nodes")[0].at("keys")[0].at("id").get<std::string>();
@@ -166,9 +165,8 @@ TEST_CASE("no call fails while keys and certificates and the root CA are rotated
   issue_all(" --ca new.pem --trust " + old_root);
   issue_all(" --ca new.pem");
 
-  load.stop_sending();
-  CHECK(load.wait_until_drained(std::chrono::seconds(10)));
-  CHECK(load.records().completed() > 5000);
-  CHECK(load.records().failed() == 0);
-  for (const auto& failure : load.records().failures()) MESSAGE(failure);
+  const auto report = load.finish(std::chrono::seconds(10));
+  CHECK(report.all.calls > 5000);
+  CHECK(report.all.errors == 0);
+  for (const auto& failure : report.first_errors) MESSAGE(failure.message);
 }

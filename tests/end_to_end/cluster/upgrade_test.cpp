@@ -2,7 +2,7 @@
 // interface with what actually happens between processes that run those versions.
 #include <fstream>
 #include <idl_check/release.hpp>
-#include <load_generator/open_loop_load.hpp>
+#include <load/generator.hpp>
 #include <set>
 #include <sstream>
 
@@ -294,20 +294,17 @@ class background_calls {
       return dynamic.start(*call_.method, call_.params).timeout(20s);
     };
     REQUIRE(eventually([&] { return bool(call().wait()); }));  // Wait until a replica is known.
-    load_.emplace(200, [call](std::uint64_t, load::steady_load::done_callback done) {
-      call().then(load::report_outcome(std::move(done)));
-    });
+    load_.emplace(load::steady_rate(200), [call](auto, auto done) { call().then(done); });
   }
   ~background_calls() {
-    CHECK(eventually([&] { return load_->sent() >= 100; }));
-    load_->stop_sending();
-    CHECK(load_->wait_until_drained(30s));
-    CHECK(json(load_->records().failures()).dump() == "[]");
+    CHECK(eventually([&] { return load_->totals().calls >= 100; }));
+    const auto report = load_->finish(30s);
+    CHECK_MESSAGE(report.all.errors == 0, report.first_error());
   }
 
  private:
   encoded_call call_;
-  std::optional<load::steady_load> load_;
+  std::optional<load::generator> load_;
 };
 
 TEST_CASE(

@@ -7,7 +7,7 @@ using namespace troupe;
 
 TEST_CASE("a quantile is never underestimated and is at most 0.4% too high") {
   for (const duration unit : {1ns, 777ns, 1'000'003ns, 80'000'000'000ns}) {
-    traffic::histogram latencies;
+    load::histogram latencies;
     for (int i = 1000; i > 0; --i) latencies.add(unit * i);
     for (const int rank : {1, 500, 990, 999}) {
       CHECK(latencies.quantile(rank / 1000.) >= unit * rank);
@@ -19,7 +19,7 @@ TEST_CASE("a quantile is never underestimated and is at most 0.4% too high") {
 }
 
 TEST_CASE("a violated threshold reports the measured and the expected value") {
-  traffic::call_stats stats;
+  load::call_stats stats;
   const auto violation = [&](const char* text) { return traffic::parse_threshold(text).value()(stats, 1s); };
   CHECK(violation("errors=0") == "no calls were measured, expected errors=0");
   stats.add(code::internal, 1us);

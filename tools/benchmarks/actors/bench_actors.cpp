@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <fstream>
 #include <future>
-#include <load_generator/open_loop_load.hpp>
+#include <load/generator.hpp>
 #include <median.hpp>
 #include <thread>
 
@@ -57,24 +57,14 @@ struct actor_cluster : fixture {
 /// in calls per second. Throws `std::runtime_error` if a call fails.
 template <class StartCall>
 double measure_rate(std::int64_t calls, int concurrency, StartCall start_call) {
-  std::atomic<std::int64_t> next_number = 0, failures = 0, active_chains = concurrency;
-  std::string first_error;
-  std::promise<void> completion_promise;
-  const std::function<void()> start_next = [&] {
-    if (const auto number = next_number++; number < calls)
-      start_call(number).then([&](const auto& reply) {
-        if (!reply && failures++ == 0) first_error = reply.error().describe();
-        start_next();
-      });
-    else if (--active_chains == 0)
-      std::exchange(completion_promise, {}).set_value();
+  const load::plan plan{.max_in_flight = static_cast<std::uint64_t>(concurrency),
+                        .max_calls = static_cast<std::uint64_t>(calls)};
+  const auto send = [&](auto number, auto done) {
+    start_call(static_cast<std::int64_t>(number)).then(std::move(done));
   };
-  const auto completion_future = completion_promise.get_future();
-  const auto start = runtime::now();
-  for (int i = 0; i < concurrency; ++i) start_next();
-  completion_future.wait();
-  if (!first_error.empty()) throw std::runtime_error(first_error);
-  return static_cast<double>(calls) / to_seconds(runtime::now() - start);
+  const auto report = load::generator(plan, send).wait();
+  if (report.all.errors > 0) throw std::runtime_error(report.first_error());
+  return static_cast<double>(calls) / to_seconds(report.elapsed);
 }
 
 std::int64_t hash_to_key(std::uint64_t keys, std::integral auto number) {
@@ -167,8 +157,11 @@ double measure_store_saves(const test::postgres_fixture& server, int round) {
   struct pending_save {
     storage::store& target;
     storage::row_update update;
-    void then(storage::callback<storage::save_result> on_saved) {
-      target.save(std::move(update), std::move(on_saved));
+    void then(const load::completion& done) {
+      target.save(std::move(update), [done](const auto& saved) {
+        if (!saved) return done(saved.error().code, saved.error().describe());
+        done(code::ok);
+      });
     }
   };
   const auto store = open_store(server.uri() + "&" + durability);
@@ -210,10 +203,9 @@ void measure_join() {
   constexpr int actors = 100'000;
   actor_cluster testbed(4);
   measure_rate(actors, 256, [&](auto i) { return testbed.cells.set(i, 1); });
-  load::steady_load calls(2000, [&](std::uint64_t i, load::steady_load::done_callback done) {
-    if (i % 10 == 0)
-      return testbed.cells.set(hash_to_key(actors, i), i).then(load::report_outcome(std::move(done)));
-    testbed.cells.get(hash_to_key(actors, i)).then(load::report_outcome(std::move(done)));
+  load::generator calls(load::steady_rate(2000), [&](auto i, auto done) {
+    if (i % 10 == 0) return testbed.cells.set(hash_to_key(actors, i), i).then(done);
+    testbed.cells.get(hash_to_key(actors, i)).then(done);
   });
   std::this_thread::sleep_for(8s);
   const auto join_time = runtime::now();
@@ -221,16 +213,15 @@ void measure_join() {
   std::this_thread::sleep_for(6s);
   const auto moved = testbed.sum_counter(&admin::ActorTotals::Reader::getHandoffs);
   std::this_thread::sleep_for(2s);
-  calls.stop_sending();
-  calls.wait_until_drained(20s);
+  calls.finish(20s);
   std::printf(
       "fifth node joins: %.0f of %d actors moved within 6 s, and %.0f more in the next 2 s; %s calls failed; "
       "p99 %s before the "
       "join, %s after it\n",
       moved, actors, testbed.sum_counter(&admin::ActorTotals::Reader::getHandoffs) - moved,
-      std::to_string(calls.records().failed()).c_str(),
-      format_duration(calls.records().summarize(join_time - 6s, join_time).p99).c_str(),
-      format_duration(calls.records().summarize(join_time, join_time + 6s).p99).c_str());
+      std::to_string(calls.totals().errors).c_str(),
+      format_duration(calls.summarize(join_time - 6s, join_time).p99).c_str(),
+      format_duration(calls.summarize(join_time, join_time + 6s).p99).c_str());
 }
 
 /// Polls the surviving nodes until one of them has declared `victim` dead, and returns the current time.

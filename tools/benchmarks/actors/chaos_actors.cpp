@@ -10,7 +10,7 @@
 #include <atomic>
 #include <cstdio>
 #include <future>
-#include <load_generator/open_loop_load.hpp>
+#include <load/generator.hpp>
 #include <mutex>
 #include <thread>
 
@@ -42,29 +42,26 @@ class register_workload {
 
   // Stops the load and prints the result. Returns true if all histories are linearizable and no call failed.
   bool verify() {
-    calls_.stop_sending();
-    calls_.wait_until_drained(call_timeout);
+    const auto report = calls_.finish(call_timeout);
     std::size_t violations = 0;
     for (const auto& register_history : histories_)
       if (const auto violation = test::find_violation(register_history); !violation.empty())
         ++violations, std::puts(violation.c_str());
-    const auto totals = calls_.records().summarize({}, runtime::now());
     std::printf("%s: %lu calls, %lu failed; %zu of %zu histories are not linearizable\n", service_.c_str(),
-                totals.calls, totals.failed, violations, histories_.size());
-    if (!first_failure_.empty()) std::printf("first failure:\n%s\n", first_failure_.c_str());
-    return violations == 0 && totals.failed == 0;
+                report.all.calls, report.all.errors, violations, histories_.size());
+    if (report.all.errors > 0) std::printf("first failure:\n%s\n", report.first_error().c_str());
+    return violations == 0 && report.all.errors == 0;
   }
 
  private:
-  void call(std::uint64_t number, const load::steady_load::done_callback& done) {
+  void call(std::uint64_t number, const load::completion& done) {
     const auto key = static_cast<std::uint32_t>(mix(number) % histories_.size());
     const test::operation invocation{.began = runtime::now(),
                                      .value_written = include_reads_ && number % 2 == 0 ? 0 : number + 1};
     const auto record = [=, this](const auto& reply, std::uint64_t observed) {
       histories_[key].push_back(
           {invocation.began, reply ? runtime::now() : never, observed, invocation.value_written});
-      if (!reply && first_failure_.empty()) first_failure_ = reply.error().explain();
-      load::report_outcome(done)(reply);
+      done(reply);
     };
     if (invocation.value_written == 0)
       cells_.get(key).timeout(call_timeout).then([record](const auto& reply) {
@@ -79,10 +76,10 @@ class register_workload {
   std::string service_;
   client<cells::Cell> cells_;
   bool include_reads_;
-  // The next two members are accessed only on the event loop thread until all calls have completed.
+  // Accessed only on the event loop thread until all calls have completed.
   std::array<std::vector<test::operation>, 64> histories_;
-  std::string first_failure_;
-  load::steady_load calls_{200, [this](auto number, const auto& done) { call(number, done); }};
+  load::generator calls_{load::steady_rate(200),
+                         [this](auto number, const auto& done) { call(number, done); }};
 };
 
 /// Transfers money between accounts from eight customer threads, which track the expected balances.

@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <functional>
 #include <future>
-#include <load_generator/open_loop_load.hpp>
+#include <load/generator.hpp>
 #include <local_cluster/local_cluster.hpp>
 #include <local_cluster/readiness.hpp>
 #include <memory>
@@ -126,24 +126,22 @@ result<void> run_round(const settings& config, const std::filesystem::path& dire
   auto caller = local::observe(*cluster);
   if (!caller) return caller.error();
   const auto greeter = caller->client<hello::Greeter>();
-  load::steady_load load(config.rate, [&greeter](std::uint64_t, load::steady_load::done_callback done) {
-    greeter.greet("ann").then(load::report_outcome(std::move(done)));
-  });
+  load::generator load(load::steady_rate(config.rate),
+                       [&greeter](auto, auto done) { greeter.greet("ann").then(done); });
   std::this_thread::sleep_for(1s);
   const auto storm_start = runtime::now();
   connection_storm storm(*cluster, config.connections);
   const auto elapsed = storm.connect_all();
   const auto storm_end = runtime::now();
   std::this_thread::sleep_for(200ms);
-  load.stop_sending();
-  (void)load.wait_until_drained(5s);
+  load.finish(5s);
   if (!elapsed) return elapsed.error();
-  const auto before = load.records().summarize(storm_start - 500ms, storm_start);
-  const auto during = load.records().summarize(storm_start, storm_end);
+  const auto before = load.summarize(storm_start - 500ms, storm_start);
+  const auto during = load.summarize(storm_start, storm_end);
   std::printf("%9s  %10s %10s  %10s %10s  %llu\n", format_duration(*elapsed).c_str(),
               format_duration(before.p99).c_str(), format_duration(before.max_latency).c_str(),
               format_duration(during.p99).c_str(), format_duration(during.max_latency).c_str(),
-              static_cast<unsigned long long>(load.records().failed()));
+              static_cast<unsigned long long>(load.totals().errors));
   return {};
 }
 

@@ -1,5 +1,6 @@
 # Echo benchmark: a client and a server for each RPC system. The driver bench_echo.py runs them.
 add_library(echo_measurement STATIC measurement.cpp)
+target_link_libraries(echo_measurement PUBLIC troupe_load)
 troupe_set_warnings(echo_measurement)
 
 # The Troupe and Cap'n Proto RPC programs share the code generated from the schema.

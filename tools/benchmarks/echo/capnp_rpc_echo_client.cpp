@@ -17,16 +17,16 @@ struct echo_load {
 
   // Sends one call and, when it completes, starts the next. The next call is added to `tasks` instead of
   // being chained to this promise, because an ever-growing chain would never release its memory.
-  kj::Promise<void> call(bench::Echo::Client& echo, bench::instant start_time) {
+  kj::Promise<void> call(bench::Echo::Client& echo, bench::ticket ticket) {
     auto request = echo.echoRequest(bench::size_hint(body.size()));
     request.setId(++last_id);
     request.setBody(kj::arrayPtr(body.data(), body.size()));
     request.setWanted(options.wanted_field());
-    return request.send().then([this, &echo, start_time](capnp::Response<bench::Echo::EchoResults> reply) {
+    return request.send().then([this, &echo, ticket](capnp::Response<bench::Echo::EchoResults> reply) {
       if (reply.getBody().size() != options.response_bytes())
         recorder.record_failure("the response has an unexpected size");
-      if (const auto next_start = recorder.complete_call(start_time))
-        tasks->add(call(echo, *next_start));
+      if (const auto next_ticket = recorder.complete_call(ticket))
+        tasks->add(call(echo, *next_ticket));
       else if (recorder.is_finished())
         finished.fulfiller->fulfill();
     });
@@ -67,7 +67,7 @@ int main(int argc, char** argv) {
   kj::TaskSet tasks(on_failure);
   load.tasks = &tasks;
   load.recorder.start(
-      [&](unsigned index, bench::instant start_time) { tasks.add(load.call(stubs[index], start_time)); });
+      [&](unsigned index, bench::ticket ticket) { tasks.add(load.call(stubs[index], ticket)); });
   load.finished.promise.wait(connections.front().getWaitScope());
   return load.recorder.report();
 }

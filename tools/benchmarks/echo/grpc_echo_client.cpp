@@ -67,8 +67,7 @@ class echo_load {
   int run() {
     const background_stream background(*stubs_.front(), options_.background_stream_bytes);
     if (options_.background_bytes > 0) start_background_call();
-    recorder_.start(
-        [this](unsigned index, bench::instant start_time) { start_call(*stubs_[index], start_time); });
+    recorder_.start([this](unsigned index, bench::ticket ticket) { start_call(*stubs_[index], ticket); });
     void* tag = nullptr;
     for (bool ok = false; !recorder_.is_finished() && queue_.Next(&tag, &ok);)
       complete(*std::unique_ptr<call>(static_cast<call*>(tag)));
@@ -78,17 +77,17 @@ class echo_load {
  private:
   struct call {
     stub* service = nullptr;
-    std::optional<bench::instant> start_time;  // Empty for a background call.
+    std::optional<bench::ticket> ticket;  // Empty for a background call.
     grpc::ClientContext context;
     bench::EchoMessage reply;
     grpc::Status status;
   };
 
-  void start_call(stub& service, bench::instant start_time) {
+  void start_call(stub& service, bench::ticket ticket) {
     request_.set_id(++last_id_);
     request_.set_body(body_);
     request_.set_wanted(options_.wanted_field());
-    send(service, request_, start_time);
+    send(service, request_, ticket);
   }
 
   /// Requests one large response as background traffic, which is not measured.
@@ -98,21 +97,21 @@ class echo_load {
     send(*stubs_.front(), request, std::nullopt);
   }
 
-  void send(stub& service, const bench::EchoMessage& request, std::optional<bench::instant> start_time) {
+  void send(stub& service, const bench::EchoMessage& request, std::optional<bench::ticket> ticket) {
     auto* const started = new call;  // `run` takes ownership when the completion queue returns it.
     started->service = &service;
-    started->start_time = start_time;
+    started->ticket = ticket;
     service.AsyncEcho(&started->context, request, &queue_)
         ->Finish(&started->reply, &started->status, started);
   }
 
   void complete(const call& completed) {
     if (!completed.status.ok()) recorder_.record_failure(completed.status.error_message());
-    if (!completed.start_time) return start_background_call();
+    if (!completed.ticket) return start_background_call();
     if (completed.status.ok() && completed.reply.body().size() != options_.response_bytes())
       recorder_.record_failure("the response has an unexpected size");
-    if (const auto next_start = recorder_.complete_call(*completed.start_time))
-      start_call(*completed.service, *next_start);
+    if (const auto next_ticket = recorder_.complete_call(*completed.ticket))
+      start_call(*completed.service, *next_ticket);
   }
 
   const bench::client_options options_;
@@ -133,8 +132,7 @@ int read_stream(const bench::client_options& options) {
   bench::EchoMessage item;
   item.set_wanted(static_cast<std::uint32_t>(options.bytes));
   const auto stream = service->Flow(&context, item);
-  for (std::optional start_time = recorder.start_first_call(); start_time;
-       start_time = recorder.complete_call(*start_time))
+  for (auto ticket = recorder.start_first_call(); ticket; ticket = recorder.complete_call(*ticket))
     if (!stream->Read(&item) || item.body().size() != options.bytes)
       recorder.record_failure("the stream ended, or an item has an unexpected size");
   context.TryCancel();

@@ -1,11 +1,8 @@
 #include "measurement.hpp"
 
-#include <algorithm>
-#include <bit>
 #include <cstdio>
 #include <cstdlib>
 
-#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "../process_cpu.hpp"
@@ -13,12 +10,28 @@
 
 namespace bench {
 
+using troupe::runtime::now;
+
 namespace {
 
 constexpr std::chrono::milliseconds max_backlog{250};
 
-std::chrono::nanoseconds from_seconds(double seconds) {
-  return std::chrono::nanoseconds(static_cast<std::int64_t>(seconds * 1e9));
+troupe::load::plan make_plan(const client_options& options) {
+  // The client limits a closed loop itself, because it starts one call for each that completes.
+  troupe::load::plan plan{.max_in_flight = troupe::load::unlimited,
+                          .warm_up = troupe::from_seconds(options.warm_up)};
+  if (options.is_open_loop()) plan.scheduled_time = troupe::load::evenly_spaced(options.rate);
+  if (options.calls > 0)
+    plan.max_calls = options.calls;
+  else
+    plan.max_duration = troupe::from_seconds(options.seconds);
+  return plan;
+}
+
+[[noreturn]] void exit_as_overloaded() {
+  std::puts(R"({"overloaded": true})");
+  std::fflush(stdout);
+  std::_Exit(0);
 }
 
 memory_usage total_memory(const std::vector<pid_t>& processes) {
@@ -88,92 +101,60 @@ client_options parse_client_options(int argc, char** argv) {
   return options;
 }
 
-void latency_histogram::add(std::chrono::nanoseconds latency) {
-  const auto value = static_cast<std::uint64_t>(latency.count()) | (1u << sub_bucket_bits);
-  const auto shift = static_cast<unsigned>(std::bit_width(value)) - 1 - sub_bucket_bits;
-  ++buckets_[(shift << sub_bucket_bits) + ((value >> shift) & ((1u << sub_bucket_bits) - 1))];
-  ++count_;
-}
-
-double latency_histogram::quantile_us(double quantile) const {
-  const auto rank = static_cast<std::uint64_t>(quantile * static_cast<double>(count_));
-  std::uint64_t cumulative = 0;
-  for (std::size_t i = 0; i < buckets_.size(); ++i) {
-    cumulative += buckets_[i];
-    if (cumulative <= rank) continue;
-    const auto mantissa = (i & ((1u << sub_bucket_bits) - 1)) + (1u << sub_bucket_bits);
-    return static_cast<double>(mantissa << (i >> sub_bucket_bits)) / 1e3;
-  }
-  return 0;
-}
-
 measurement::measurement(const client_options& options)
     : options_(options),
+      plan_(make_plan(options)),
       baseline_bytes_(process_memory(getpid()).resident + total_memory(options.server_pids).resident +
                       static_cast<double>(options.request_bytes())) {}
 
-void measurement::start_clock() {
-  started_ = now();
-  measure_from_ = started_ + from_seconds(options_.warm_up);
-}
-
 void measurement::start(const call_starter& start_call) {
   if (options_.is_open_loop()) {
-    start_clock();
-    pending_calls_ = std::max<std::uint64_t>(
-        1, static_cast<std::uint64_t>(options_.rate * (options_.warm_up + options_.seconds)));
-    scheduler_ = std::jthread(
-        [this, call_count = pending_calls_, start_call] { follow_schedule(call_count, start_call); });
+    start_time_ = now();
+    overload_time_ = start_time_ + max_backlog;
+    const auto send = [this, start_call](std::uint64_t number, const auto&) {
+      if (now() > overload_time_.load()) exit_as_overloaded();
+      start_call(0, scheduled_call(number));
+    };
+    open_loop_.emplace(plan_, send, start_time_);
     return;
   }
   for (unsigned connection = 0; connection < options_.connections; ++connection)
-    for (unsigned i = 0; i < options_.concurrency; ++i) start_call(connection, start_first_call());
+    for (unsigned i = 0; i < options_.concurrency; ++i)
+      if (const auto call = start_first_call()) start_call(connection, *call);
 }
 
-instant measurement::start_first_call() {
-  if (pending_calls_++ == 0) start_clock();
-  return now();
-}
-
-instant measurement::scheduled_time(std::uint64_t number) const {
-  return started_ + from_seconds(static_cast<double>(number) / options_.rate);
-}
-
-void measurement::follow_schedule(std::uint64_t call_count, const call_starter& start_call) const {
-  prctl(PR_SET_TIMERSLACK, 1);  // By default, Linux prolongs each sleep by up to 50 us.
-  for (std::uint64_t number = 0; number < call_count; ++number) {
-    std::this_thread::sleep_until(scheduled_time(number));
-    if (now() - scheduled_time(retired_calls_) > max_backlog) {
-      std::puts(R"({"overloaded": true})");
-      std::fflush(stdout);
-      std::_Exit(0);
-    }
-    start_call(0, scheduled_time(number));
+std::optional<ticket> measurement::start_first_call() {
+  if (!closed_loop_) {
+    start_time_ = now();
+    closed_loop_.emplace(plan_, start_time_);
   }
+  return closed_loop_->start_call(now());
 }
 
-bool measurement::is_last_measured_call(instant end_time) const {
-  if (options_.is_open_loop()) return pending_calls_ == 1;
-  return options_.calls > 0 ? latencies_.count() == options_.calls : end_time >= measure_until_;
+ticket measurement::scheduled_call(std::uint64_t number) const {
+  return {number, start_time_ + plan_.scheduled_time(number)};
 }
 
-std::optional<instant> measurement::complete_call(instant start_time) {
+std::optional<ticket> measurement::complete_call(ticket call) {
   const auto end_time = now();
-  if (phase_ == phase::measuring) {
-    latencies_.add(end_time - start_time);
-    if (is_last_measured_call(end_time)) {
-      end_usage_ = sample_usage();
-      phase_ = phase::finished;
-    }
-  } else if (phase_ == phase::warming_up && start_time >= measure_from_) {
-    start_usage_ = sample_usage();
-    measure_until_ = start_usage_.time + from_seconds(options_.seconds);
-    phase_ = phase::measuring;
+  ++completed_calls_;
+  std::optional<ticket> next_call;
+  if (open_loop_) {
+    open_loop_->complete_call(call);
+    overload_time_ = scheduled_call(completed_calls_).due + max_backlog;
+  } else {
+    closed_loop_->complete_call(call, end_time);
+    next_call = closed_loop_->start_call(end_time);
   }
-  if (phase_ != phase::finished && !options_.is_open_loop()) return end_time;
-  ++retired_calls_;
-  --pending_calls_;
-  return {};
+  // Throughput is measured only under the full load, which a closed loop leaves when it stops replacing
+  // calls.
+  if (!start_usage_ && end_time >= start_time_ + plan_.warm_up) start_usage_ = sample_usage();
+  if (!end_usage_ && (open_loop_ ? is_finished() : !next_call)) end_usage_ = sample_usage();
+  return next_call;
+}
+
+bool measurement::is_finished() const {
+  return open_loop_ ? open_loop_->is_finished() : closed_loop_->is_finished();
 }
 
 void measurement::record_failure(const std::string& reason) {
@@ -181,22 +162,26 @@ void measurement::record_failure(const std::string& reason) {
 }
 
 measurement::usage_sample measurement::sample_usage() const {
-  usage_sample sample{now(), process_cpu_seconds(getpid()), 0};
+  usage_sample sample{now(), completed_calls_, process_cpu_seconds(getpid()), 0};
   for (const auto server : options_.server_pids) sample.server_cpu += process_cpu_seconds(server);
   return sample;
 }
 
 int measurement::report() const {
-  const auto calls = static_cast<double>(latencies_.count());
-  const auto elapsed = std::chrono::duration<double>(end_usage_.time - start_usage_.time).count();
+  if (!start_usage_ || !end_usage_ || start_usage_->completed_calls == end_usage_->completed_calls)
+    return std::fputs("no call was measured; increase --seconds\n", stderr), 1;
+  const auto calls = static_cast<double>(end_usage_->completed_calls - start_usage_->completed_calls);
+  const auto elapsed = troupe::to_seconds(end_usage_->time - start_usage_->time);
+  const auto totals = open_loop_ ? open_loop_->totals() : closed_loop_->results().all;
+  const auto quantile_us = [&](double q) { return 1e3 * troupe::to_millis(totals.latencies.quantile(q)); };
   const auto server_peak = total_memory(options_.server_pids).peak;
   std::printf(
       "{\"calls\": %.0f, \"failed\": %u, \"calls_per_s\": %.0f, \"p50_us\": %.1f, "
       "\"p99_us\": %.1f, \"p999_us\": %.1f, \"client_cpu_us_per_call\": %.3f, \"server_cpu_us_per_call\": "
       "%.3f, \"server_mib\": %.1f, \"grown_mib\": %.1f}\n",
-      calls, failures_, calls / elapsed, latencies_.quantile_us(.5), latencies_.quantile_us(.99),
-      latencies_.quantile_us(.999), (end_usage_.client_cpu - start_usage_.client_cpu) / calls * 1e6,
-      (end_usage_.server_cpu - start_usage_.server_cpu) / calls * 1e6, server_peak / (1 << 20),
+      calls, failures_, calls / elapsed, quantile_us(.5), quantile_us(.99), quantile_us(.999),
+      (end_usage_->client_cpu - start_usage_->client_cpu) / calls * 1e6,
+      (end_usage_->server_cpu - start_usage_->server_cpu) / calls * 1e6, server_peak / (1 << 20),
       (process_memory(getpid()).peak + server_peak - baseline_bytes_) / (1 << 20));
   return failures_ == 0 ? 0 : 1;
 }

@@ -1,26 +1,20 @@
-// Command-line parsing, timing and reporting, shared by all clients of the echo benchmark.
-//
-// By default, the load is a closed loop: a fixed number of calls is in flight, and each completed call starts
-// the next. With `rate`, it is an open loop: calls start on a fixed schedule, and latency counts from the
-// scheduled time. A stall thus shows in every call that was due during it (no coordinated omission).
+// Command-line parsing, resource usage and reporting, shared by all clients of the echo benchmark.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <load/generator.hpp>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include <sys/types.h>
 
 namespace bench {
 
-using instant = std::chrono::steady_clock::time_point;
-inline instant now() { return std::chrono::steady_clock::now(); }
+using troupe::load::ticket;
 
 /// The timeout of Troupe's calls. It is long enough never to expire, because the other clients have none.
 inline constexpr std::chrono::seconds call_timeout{60};
@@ -65,73 +59,56 @@ struct client_options {
 /// it is invalid, prints the reason and exits with status 2.
 client_options parse_client_options(int argc, char** argv);
 
-/// Log-linear latency histogram with buckets at most 1.6% wide. It is small (16 KiB) so that it stays in the
-/// CPU cache together with the code under test.
-class latency_histogram {
- public:
-  void add(std::chrono::nanoseconds latency);
-  std::uint64_t count() const { return count_; }
-  double quantile_us(double quantile) const;
-
- private:
-  static constexpr unsigned sub_bucket_bits = 6;
-  std::array<std::uint32_t, 64 << sub_bucket_bits> buckets_{};
-  std::uint64_t count_ = 0;
-};
-
-/// Tracks the phases of one run and records its latencies and resource usage. Not thread-safe.
+/// Runs the load that the options describe, and records its resource usage. Not thread-safe.
+///
+/// A closed loop runs the load generator's core on the client's own thread. Some clients can send from no
+/// other thread, and a lock would slow down the fastest ones.
 class measurement {
  public:
   explicit measurement(const client_options& options);
 
   /// Starts one call on the connection with the given index.
-  using call_starter = std::function<void(unsigned connection, instant start_time)>;
+  using call_starter = std::function<void(unsigned connection, ticket call)>;
   /// Starts the run. In a closed loop, it invokes `start_call` for the initial calls. In an open loop, a new
   /// thread invokes it for every call. If the responses fall 250 ms behind the schedule, that thread reports
   /// overload and exits the process.
   void start(const call_starter& start_call);
-  /// An alternative to `start` for closed loops. Counts one more call as in flight and returns its start
-  /// time.
-  instant start_first_call();
-  /// Records the completion of a call that started at `start_time`. Returns the start time of the call that
-  /// replaces it, or `nullopt` if the run is over or is an open loop.
-  std::optional<instant> complete_call(instant start_time);
-  /// Returns when an open loop starts the call with this number, counted from 0.
-  instant scheduled_time(std::uint64_t number) const;
+  /// An alternative to `start` for closed loops. Returns one of the initial calls, unless the run is over.
+  std::optional<ticket> start_first_call();
+  /// Records the completion of a call. Returns the call that replaces it, or `nullopt` if the run is over or
+  /// is an open loop.
+  std::optional<ticket> complete_call(ticket call);
+  /// Returns the call of an open loop that has this number, counted from 0.
+  ticket scheduled_call(std::uint64_t number) const;
   /// Records a failed call, which invalidates the run. Only the first reason is printed.
   void record_failure(const std::string& reason);
   /// Returns true if all calls have completed.
-  bool is_finished() const { return pending_calls_ == 0; }
+  bool is_finished() const;
 
-  /// Prints the results to stdout as one line of JSON. Returns the exit code: 1 if any call failed, otherwise
-  /// 0.
+  /// Prints the results to stdout as one line of JSON. Returns the exit code: 1 if any call failed or none
+  /// was measured, otherwise 0.
   int report() const;
 
  private:
   struct usage_sample {
-    instant time{};
+    troupe::time_point time{};
+    std::uint64_t completed_calls = 0;
     double client_cpu = 0, server_cpu = 0;  // In seconds.
   };
   usage_sample sample_usage() const;
-  void start_clock();
-  void follow_schedule(std::uint64_t call_count, const call_starter& start_call) const;
-  bool is_last_measured_call(instant end_time) const;
 
   client_options options_;
-  instant started_;
-  instant measure_from_;
-  instant measure_until_;
+  troupe::load::plan plan_;
   /// The resident memory of client and server before the first call, plus the size of one request payload.
   /// Memory growth is reported relative to this value.
   double baseline_bytes_;
-  enum class phase { warming_up, measuring, finished } phase_ = phase::warming_up;
-  std::uint64_t pending_calls_ = 0;               // In flight, or scheduled for later.
-  std::atomic<std::uint64_t> retired_calls_ = 0;  // Completed and not replaced. Also read by `scheduler_`.
+  troupe::time_point start_time_{};
+  std::uint64_t completed_calls_ = 0;
   unsigned failures_ = 0;
-  latency_histogram latencies_;
-  usage_sample start_usage_;
-  usage_sample end_usage_;
-  std::jthread scheduler_;
+  std::optional<usage_sample> start_usage_, end_usage_;
+  std::atomic<troupe::time_point> overload_time_ = troupe::never;  // Also read by the thread of `open_loop_`.
+  std::optional<troupe::load::tracker> closed_loop_;
+  std::optional<troupe::load::generator> open_loop_;
 };
 
 }  // namespace bench

@@ -11,10 +11,10 @@ namespace {
 
 struct connection {
   bench::tcp_pipeline pipeline;
-  std::deque<bench::instant> start_times{};  // Of the calls in flight, oldest first.
+  std::deque<bench::ticket> tickets{};  // Of the calls in flight, oldest first.
 
-  void start_call(bench::instant start_time) {
-    start_times.push_back(start_time);
+  void start_call(bench::ticket ticket) {
+    tickets.push_back(ticket);
     pipeline.queue_message();
   }
 };
@@ -34,29 +34,28 @@ void run_closed_loop(const bench::client_options& options, bench::measurement& r
     connections.push_back({{fd, options.response_bytes(), options.request_bytes()}});
     poller.watch(fd, bench::tcp_pipeline::events, &connections.back());
   }
-  recorder.start(
-      [&](unsigned index, bench::instant start_time) { connections[index].start_call(start_time); });
+  recorder.start([&](unsigned index, bench::ticket ticket) { connections[index].start_call(ticket); });
   auto buffer = bench::make_tcp_buffer();
   while (!recorder.is_finished())
     poller.poll([&](connection* ready) {
       ready->pipeline.transfer(buffer, [&] {
-        const auto next_start = recorder.complete_call(ready->start_times.front());
-        ready->start_times.pop_front();
-        if (next_start) ready->start_call(*next_start);
+        const auto next_ticket = recorder.complete_call(ready->tickets.front());
+        ready->tickets.pop_front();
+        if (next_ticket) ready->start_call(*next_ticket);
       });
     });
 }
 
 void run_open_loop(const bench::client_options& options, bench::measurement& recorder) {
   const int fd = connect_to_server(options);
-  recorder.start([fd, request = std::vector<std::byte>(options.request_bytes())](unsigned, bench::instant) {
+  recorder.start([fd, request = std::vector<std::byte>(options.request_bytes())](unsigned, bench::ticket) {
     bench::send_all(fd, request);
   });
   auto buffer = bench::make_tcp_buffer();
   for (std::uint64_t received_bytes = 0, completed = 0; !recorder.is_finished();) {
     received_bytes += bench::receive_some(fd, buffer);
     for (; completed < received_bytes / options.response_bytes(); ++completed)
-      recorder.complete_call(recorder.scheduled_time(completed));
+      recorder.complete_call(recorder.scheduled_call(completed));
   }
 }
 

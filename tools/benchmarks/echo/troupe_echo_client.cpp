@@ -29,12 +29,12 @@ struct echo_load {
         })
         .timeout(bench::call_timeout);
   }
-  std::optional<bench::instant> complete_call(bench::instant start_time, const echo_response& reply) {
+  std::optional<bench::ticket> complete_call(bench::ticket ticket, const echo_response& reply) {
     if (!reply)
       recorder.record_failure(reply.error().explain());
     else if (reply->getBody().size() != options.response_bytes())
       recorder.record_failure("the response has an unexpected size");
-    return recorder.complete_call(start_time);
+    return recorder.complete_call(ticket);
   }
 
   const bench::client_options options;
@@ -45,10 +45,10 @@ struct echo_load {
   std::promise<void> finished;
 };
 
-void run_call_chain(echo_load& load, bench::instant start_time) {
-  load.call().then([&load, start_time](const echo_response& reply) {
-    if (const auto next_start = load.complete_call(start_time, reply))
-      run_call_chain(load, *next_start);
+void run_call_chain(echo_load& load, bench::ticket ticket) {
+  load.call().then([&load, ticket](const echo_response& reply) {
+    if (const auto next_ticket = load.complete_call(ticket, reply))
+      run_call_chain(load, *next_ticket);
     else if (load.recorder.is_finished())
       load.finished.set_value();
   });
@@ -88,9 +88,9 @@ class driver final : public bench::DriverService {
   troupe::task<> drive(troupe::context&, DriveParams::Reader, DriveResults::Builder) override {
     if (load_.options.mode == "stream") co_return co_await read_stream();
     if (load_.options.mode == "upload") co_return co_await write_stream();
-    for (std::optional start_time = load_.recorder.start_first_call(); start_time;) {
+    for (auto ticket = load_.recorder.start_first_call(); ticket;) {
       const auto reply = co_await load_.call();
-      start_time = load_.complete_call(*start_time, reply);
+      ticket = load_.complete_call(*ticket, reply);
     }
     if (load_.recorder.is_finished()) load_.finished.set_value();
   }
@@ -98,20 +98,20 @@ class driver final : public bench::DriverService {
  private:
   troupe::task<> write_stream() {
     auto stream = co_await load_.echo.drain();
-    for (std::optional start_time = load_.recorder.start_first_call(); start_time;) {
+    for (auto ticket = load_.recorder.start_first_call(); ticket;) {
       if (!co_await stream.send(kj::arrayPtr(load_.body.data(), load_.body.size())))
         load_.recorder.record_failure("the server stopped reading the stream");
-      start_time = load_.recorder.complete_call(*start_time);
+      ticket = load_.recorder.complete_call(*ticket);
     }
     if (load_.recorder.is_finished()) load_.finished.set_value();
   }
   troupe::task<> read_stream() {
     auto stream = co_await load_.echo.flow(static_cast<std::uint32_t>(load_.options.bytes));
-    for (std::optional start_time = load_.recorder.start_first_call(); start_time;) {
+    for (auto ticket = load_.recorder.start_first_call(); ticket;) {
       const auto body = co_await stream.next();
       if (!body || body->size() != load_.options.bytes)
         load_.recorder.record_failure("the stream ended, or an item has an unexpected size");
-      start_time = load_.recorder.complete_call(*start_time);
+      ticket = load_.recorder.complete_call(*ticket);
     }
     if (load_.recorder.is_finished()) load_.finished.set_value();
   }
@@ -123,7 +123,7 @@ void run_chains(echo_load& load) {
   // Start the measured calls from the callback of an initial call, so that the connection is open and the
   // recorder is accessed only on the event loop thread.
   load.call().then([&load](const echo_response&) {
-    load.recorder.start([&load](unsigned, bench::instant start_time) { run_call_chain(load, start_time); });
+    load.recorder.start([&load](unsigned, bench::ticket ticket) { run_call_chain(load, ticket); });
     if (load.options.background_bytes > 0) run_background_calls(load);
     if (load.options.background_stream_bytes > 0) run_background_stream(load);
   });

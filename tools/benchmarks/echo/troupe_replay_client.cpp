@@ -1,4 +1,4 @@
-// A load generator for Troupe's echo server that needs little CPU time. It has no node and no router: it
+// A client for Troupe's echo server that needs little CPU time. It has no node and no router: it
 // sends one prepared request again and again with new ids, and counts the successful replies. Any other reply
 // fails the run. Each connection appears to the server as a separate caller.
 //
@@ -95,13 +95,13 @@ int run(const bench::client_options& options) {
   }
 
   bench::measurement recorder(options);
-  recorder.start([&](unsigned index, bench::instant) { connections[index].queue(request); });
+  recorder.start([&](unsigned index, bench::ticket) { connections[index].queue(request); });
   for (auto& opened : connections) opened.flush();
   while (!recorder.is_finished())
     poller.poll([&](connection* ready) {
-      const auto read_time = bench::now();
+      const auto ticket = bench::ticket{.due = troupe::runtime::now()};
       for (auto replies = ready->count_replies(); replies > 0; --replies)
-        if (recorder.complete_call(read_time)) ready->queue(request);
+        if (recorder.complete_call(ticket)) ready->queue(request);
       ready->flush();
     });
   return recorder.report();

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
-#include <load_generator/open_loop_load.hpp>
+#include <load/generator.hpp>
 #include <local_cluster/local_cluster.hpp>
 #include <local_cluster/readiness.hpp>
 #include <string>
@@ -41,9 +41,8 @@ result<round_result> run_round(double rate, int signal_number, const std::filesy
   const auto greeter = caller->client<hello::Greeter>();
   round_result outcome;
   {
-    load::steady_load load(rate, [&greeter](std::uint64_t, load::steady_load::done_callback done) {
-      greeter.greet("ann").then(load::report_outcome(std::move(done)));
-    });
+    load::generator load(load::steady_rate(rate),
+                         [&greeter](auto, auto done) { greeter.greet("ann").then(done); });
     std::this_thread::sleep_for(3s);
     const auto fault_time = runtime::now();
     if (const auto signaled = cluster->kill("greeter-2", signal_number); !signaled) return signaled.error();
@@ -56,12 +55,11 @@ result<round_result> run_round(double rate, int signal_number, const std::filesy
       std::this_thread::sleep_for(1ms);
     }
     std::this_thread::sleep_until(std::chrono::steady_clock::now() + 2s);
-    load.stop_sending();
-    (void)load.wait_until_drained(5s);
-    outcome.before = load.records().summarize(fault_time - 2s, fault_time);
-    outcome.around_fault = load.records().summarize(fault_time - 200ms, fault_time + 800ms);
-    outcome.failed = load.records().failed() + load.sent() - load.records().completed();
-    for (const auto& failure : load.records().failures()) std::fprintf(stderr, "%s\n", failure.c_str());
+    const auto report = load.finish(5s);
+    outcome.before = load.summarize(fault_time - 2s, fault_time);
+    outcome.around_fault = load.summarize(fault_time - 200ms, fault_time + 800ms);
+    outcome.failed = report.all.errors;
+    for (const auto& failure : report.first_errors) std::fprintf(stderr, "%s\n", failure.message.c_str());
   }
   (void)cluster->down();
   return outcome;

@@ -16,7 +16,7 @@
 #include <cmath>
 #include <cstdio>
 #include <filesystem>
-#include <load_generator/open_loop_load.hpp>
+#include <load/generator.hpp>
 #include <local_cluster/local_cluster.hpp>
 #include <local_cluster/readiness.hpp>
 #include <memory>
@@ -78,6 +78,7 @@ class fixture {
   fixture(local::local_cluster cluster, test_case params)
       : cluster_(std::move(cluster)), params_(std::move(params)) {}
 
+  load::call_starter make_call_starter();
   load::summary apply_load(double load, duration length);
   load::summary send_burst(std::size_t calls);
 
@@ -112,15 +113,13 @@ result<std::unique_ptr<fixture>> fixture::create(const test_case& params,
 
 /// Sends calls at `load` times the cluster's capacity for `settle_time + length`. Returns the statistics of
 /// the calls in the final `length` of that period.
-load::summary run_load(const test_case& params, double load, duration length,
-                       load::steady_load::call_starter start_call) {
-  load::steady_load calls(load * params.capacity(), std::move(start_call));
+load::summary run_load(const test_case& params, double load, duration length, load::call_starter start_call) {
+  load::generator calls(load::steady_rate(load * params.capacity()), std::move(start_call));
   const auto start = runtime::now();
   std::this_thread::sleep_for(settle_time + length);
   const auto end = runtime::now();
-  calls.stop_sending();
-  (void)calls.wait_until_drained(params.timeout() + 2s);
-  return calls.records().summarize(start + settle_time, end);
+  calls.finish(params.timeout() + 2s);
+  return calls.summarize(start + settle_time, end);
 }
 
 double failure_ratio(const load::summary& totals) {
@@ -131,34 +130,27 @@ double compute_goodput(const load::summary& totals, const test_case& params, dur
   return static_cast<double>(totals.calls - totals.failed) / (to_seconds(length) * params.capacity());
 }
 
+load::call_starter fixture::make_call_starter() {
+  return [this](auto number, auto done) {
+    clients_[number % clients_.size()].work().timeout(params_.timeout()).then(done);
+  };
+}
+
 load::summary fixture::apply_load(double load, duration length) {
-  return run_load(params_, load, length, [this](std::uint64_t number, load::steady_load::done_callback done) {
-    clients_[number % clients_.size()]
-        .work()
-        .timeout(params_.timeout())
-        .then(load::report_outcome(std::move(done)));
-  });
+  return run_load(params_, load, length, make_call_starter());
 }
 
 load::summary fixture::send_burst(std::size_t calls) {
-  load::recorder outcomes;
-  const auto start = runtime::now();
-  for (std::size_t i = 0; i < calls; ++i)
-    clients_[i % clients_.size()]
-        .work()
-        .timeout(params_.timeout())
-        .then([&outcomes, start](const auto& reply) {
-          outcomes.add({start, runtime::now() - start, reply ? code::ok : reply.error().code}, "");
-        });
-  while (outcomes.completed() < calls) std::this_thread::sleep_for(1ms);
-  return outcomes.summarize(start, runtime::now());
+  const load::generator burst({.max_in_flight = calls, .max_calls = calls, .keep_history = true},
+                              make_call_starter());
+  burst.wait();
+  return burst.summarize();
 }
 
 load::summary call_ideal_queue(const test_case& params, duration length) {
   bench::ideal_queue queue(params.replicas, params.service_time());
-  return run_load(params, params.load, length, [&](std::uint64_t, load::steady_load::done_callback done) {
-    queue.submit(params.timeout(), std::move(done));
-  });
+  return run_load(params, params.load, length,
+                  [&](auto, auto done) { queue.submit(params.timeout(), std::move(done)); });
 }
 
 result<case_result> fixture::run_all(duration overload_time) {

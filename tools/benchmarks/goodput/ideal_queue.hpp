@@ -4,7 +4,7 @@
 
 #include <condition_variable>
 #include <deque>
-#include <load_generator/open_loop_load.hpp>
+#include <load/generator.hpp>
 #include <mutex>
 #include <thread>
 #include <utility>
@@ -30,7 +30,7 @@ class ideal_queue {
     for (std::thread& worker : workers_) worker.join();
   }
 
-  void submit(troupe::duration timeout, troupe::load::steady_load::done_callback done) {
+  void submit(troupe::duration timeout, troupe::load::completion done) {
     {
       const std::lock_guard lock(mutex_);
       queue_.push_back({troupe::runtime::now() + timeout, std::move(done)});
@@ -41,7 +41,7 @@ class ideal_queue {
  private:
   struct request {
     troupe::time_point deadline{};
-    troupe::load::steady_load::done_callback done;
+    troupe::load::completion done;
   };
 
   void serve() {
@@ -55,8 +55,7 @@ class ideal_queue {
       const bool can_finish = troupe::runtime::now() + service_time_ <= next.deadline;
       if (can_finish) simulate_work(service_time_);
       next.done(can_finish && troupe::runtime::now() <= next.deadline ? troupe::code::ok
-                                                                      : troupe::code::deadline_exceeded,
-                "");
+                                                                      : troupe::code::deadline_exceeded);
       lock.lock();
     }
   }

@@ -58,14 +58,8 @@ result<void> run(const bench::graph_settings& config) {
       fronts.push_back(nodes.back().client<bench::Front>());
     }
     bench::measure(config,
-                   {.browse =
-                        [&](std::uint64_t number, load::steady_load::done_callback done) {
-                          fronts[number % callers].browse().then(load::report_outcome(std::move(done)));
-                        },
-                    .buy =
-                        [&](std::uint64_t number, load::steady_load::done_callback done) {
-                          fronts[number % callers].buy().then(load::report_outcome(std::move(done)));
-                        }});
+                   {.browse = [&](auto number, auto done) { fronts[number % callers].browse().then(done); },
+                    .buy = [&](auto number, auto done) { fronts[number % callers].buy().then(done); }});
   }
   if (const auto stopped = cluster->down(); !stopped) return stopped.error();
   return {};

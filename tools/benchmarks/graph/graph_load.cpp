@@ -42,16 +42,15 @@ struct demand_result {
 };
 
 demand_result apply_demand(const demand& offered, duration length, const graph_users& users) {
-  load::steady_load browsing(offered.browse, users.browse);
-  load::steady_load buying(offered.buy, users.buy);
+  load::generator browsing(load::steady_rate(offered.browse), users.browse);
+  load::generator buying(load::steady_rate(offered.buy), users.buy);
   const auto start = runtime::now() + settle_time;
   std::this_thread::sleep_for(settle_time + length);
   const auto end = runtime::now();
-  browsing.stop_sending();
-  buying.stop_sending();
-  (void)browsing.wait_until_drained(2s);
-  (void)buying.wait_until_drained(2s);
-  return {browsing.records().summarize(start, end), buying.records().summarize(start, end)};
+  buying.stop();
+  browsing.finish(2s);
+  buying.finish(2s);
+  return {browsing.summarize(start, end), buying.summarize(start, end)};
 }
 
 void print_row(const demand& offered, const demand_result& outcome, const graph_settings& config) {

@@ -1,4 +1,4 @@
-// Load generator and report of the call graph benchmark, shared by the Troupe and gRPC versions.
+// Workload and report of the call graph benchmark, shared by the Troupe and gRPC versions.
 //
 //   front --- search ------ stock        browse
 //         \-- cart -------- stock x 2    buy, step 1
@@ -9,7 +9,7 @@
 // quarter.
 #pragma once
 
-#include <load_generator/open_loop_load.hpp>
+#include <load/generator.hpp>
 #include <vector>
 
 #include <troupe/base/time.hpp>
@@ -35,7 +35,7 @@ struct graph_settings {
 bool parse_arguments(int argc, char** argv, graph_settings& config, int& status);
 
 struct graph_users {
-  troupe::load::steady_load::call_starter browse, buy;
+  troupe::load::call_starter browse, buy;
 };
 
 /// Runs the benchmark at each load level in `config`, and prints one table row per level.

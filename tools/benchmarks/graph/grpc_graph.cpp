@@ -122,8 +122,8 @@ struct user_call {
   bench::GraphReply reply;
 };
 
-troupe::load::steady_load::call_starter make_call_starter(bench::GraphPart::Stub& front, bool buys) {
-  return [&front, buys](std::uint64_t, troupe::load::steady_load::done_callback done) {
+troupe::load::call_starter make_call_starter(bench::GraphPart::Stub& front, bool buys) {
+  return [&front, buys](auto, auto done) {
     const auto call = std::make_shared<user_call>();
     call->context.set_deadline(std::chrono::system_clock::now() + bench::call_timeout);
     call->request.set_buys(buys);

@@ -49,25 +49,24 @@ caller::caller(node joined_node, call_kind kind, const load_plan& plan, caller_s
       slices_(slices),
       random_(plan.seed),
       service_seconds_(1 / to_seconds(plan.mean_service_time)),
-      load_(std::make_unique<load::steady_load>(
-          plan.per_second, [this](std::uint64_t index, load::steady_load::done_callback done) {
-            call(index, std::move(done));
-          })) {}
+      load_(std::make_unique<load::generator>(
+          load::steady_rate(plan.per_second),
+          [this](auto index, auto done) { call(index, std::move(done)); })) {}
 
 caller::~caller() {
   load_.reset();
   (void)node_.stop();
 }
 
-void caller::call(std::uint64_t index, load::steady_load::done_callback done) {
+void caller::call(std::uint64_t index, load::completion done) {
   const auto number =
       call_number(measuring_ ? slices_.measured : slices_.warm_up, static_cast<std::uint32_t>(index));
   const auto micros = static_cast<std::uint32_t>(
       to_micros(std::min(from_seconds(service_seconds_(random_)), max_service_time)));
   if (kind_ == call_kind::idempotent)
-    work_.repeatable(number, micros).then(load::report_outcome(std::move(done)));
+    work_.repeatable(number, micros).then(std::move(done));
   else
-    work_.once(number, micros).then(load::report_outcome(std::move(done)));
+    work_.once(number, micros).then(std::move(done));
 }
 
 result<caller::router_counts> caller::router_counters() const {
@@ -92,24 +91,19 @@ result<void> caller::start_measuring() {
 
 void caller::stop_calling() {
   end_time_ = runtime::now();
-  load_->stop_sending();
+  load_->stop();
 }
 
 result<caller::measurement> caller::finish() {
-  (void)load_->wait_until_drained(drain_timeout);
+  const auto report = load_->finish(drain_timeout);
   const auto counts = router_counters();
   if (!counts) return counts.error();
-  const auto& records = load_->records();
-  measurement outcome{records.summarize(start_time_, end_time_), 0, {}};
-  // Count calls that never completed as failures.
-  const auto lost = load_->sent() - records.completed();
-  outcome.calls.calls += lost;
-  outcome.calls.failed += lost;
+  measurement outcome{load_->summarize(start_time_, end_time_), 0, report.first_error()};
+  // A call that never completed is a failure even if it belongs to the warm-up.
+  outcome.calls.failed = std::max(outcome.calls.failed, report.abandoned_calls);
   if (const auto calls = counts->calls - initial_counts_.calls; calls > 0)
     outcome.attempts_per_call =
         static_cast<double>(counts->attempts - initial_counts_.attempts) / static_cast<double>(calls);
-  if (auto failures = records.failures(); !failures.empty())
-    outcome.first_failure = std::move(failures.front());
   return outcome;
 }
 

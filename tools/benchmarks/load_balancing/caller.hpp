@@ -1,4 +1,4 @@
-// Load generator for the load-balancing benchmarks. A `caller` is a node that sends either idempotent or
+// The workload of the load-balancing benchmarks. A `caller` is a node that sends either idempotent or
 // non-idempotent calls at a steady rate, using its own load-balancing policy.
 //
 // Every run creates new callers, so that no policy inherits latency statistics or outlier ejections from the
@@ -7,7 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
-#include <load_generator/open_loop_load.hpp>
+#include <load/generator.hpp>
 #include <local_cluster/local_cluster.hpp>
 #include <memory>
 #include <random>
@@ -73,7 +73,7 @@ class caller {
   };
 
   caller(node joined_node, call_kind kind, const load_plan& plan, caller_slices slices);
-  void call(std::uint64_t index, load::steady_load::done_callback done);
+  void call(std::uint64_t index, load::completion done);
   result<router_counts> router_counters() const;
 
   node node_;
@@ -86,7 +86,7 @@ class caller {
   time_point start_time_{};
   time_point end_time_{};
   router_counts initial_counts_;
-  std::unique_ptr<load::steady_load> load_;
+  std::unique_ptr<load::generator> load_;
 };
 
 }  // namespace troupe::load_balancing

@@ -1,7 +1,7 @@
 #include "stream_checker.hpp"
 
 #include <algorithm>
-#include <load_generator/sequence.hpp>
+#include <load/sequence.hpp>
 
 #include "runtime/clock.hpp"
 

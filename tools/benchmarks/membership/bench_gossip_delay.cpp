@@ -5,17 +5,14 @@
 //
 // The pings are real membership packets, sent about every 5 ms from a node ID that is not a member. The calls
 // come from a closed-loop load in this process.
-#include <algorithm>
-#include <atomic>
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
+#include <load/generator.hpp>
 #include <local_cluster/local_cluster.hpp>
 #include <local_cluster/readiness.hpp>
-#include <memory>
 #include <string>
 #include <thread>
-#include <vector>
 
 #include <CLI/CLI.hpp>
 #include <poll.h>
@@ -33,51 +30,12 @@ using namespace std::chrono_literals;
 using namespace troupe;
 
 constexpr duration ping_interval = 5ms;
+constexpr duration warm_up = 1s;
 constexpr int ack_timeout_ms = 1000;
 
-/// Keeps `concurrency` calls in flight until it is destroyed.
-class closed_loop_load {
- public:
-  closed_loop_load(client<hello::Greeter> greeter, int concurrency)
-      : state_(std::make_shared<state>(std::move(greeter))) {
-    for (int i = 0; i < concurrency; ++i) call(state_);
-  }
-  ~closed_loop_load() {
-    state_->stopping = true;
-    while (state_->in_flight > 0) std::this_thread::sleep_for(1ms);
-  }
-  std::uint64_t succeeded() const { return state_->succeeded; }
-  std::uint64_t failed() const { return state_->failed; }
-
- private:
-  struct state {
-    explicit state(client<hello::Greeter> greeter_client) : greeter(std::move(greeter_client)) {}
-    client<hello::Greeter> greeter;
-    std::atomic<bool> stopping{false};
-    std::atomic<int> in_flight{0};
-    std::atomic<std::uint64_t> succeeded{0}, failed{0};
-  };
-  static void call(const std::shared_ptr<state>& shared) {
-    ++shared->in_flight;
-    shared->greeter.greet("ann").then([shared](auto reply) {
-      ++(reply ? shared->succeeded : shared->failed);
-      if (!shared->stopping) call(shared);
-      --shared->in_flight;
-    });
-  }
-
-  std::shared_ptr<state> state_;
-};
-
-/// The results of a series of pings. `round_trips` is sorted in ascending order.
 struct ping_results {
-  std::vector<duration> round_trips;
+  load::histogram round_trips;
   std::size_t timeouts = 0;
-
-  duration quantile(double fraction) const {
-    if (round_trips.empty()) return duration::zero();
-    return round_trips[static_cast<std::size_t>(fraction * static_cast<double>(round_trips.size() - 1))];
-  }
 };
 
 // Pings `target` for `length`. Each ping waits for its ack or a timeout before the next one is sent.
@@ -104,23 +62,24 @@ ping_results ping(const membership::member& target, const std::string& cluster, 
       if (count <= 0) break;
       const auto reply = membership::decode_packet({buffer, static_cast<std::size_t>(count)}, hash);
       acked = reply && reply->kind == membership::packet_kind::ack && reply->sequence == request.sequence;
-      if (acked) results.round_trips.push_back(now - send_time);
+      if (acked) results.round_trips.add(now - send_time);
     }
     results.timeouts += acked ? 0 : 1;
     std::this_thread::sleep_for(ping_interval);
   }
-  std::sort(results.round_trips.begin(), results.round_trips.end());
   return results;
 }
 
 void print(const char* label, const ping_results& results, double calls_per_second) {
   std::printf("%-8s %10.0f %8zu %10zu %10s %10s %10s %10s\n", label, calls_per_second,
-              results.round_trips.size(), results.timeouts, format_duration(results.quantile(.5)).c_str(),
-              format_duration(results.quantile(.99)).c_str(), format_duration(results.quantile(.999)).c_str(),
-              format_duration(results.quantile(1)).c_str());
+              results.round_trips.count(), results.timeouts,
+              format_duration(results.round_trips.quantile(.5)).c_str(),
+              format_duration(results.round_trips.quantile(.99)).c_str(),
+              format_duration(results.round_trips.quantile(.999)).c_str(),
+              format_duration(results.round_trips.quantile(1)).c_str());
 }
 
-int run(int seconds, int concurrency) {
+int run(int seconds, unsigned concurrency) {
   auto file = local::read_cluster_file(TROUPE_HELLO_EXAMPLE);
   if (!file) return std::fprintf(stderr, "%s\n", file.error().message.c_str()), 1;
   for (auto& group : file->groups) group.replicas = 1;
@@ -137,12 +96,14 @@ int run(int seconds, int concurrency) {
               "p99.9", "max");
   print("idle", ping(members.front(), cluster->name(), length), 0);
   {
-    const closed_loop_load load(caller->client<hello::Greeter>(), concurrency);
-    std::this_thread::sleep_for(1s);
-    const auto calls_before = load.succeeded();
+    const auto greeter = caller->client<hello::Greeter>();
+    load::generator calls({.max_in_flight = concurrency, .warm_up = warm_up},
+                          [&](auto, auto done) { greeter.greet("ann").then(done); });
+    std::this_thread::sleep_for(warm_up);
     const auto results = ping(members.front(), cluster->name(), length);
-    print("busy", results, static_cast<double>(load.succeeded() - calls_before) / seconds);
-    if (load.failed() > 0) std::printf("%llu calls failed\n", static_cast<unsigned long long>(load.failed()));
+    const auto totals = calls.finish().all;
+    print("busy", results, static_cast<double>(totals.calls - totals.errors) / seconds);
+    if (totals.errors > 0) std::printf("%llu calls failed\n", static_cast<unsigned long long>(totals.errors));
   }
   (void)cluster->down();
   return 0;
@@ -154,7 +115,7 @@ int main(int argc, char** argv) {
   CLI::App parser(
       "Measure a node's gossip ping latency while it is idle and while it is saturated with calls.");
   int seconds = 20;
-  int concurrency = 256;
+  unsigned concurrency = 256;
   parser.add_option("--seconds", seconds, "duration of the idle phase and of the busy phase")
       ->check(CLI::Range(1, 600))
       ->capture_default_str();

@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <functional>
-#include <load_generator/open_loop_load.hpp>
+#include <load/generator.hpp>
 #include <local_cluster/local_cluster.hpp>
 #include <local_cluster/readiness.hpp>
 #include <string>
@@ -104,20 +104,19 @@ result<void> run_scenario(const scenario& params, const settings& config) {
   const auto service = caller->client<bench::Worker>();
   const auto slow_interval =
       params.slow_fraction > 0 ? static_cast<std::uint64_t>(1 / params.slow_fraction) : ~std::uint64_t{0};
-  load::steady_load load(params.per_second, [&](std::uint64_t number, load::steady_load::done_callback done) {
+  load::generator load(load::steady_rate(params.per_second), [&](auto number, auto done) {
     if (number % slow_interval == slow_interval - 1) {
       service.poll(200).then([](const auto&) {});
-      return done(code::ok, "");  // Do not measure the 200 ms calls; record them as instant successes.
+      return done(code::ok);  // Do not measure the 200 ms calls; record them as instant successes.
     }
-    service.work(params.service_time_us).then(load::report_outcome(std::move(done)));
+    service.work(params.service_time_us).then(done);
   });
   const auto start_time = runtime::now();
   std::this_thread::sleep_for(from_seconds(config.seconds));
   const auto end_time = runtime::now();
-  load.stop_sending();
-  (void)load.wait_until_drained(2s);
-  const auto overall = load.records().summarize(start_time, end_time);
-  const auto after_learning = load.records().summarize(start_time + learning_time, end_time);
+  load.finish(2s);
+  const auto overall = load.summarize(start_time, end_time);
+  const auto after_learning = load.summarize(start_time + learning_time, end_time);
   std::printf("%-36s %7llu %7llu %10llu %9s %9s\n", params.title,
               static_cast<unsigned long long>(overall.calls), static_cast<unsigned long long>(overall.failed),
               static_cast<unsigned long long>(after_learning.failed), format_duration(overall.p50).c_str(),

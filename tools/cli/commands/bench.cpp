@@ -24,8 +24,8 @@ struct bench_options {
   load_options load;
 };
 
-traffic::plan make_bench_plan(const bench_options& options) {
-  traffic::plan plan{.warm_up = options.warm_up};
+load::plan make_bench_plan(const bench_options& options) {
+  load::plan plan{.warm_up = options.warm_up};
   if (options.calls > 0)
     plan.max_calls = options.calls;
   else
@@ -36,9 +36,7 @@ traffic::plan make_bench_plan(const bench_options& options) {
       return from_seconds(offset += random.exponential(mean_interval));
     };
   else if (options.rate > 0)
-    plan.scheduled_time = [rate = options.rate](std::uint64_t number) {
-      return from_seconds(static_cast<double>(number) / rate);
-    };
+    plan.scheduled_time = load::evenly_spaced(options.rate);
   return plan;
 }
 
@@ -56,14 +54,13 @@ void run_bench(const common_options& common, const bench_options& options) {
       value_or_throw(traffic::params_template::parse(method, params_input, read_file_contents), exit_usage);
 
   random_source random(options.seed);
-  auto plan = make_bench_plan(options);
-  plan.make_call = [&, client =
-                           cluster.observer().dynamic_client()](std::uint64_t) -> result<traffic::any_call> {
+  const auto make_call = [&,
+                          client = cluster.observer().dynamic_client()](std::uint64_t) -> result<any_call> {
     const auto call_params = params.draw(random);
     if (!call_params) return call_params.error();
     return client.start(method, *call_params);
   };
-  const load_run run(cluster, target.service, options.load, std::move(plan));
+  const load_run run(cluster, target.service, options.load, make_bench_plan(options), {make_call});
   if (common.format == format::json)
     print_json(run.as_json());
   else

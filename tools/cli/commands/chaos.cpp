@@ -30,8 +30,8 @@ struct chaos_options {
 };
 
 struct chaos_run {
-  std::vector<std::unique_ptr<load::steady_load>> loads;  // One load generator per started step.
-  std::vector<std::string> violations;                    // Why the experiment failed; empty if it passed.
+  std::vector<std::unique_ptr<load::generator>> loads;  // One load generator per started step.
+  std::vector<std::string> violations;                  // Why the experiment failed; empty if it passed.
 };
 
 /// Runs the step's `troupe` command as a subprocess, passing on the cluster and credential options in
@@ -70,7 +70,7 @@ chaos_run run_plan(const common_options& common, const chaos_plan& plan, canary_
       interrupt_guard.pause(step.wait_after);
     else
       experiment.violations.push_back(status.error().message);
-    experiment.loads.back()->stop_sending();
+    experiment.loads.back()->stop();
     if (!interrupt_guard.should_continue())
       experiment.violations.emplace_back("the experiment was interrupted");
     if (!experiment.violations.empty()) break;
@@ -95,13 +95,12 @@ void evaluate_experiment(const common_options& common, const chaos_plan& plan, c
   std::string first_error;
   auto& violations = experiment.violations;
   for (std::size_t i = 0; i < experiment.loads.size(); ++i) {
-    const auto summary = stop_and_summarize(*experiment.loads[i]);
+    const auto report = experiment.loads[i]->finish(canary_drain_timeout);
+    const auto summary = experiment.loads[i]->summarize();
     const auto& line = plan.steps[i].line;
     calls += summary.calls;
     errors += summary.failed;
-    if (const auto failures = experiment.loads[i]->records().failures();
-        first_error.empty() && !failures.empty())
-      first_error = "; first error:\n" + failures.front();
+    if (first_error.empty() && summary.failed > 0) first_error = "; first error:\n" + report.first_error();
     if (summary.p99 > plan.max_p99)
       violations.push_back("step " + std::to_string(i + 1) + ": p99 latency was " +
                            format_duration(summary.p99) + ", above the limit of " +

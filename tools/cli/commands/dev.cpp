@@ -183,14 +183,14 @@ class dev_loop {
       (void)value_or_throw(cluster_->restart(name));
       await_ready(*cluster_, {name});
     }
-    const auto summary = running_load ? stop_and_summarize(*running_load) : load::summary{};
+    const auto report = running_load ? running_load->finish(canary_drain_timeout) : load::report{};
     auto line = build_summary + join_strings(names) + " restarted, ";
-    line += running_load
-                ? std::to_string(summary.failed) + " of " + std::to_string(summary.calls) + " calls failed"
-                : "no canary calls were sent to test the restart (specify some with --call)";
-    if (running_load && running_load->records().failed() > 0)
-      line += "\n" + running_load->records().failures().front();
-    report_event("restarted", line, {{"nodes", names}, {"calls", summary.calls}, {"errors", summary.failed}});
+    line += running_load ? std::to_string(report.all.errors) + " of " + std::to_string(report.all.calls) +
+                               " calls failed"
+                         : "no canary calls were sent to test the restart (specify some with --call)";
+    if (report.all.errors > 0) line += "\n" + report.first_error();
+    report_event("restarted", line,
+                 {{"nodes", names}, {"calls", report.all.calls}, {"errors", report.all.errors}});
   }
 
   void report_exited_nodes() {

@@ -58,7 +58,7 @@ void list_recorded(const traffic::recording& recording) {
 /// Collects the differences between recorded and replayed responses, grouped by method and field.
 class response_differences {
  public:
-  void compare(const recorded_call& recorded, const traffic::any_response& replayed,
+  void compare(const recorded_call& recorded, const any_response& replayed,
                const std::vector<std::string>& ignored_fields) {
     const auto recorded_code = code_from_wire(recorded.metadata().getCode());
     const auto replayed_code = replayed ? code::ok : replayed.error().code;
@@ -201,9 +201,10 @@ void run_replay(const common_options& common, const replay_options& options) {
   check_replayable(recording, target, options);
 
   response_differences differences;
-  traffic::plan plan{.max_calls = recording.calls.size()};
-  plan.make_call =
-      [&, client = cluster.observer().dynamic_client()](std::uint64_t number) -> result<traffic::any_call> {
+  load::plan plan{.max_calls = recording.calls.size()};
+  call_source source;
+  source.make_call = [&, client =
+                             cluster.observer().dynamic_client()](std::uint64_t number) -> result<any_call> {
     const auto& recorded = recording.calls[number];
     const auto& method = *find_target_method(recorded, target);
     try {
@@ -219,10 +220,10 @@ void run_replay(const common_options& common, const replay_options& options) {
                           options.speed);
     };
   if (options.compare)
-    plan.on_complete = [&](std::uint64_t number, const traffic::any_response& replayed) {
+    source.on_complete = [&](std::uint64_t number, const any_response& replayed) {
       differences.compare(recording.calls[number], replayed, options.ignored_fields);
     };
-  const load_run run(cluster, target.service(), options.load, std::move(plan));
+  const load_run run(cluster, target.service(), options.load, std::move(plan), source);
 
   if (common.format == format::json) {
     auto report = run.as_json();

@@ -20,10 +20,10 @@ result<threshold> parse_threshold(const std::string& text) {
   const auto name = text.substr(0, text.find('='));
   auto value = text.substr(text.find('=') + 1);
   const auto expectation = ", expected " + text;
-  for (const auto& percentile : quantiles) {
+  for (const auto& percentile : load::quantiles) {
     const auto limit = parse_duration(value);
     if (name != percentile.name || !limit) continue;
-    return threshold([=](const call_stats& stats, duration) {
+    return threshold([=](const load::call_stats& stats, duration) {
       if (stats.latencies.count() == 0) return "no call succeeded" + expectation;
       const auto latency = stats.latencies.quantile(percentile.fraction);
       return latency > *limit ? name + " is " + format_duration(latency) + expectation : "";
@@ -33,7 +33,7 @@ result<threshold> parse_threshold(const std::string& text) {
   if (is_percent) value.pop_back();
   const auto amount = parse_non_negative(value);
   if (name == "errors" && amount)
-    return threshold([=](const call_stats& stats, duration) {
+    return threshold([=](const load::call_stats& stats, duration) {
       if (stats.calls == 0) return "no calls were measured" + expectation;
       const double max_errors = is_percent ? *amount * static_cast<double>(stats.calls) / 100 : *amount;
       if (static_cast<double>(stats.errors) <= max_errors) return std::string();
@@ -41,7 +41,7 @@ result<threshold> parse_threshold(const std::string& text) {
              expectation;
     });
   if (name == "rate" && amount && !is_percent)
-    return threshold([=](const call_stats& stats, duration elapsed) {
+    return threshold([=](const load::call_stats& stats, duration elapsed) {
       const double rate = static_cast<double>(stats.calls - stats.errors) / to_seconds(elapsed);
       if (rate >= *amount) return std::string();
       return std::to_string(static_cast<std::uint64_t>(rate)) + " calls per second succeeded" + expectation;

@@ -5,13 +5,13 @@
 #include <functional>
 #include <string>
 
-#include "stats.hpp"
+#include "load/stats.hpp"
 
 namespace troupe::traffic {
 
 /// Checks the statistics of a test that ran for `elapsed`. Returns an empty string if the threshold is met,
 /// and otherwise a message such as "p99 is 3 ms, expected p99=2ms".
-using threshold = std::function<std::string(const call_stats& stats, duration elapsed)>;
+using threshold = std::function<std::string(const load::call_stats& stats, duration elapsed)>;
 
 /// Parses a threshold such as "p99=2ms". If `text` is malformed, fails with `invalid_argument` and lists the
 /// valid forms.

@@ -10,7 +10,7 @@
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 
-namespace troupe::traffic {
+namespace troupe::load {
 
 /// A log-linear latency histogram like Gil Tene's HdrHistogram. It has 256 buckets per power of two, so the
 /// relative error is at most 0.4%.
@@ -51,4 +51,4 @@ struct call_stats {
   void add(code status, duration latency);
 };
 
-}  // namespace troupe::traffic
+}  // namespace troupe::load

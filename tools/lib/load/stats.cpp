@@ -5,7 +5,7 @@
 #include <cmath>
 #include <numeric>
 
-namespace troupe::traffic {
+namespace troupe::load {
 
 namespace {
 
@@ -53,4 +53,4 @@ void call_stats::add(code status, duration latency) {
   ++errors_by_code[status];
 }
 
-}  // namespace troupe::traffic
+}  // namespace troupe::load

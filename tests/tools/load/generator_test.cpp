@@ -1,6 +1,7 @@
 // Tests the load generator and traffic recording against an in-process node.
-#include "traffic/load_driver.hpp"
+#include "load/generator.hpp"
 
+#include <future>
 #include <string>
 
 #include <doctest/doctest.h>
@@ -32,20 +33,25 @@ struct vault_fixture {
     local_node.mark_ready();
   }
 
-  traffic::load_result run_load(const std::string& json, traffic::plan load_plan) const {
+  load::report run_load(const std::string& json, load::plan load_plan) {
     const vault::params call_params(json);
-    load_plan.make_call = [&](std::uint64_t) {
-      return local_node.dynamic_client()
+    const auto start_call = [&](auto, auto done) {
+      local_node.dynamic_client()
           .start(vault::open_method(), call_params.builder.asReader())
-          .timeout(1min);
+          .timeout(1min)
+          .then([this, done](const auto& reply) {
+            ++completed;
+            done(reply);
+          });
     };
-    return traffic::run_load(load_plan, [](auto, auto) { return true; }).value();
+    return load::generator(std::move(load_plan), start_call).wait();
   }
   auto record(const char* name) const {
     return local_node.client<admin::Admin>().record(name, "", 1).timeout(1min).wait();
   }
 
   node local_node;
+  int completed = 0;
 };
 
 }  // namespace
@@ -60,14 +66,31 @@ TEST_CASE_FIXTURE(vault_fixture, "the latency of a delayed call is measured from
 
 TEST_CASE_FIXTURE(vault_fixture,
                   "an open loop sends every scheduled call and measures only those after the warm-up") {
-  int completed = 0;
+  duration batch_interval{0};
+  SUBCASE("without batching") {}
+  SUBCASE("with batching") { batch_interval = 3ms; }
   const auto report = run_load("{}", {.scheduled_time = [](auto number) { return duration(1ms * number); },
-                                      .on_complete = [&](auto, const auto&) { ++completed; },
                                       .max_in_flight = 100,
                                       .warm_up = 10ms,
-                                      .max_duration = 30ms});
+                                      .max_duration = 30ms,
+                                      .batch_interval = batch_interval});
   CHECK(completed == 40);
   CHECK(report.by_replica.at(node_id_of(local_node.cluster(), local_node.name())).calls == 30);
+}
+
+TEST_CASE("a call without a response counts as failed, even if the response arrives after the test") {
+  std::promise<load::completion> first_call;
+  load::generator calls({.keep_history = true}, [&](auto, auto done) { first_call.set_value(done); });
+  const auto respond = first_call.get_future().get();
+  CHECK(calls.finish(0s).all.errors == 1);
+  respond(code::ok);
+  CHECK(calls.totals().calls == 1);
+  CHECK(calls.summarize().failed == 1);
+}
+
+TEST_CASE("calls that complete immediately do not overflow the stack of a closed loop") {
+  const load::generator calls({.max_calls = 100'000}, [](auto, auto done) { done(code::ok); });
+  CHECK(calls.wait().all.calls == 100'000);
 }
 
 TEST_CASE("a node rejects recording unless allow_recording is set") {

@@ -1,0 +1,121 @@
+#include "generator.hpp"
+
+#include <algorithm>
+#include <condition_variable>
+#include <mutex>
+
+#include <sys/prctl.h>
+
+namespace troupe::load {
+
+struct generator_state : std::enable_shared_from_this<generator_state> {
+  generator_state(plan load_plan, call_starter starter, time_point start_time)
+      : start_call(std::move(starter)),
+        is_closed_loop(!load_plan.scheduled_time),
+        batch_interval(load_plan.batch_interval),
+        calls(std::move(load_plan), start_time) {}
+
+  void run() {
+    // Use a timer slack of 1 ns. The default would add 50 us to each sleep, and so to each call's latency.
+    ::prctl(PR_SET_TIMERSLACK, 1);
+    std::unique_lock lock(mutex);
+    if (is_closed_loop) return send_due(lock, runtime::now());  // The responses start all further calls.
+    while (!calls.is_stopped()) {
+      const auto now = runtime::now();
+      const auto wakeup = std::max(calls.next_due(), last_send + batch_interval);
+      if (wakeup == never)
+        changed.wait(lock);
+      else if (now < wakeup)
+        changed.wait_for(lock, wakeup - now);
+      else if (is_sending)
+        changed.wait_for(lock, batch_interval);
+      else
+        send_due(lock, now);
+    }
+  }
+
+  /// An open loop sends only the calls that were due at `now`, so that it returns even if it cannot keep up.
+  void send_due(std::unique_lock<std::mutex>& lock, time_point now) {
+    is_sending = true;
+    while (const auto call = calls.start_call(is_closed_loop ? runtime::now() : now)) {
+      last_send = now;
+      lock.unlock();
+      start_call(call->number, {shared_from_this(), *call});
+      lock.lock();
+    }
+    is_sending = false;
+    if (calls.is_stopped()) changed.notify_all();
+  }
+
+  void complete(ticket call, const outcome& call_outcome) {
+    const auto now = runtime::now();
+    std::unique_lock lock(mutex);
+    const bool was_full = calls.next_due() == never;
+    calls.complete_call(call, now, call_outcome);
+    if (!is_sending && (is_closed_loop || batch_interval > 0ns)) send_due(lock, now);
+    if (is_idle() || (was_full && calls.next_due() != never)) changed.notify_all();
+  }
+
+  bool is_idle() const { return calls.is_finished() && !is_sending; }
+
+  const call_starter start_call;
+  const bool is_closed_loop;
+  const duration batch_interval;
+  std::mutex mutex;  // Guards all members below.
+  std::condition_variable changed;
+  tracker calls;
+  bool is_sending = false;  // True while a thread is in `send_due`.
+  time_point last_send{};
+};
+
+void completion::complete(const outcome& call_outcome) const { state_->complete(call_, call_outcome); }
+
+generator::generator(plan load_plan, call_starter start_call, time_point start_time)
+    : state_(std::make_shared<generator_state>(std::move(load_plan), std::move(start_call), start_time)),
+      thread_(&generator_state::run, state_.get()) {}
+
+void generator::complete_call(ticket call) { state_->complete(call, {}); }
+
+void generator::stop() {
+  const std::lock_guard lock(state_->mutex);
+  state_->calls.stop();
+  state_->changed.notify_all();
+}
+
+report generator::finish(duration timeout) {
+  stop();
+  if (!wait_for(timeout)) {
+    const std::lock_guard lock(state_->mutex);
+    state_->calls.abandon_calls();
+    state_->changed.notify_all();
+  }
+  return wait();
+}
+
+report generator::wait() const {
+  std::unique_lock lock(state_->mutex);
+  state_->changed.wait(lock, [this] { return state_->is_idle(); });
+  return state_->calls.results();
+}
+
+bool generator::wait_for(duration timeout) const {
+  std::unique_lock lock(state_->mutex);
+  return state_->changed.wait_for(lock, timeout, [this] { return state_->is_idle(); });
+}
+
+bool generator::is_finished() const {
+  const std::lock_guard lock(state_->mutex);
+  return state_->calls.is_finished();
+}
+
+call_stats generator::totals() const {
+  const std::lock_guard lock(state_->mutex);
+  return state_->calls.results().all;
+}
+
+summary generator::summarize(time_point from, time_point to) const {
+  const std::lock_guard lock(state_->mutex);
+  return state_->calls.summarize(from, to);
+}
+
+}  // namespace troupe::load
