@@ -31,9 +31,9 @@
 
 #include <troupe/node/node.hpp>
 
-#include "goodput.troupe.hpp"
 #include "ideal_queue.hpp"
 #include "runtime/clock.hpp"
+#include "worker.troupe.hpp"
 
 namespace {
 
@@ -85,19 +85,15 @@ class fixture {
   local::local_cluster cluster_;
   test_case params_;
   std::vector<node> nodes_;
-  std::vector<client<bench::Busy>> clients_;
+  std::vector<client<bench::Worker>> clients_;
 };
 
 result<std::unique_ptr<fixture>> fixture::create(const test_case& params,
                                                  const std::filesystem::path& directory) {
-  const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_goodput_server";
+  const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_worker";
   const local::cluster_file plan{
       "goodput",
-      {{"busy",
-        program,
-        params.replicas,
-        {"--service-time", std::to_string(std::llround(params.service_time_ms * 1000)) + "us", "--service",
-         "bench.Busy:hosting.runs_on=" + params.runs_on}}},
+      {{"worker", program, params.replicas, {"--service", "bench.Worker:hosting.runs_on=" + params.runs_on}}},
       {}};
   auto cluster = local::start_ready(plan, directory);
   if (!cluster) return cluster.error();
@@ -106,7 +102,7 @@ result<std::unique_ptr<fixture>> fixture::create(const test_case& params,
     auto caller = local::observe(instance->cluster_);
     if (!caller) return caller.error();
     instance->nodes_.push_back(std::move(*caller));
-    instance->clients_.push_back(instance->nodes_.back().client<bench::Busy>());
+    instance->clients_.push_back(instance->nodes_.back().client<bench::Worker>());
   }
   return instance;
 }
@@ -131,8 +127,9 @@ double compute_goodput(const load::summary& totals, const test_case& params, dur
 }
 
 load::call_starter fixture::make_call_starter() {
-  return [this](auto number, auto done) {
-    clients_[number % clients_.size()].work().timeout(params_.timeout()).then(done);
+  const auto micros = static_cast<std::uint32_t>(std::llround(params_.service_time_ms * 1000));
+  return [this, micros](auto number, auto done) {
+    clients_[number % clients_.size()].work(micros).timeout(params_.timeout()).then(done);
   };
 }
 

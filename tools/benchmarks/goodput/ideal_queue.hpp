@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "../worker/work.hpp"
 #include "runtime/clock.hpp"
-#include "work.hpp"
 
 namespace bench {
 

@@ -12,7 +12,7 @@
 
 #include <troupe/troupe.hpp>
 
-#include "../goodput/work.hpp"
+#include "../worker/work.hpp"
 #include "graph.troupe.hpp"
 
 namespace {

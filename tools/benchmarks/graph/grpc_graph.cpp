@@ -16,7 +16,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "../goodput/work.hpp"
+#include "../worker/work.hpp"
 #include "graph.grpc.pb.h"
 #include "graph_load.hpp"
 

@@ -20,8 +20,8 @@
 
 #include <troupe/node/node.hpp>
 
-#include "mixed.troupe.hpp"
 #include "runtime/clock.hpp"
+#include "worker.troupe.hpp"
 
 namespace {
 
@@ -59,7 +59,7 @@ struct settings {
 };
 
 result<local::local_cluster> start_cluster(const scenario& params, const settings& config) {
-  const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_mixed_server";
+  const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_worker";
   std::vector<std::string> arguments;
   if (params.max_in_flight > 0)
     arguments = {"--service", "bench.Worker:hosting.max_in_flight=" + std::to_string(params.max_in_flight)};

@@ -1,4 +1,4 @@
-// Simulated work for the goodput benchmarks. It blocks a thread for a precise time while using almost no CPU.
+// Simulated work for the benchmarks. It blocks a thread for a precise time while using almost no CPU.
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,5 @@
 @0xd3a1f6b2908c4e57;
-# Schema of the mixed workload benchmark.
+# Schema of the goodput and mixed workload benchmarks.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";

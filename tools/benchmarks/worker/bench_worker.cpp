@@ -1,10 +1,10 @@
-// Replica for the mixed workload benchmark.
-#include <thread>
+// Replica for the goodput and mixed workload benchmarks.
+#include <sys/prctl.h>
 
 #include <troupe/troupe.hpp>
 
-#include "mixed.troupe.hpp"
-#include "runtime/clock.hpp"
+#include "work.hpp"
+#include "worker.troupe.hpp"
 
 namespace {
 
@@ -12,13 +12,7 @@ class worker_service final : public bench::WorkerService {
  public:
   troupe::task<> work(troupe::context& ctx, WorkParams::Reader params, WorkResults::Builder) override {
     if (failing_) co_return ctx.fail(troupe::code::failed_precondition, "injected failure");
-    // Sleeps overshoot by a few hundred microseconds, so spin for the last part of the time.
-    constexpr troupe::duration spin_time = std::chrono::microseconds(300);
-    const troupe::duration service_time = std::chrono::microseconds(params.getMicros());
-    const auto end = troupe::runtime::now() + service_time;
-    if (service_time > spin_time) std::this_thread::sleep_for(service_time - spin_time);
-    while (troupe::runtime::now() < end) continue;
-    co_return;
+    bench::simulate_work(std::chrono::microseconds(params.getMicros()));
   }
 
   troupe::task<> poll(troupe::context& ctx, PollParams::Reader params, PollResults::Builder) override {
@@ -37,7 +31,9 @@ class worker_service final : public bench::WorkerService {
 }  // namespace
 
 int main(int argc, char** argv) {
-  troupe::program_options options("Replica for the mixed workload benchmark.");
+  // Reduce the timer slack to 1 ns. By default, the kernel may extend each sleep by 50 us.
+  ::prctl(PR_SET_TIMERSLACK, 1);
+  troupe::program_options options("Replica for the goodput and mixed workload benchmarks.");
   return troupe::run(argc, argv, options, {.log = {.level = "error"}}, [](troupe::node& node) {
     node.host<worker_service>({.runs_on = troupe::placement::thread});
   });
