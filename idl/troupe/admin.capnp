@@ -403,9 +403,7 @@ struct ServiceInfo {
     failed @2 :UInt64;
     totalDurationMicros @3 :UInt64;
     # The total time from arrival to completion of all executed requests.
-    unused4 @4 :Float64;
-    # Always 0.
-    cancelled @5 :UInt64;
+    cancelled @4 :UInt64;
     # The number of the failed requests whose status was CANCELLED, such as the slower attempts of hedged calls.
   }
 }

@@ -16,7 +16,7 @@
 #
 # Chunks
 #
-# To avoid head-of-line blocking, a large message may be split into chunks (`Feature.chunks`). A chunk can appear
+# To avoid head-of-line blocking, a large message may be split into chunks. After the handshake, a chunk can appear
 # wherever a frame can. It starts with:
 #
 #   bytes 0..3    length of the chunk after byte 7, in words; at most 8,703
@@ -37,7 +37,7 @@
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::wire::idl");
 
-const protocolVersion :UInt16 = 2;
+const protocolVersion :UInt16 = 1;
 # Both sides must use the same version. Otherwise the handshake fails with an error that names both versions. Increase
 # it only for a change that older releases would misinterpret and that cannot be negotiated as a `Feature`.
 
@@ -46,33 +46,8 @@ enum Feature {
   # connection uses those that are in both lists. Unknown numbers are ignored, and a number is never reused. To add a
   # feature, see framework/docs/internals/wire-format.md.
 
-  loadQueries @0;
-  # Enables `loadQuery` and `loadResponse`.
-
-  redirects @1;
-  # Enables `Request.redirectThreshold` and `Failure.redirected`. Without this feature, the client sends a threshold
-  # of 0 and the server ignores the field.
-
-  syncPings @2;
-  # A membership sync may start with `SyncKind.ping` instead of `SyncKind.open` (see gossip.capnp).
-
-  chunks @3;
-  # Large messages may be sent in chunks.
-
-  streams @4;
-  # Enables `Reply.opensStream`, `item` and `credit`. Requires `chunks`.
-
-  impersonation @5;
-  # Enables `Request.onBehalfOf`. A gateway's calls are never sent without this feature, because the server would
-  # authorize the gateway instead of the gateway's caller.
-
-  endUsers @6;
-  # Enables `Request.user`. A call with an end user is never sent without this feature, because the server would drop
-  # the user.
-
-  exactlyOnce @7;
-  # Enables `Request.deduplication`. A call that needs it is never sent without this feature, because the server would
-  # execute a retry again.
+  test @0;
+  # Has no effect. It lets tests exercise the negotiation.
 }
 
 struct Frame {
@@ -91,16 +66,14 @@ struct Frame {
     goAway @8 :Text;
     # Announces a graceful shutdown and gives the reason. The server finishes the requests in flight, and the client
     # sends new requests to other replicas.
-    unused9 @9 :Data;
-    # Reserved. It is never sent, and receivers ignore it.
-    loadQuery @10 :LoadQuery;
+    loadQuery @9 :LoadQuery;
     # Requests a load report. Clients query replicas that they have not called recently, at a rate of about one query
     # for every two calls.
-    loadResponse @11 :LoadResponse;
+    loadResponse @10 :LoadResponse;
     # The response to a `loadQuery`. It is sent immediately, without passing through the service's request queue.
-    item @12 :Item;
+    item @11 :Item;
     # An item of a stream that a reply has opened.
-    credit @13 :Credit;
+    credit @12 :Credit;
     # Flow-control credit, sent by the reader of a stream.
   }
 }
@@ -124,8 +97,7 @@ struct Hello {
   name @3 :Text;
   # The sender's node name, at most 64 bytes.
   features @4 :List(Feature);
-  # The features that the sender supports. An absent list, unlike an empty one, means `loadQueries`, `redirects` and
-  # `syncPings`. Releases that predate this field support those three.
+  # The features that the sender supports.
 }
 
 struct Welcome {
@@ -136,10 +108,10 @@ struct Welcome {
   name @2 :Text;
   features @3 :List(Feature);
   cluster @4 :Text;
-  # Lets a client that sent no cluster name learn it. Older releases leave it empty.
+  # Lets a client that sent no cluster name learn it.
   maxMessageSize @5 :UInt64;
   # The largest message that the server accepts, in bytes. The client fails a larger request without sending it,
-  # because the server would close the connection. Older releases send 0, which means that the limit is unknown.
+  # because the server would close the connection.
 }
 
 struct Rejection {
@@ -178,7 +150,7 @@ struct Request {
   # the redirect.
   sentMicros @12 :UInt32;
   # The send time on the sender's clock, modulo 2^32. A busy server reads many requests at once, and uses the
-  # differences between their send times to estimate how long each has waited. Older releases send 0.
+  # differences between their send times to estimate how long each has waited. 0 means that the time is unknown.
   originIdentity @13 :Text;
   # For a call made by a handler, the principal that started the call chain, such as "spiffe://shop/client/ann". The
   # server trusts this field only if the sender is a node, not a client.
@@ -289,9 +261,9 @@ struct Item {
   attemptId @0 :UInt64;
   # The request that the stream belongs to.
   #
-  # The id 0 is reserved for the membership sync, which needs no request, no credit and no `Feature.streams`. Its
-  # `content` is a Data that holds one `Sync` of gossip.capnp, encrypted if the cluster has a key. The client sends the
-  # first message, and the two sides then alternate. A connection carries at most one sync.
+  # The id 0 is reserved for the membership sync, which needs no request and no credit. Its `content` is a Data that
+  # holds one `Sync` of gossip.capnp, encrypted if the cluster has a key. The client sends the first message, and the
+  # two sides then alternate. A connection carries at most one sync.
   content @1 :AnyPointer;
   last @2 :Bool;
   # If true, this frame has no content and marks the end of the request stream. A response stream ends with a `Reply`.
@@ -323,7 +295,7 @@ struct Failure {
   # True if the request was not executed because the service's load had reached `Request.redirectThreshold`.
   abandoned @5 :Bool;
   # True if the handler started but was terminated before it responded. The outcome is unknown, as it is after a lost
-  # connection. `executed` is also set, for releases that predate this field.
+  # connection. `executed` is also set.
   owner @6 :UInt64;
   # If a request for a virtual actor was not executed, the id of the node that owns the actor's key. This can be the
   # responding node itself, if it is about to take over the key. `redirected` is also set.
@@ -335,7 +307,7 @@ struct Failure {
   retryAfterMicros @9 :UInt64;
   # If not 0, the request was not executed because the caller has exceeded its rate limit, and this is the time until
   # the server admits its next request. The client must not retry the request, or count it as overload or as a failure
-  # of the server. `executed` is also set, so that releases that predate this field do not retry it either.
+  # of the server.
   publicMessage @10 :Bool;
   # True if the application wrote `message` for its caller, so that a gateway may show it to external clients.
 }
@@ -381,6 +353,5 @@ struct Load {
   requestExecutionMicros @11 :UInt32;
   requestSuspendedMicros @12 :UInt32;
   # These three fields give the time that this reply's request spent queued, executing and suspended. The client
-  # subtracts their sum from the round-trip time to get the network latency. All are 0 if the request was not executed
-  # or the server is an older release.
+  # subtracts their sum from the round-trip time to get the network latency. All are 0 if the request was not executed.
 }

@@ -154,7 +154,7 @@ struct Registration {
   # The version of the application, at most 64 bytes. Empty if the node has none.
 
   canaries @4 :List(Canary);
-  # At most 32 entries. Older releases drop this field and `versionLabel` when they forward a registration.
+  # At most 32 entries.
 }
 
 struct Canary {
@@ -180,15 +180,13 @@ struct Service {
   methods @3 :List(UInt64);
   # The implemented methods, as ascending half-open ranges of method keys: begin, end, begin, end, and so on. A method
   # key is the id of the declaring interface plus the method's ordinal. An empty list means that the methods are
-  # unknown, because the node, or a node that forwarded the registration, runs an older release.
+  # unknown, and callers then assume that the replica has all of them.
 
   stuck @4 :Bool;
-  # True if the service has work but makes no progress. It is used only for health reports. Older releases drop this
-  # field when they forward a registration.
+  # True if the service has work but makes no progress. It is used only for health reports.
 
   readiness @5 :Readiness;
-  # Callers avoid a replica that is not ready. Older releases ignore and drop this field. That is safe, because the
-  # replica rejects their requests without executing them.
+  # Callers avoid a replica that is not ready.
 
   enum Readiness {
     ready @0;

@@ -347,7 +347,7 @@ TEST_CASE("open streams are rebalanced to a new replica without losing or repeat
                 last.getResumption());
 }
 
-TEST_CASE("opening a stream fails at max_streams or if the caller does not support streams") {
+TEST_CASE("opening a stream fails at max_streams") {
   auto server_options = lab::options_of("server");
   server_options.server.max_streams = 2;
   feed_pair nodes({}, server_options);
@@ -361,16 +361,9 @@ TEST_CASE("opening a stream fails at max_streams or if the caller does not suppo
     CHECK(third.error().code == code::resource_exhausted);
     CHECK(third.error().message.find("server.max_streams") != std::string::npos);
   }
-  auto old_options = lab::options_of("old", {lab::address_of(nodes.server)});
-  old_options.features = wire::feature_set::all().without(wire::feature::streams);
-  const node old_node(old_options);
-  REQUIRE(eventually([&] { return lab::known_replica_count(old_node, "feed.Feed") == 1; }));
-  const auto unsupported = old_node.client<feed::Feed>().odd("wait").wait();
-  REQUIRE_FALSE(unsupported);
-  CHECK(unsupported.error().code == code::unimplemented);
   nodes.state->release = true;
   // Unary calls still work.
-  CHECK(eventually([&] { return bool(old_node.client<feed::Feed>().sum(3).wait()); }));
+  CHECK(eventually([&] { return bool(nodes.feed.sum(3).wait()); }));
 }
 
 TEST_CASE("for_each reads a stream until it ends or fails or the callback throws") {

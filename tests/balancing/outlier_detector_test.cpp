@@ -136,7 +136,7 @@ TEST_CASE("a replica is ejected as slow only if it is far slower than its peers"
   }
 }
 
-TEST_CASE("a replica that does not support load probes receives none") {
+TEST_CASE("a replica that is exempt from load probes receives none") {
   replica_set_fixture fixture(3);
   fixture.warm_up();
   const auto count_probes = [&] {

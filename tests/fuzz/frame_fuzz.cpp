@@ -41,7 +41,7 @@ struct split_result {
 
 split_result split(std::span<const std::byte> bytes, std::size_t read_size) {
   wire::frame_splitter splitter(limits);
-  splitter.complete_handshake(wire::feature_set::all());
+  splitter.complete_handshake();
   split_result output;
   while (!bytes.empty() && !output.failure) {
     const auto buffer = splitter.read_buffer();

@@ -111,16 +111,6 @@ bytes item_frame(const char* text) {
   return item.take_or_copy_frame();
 }
 
-/// Returns a hello (handshake frame) without a feature list, as older releases send it.
-bytes old_hello() {
-  capnp::MallocMessageBuilder message;
-  auto hello = message.initRoot<wire::idl::Frame>().initHello();
-  hello.setVersion(wire::protocol_version);
-  hello.setCluster("fuzz");
-  hello.getFrom().setNode(2);
-  return frame_of(message);
-}
-
 bytes first_sync_message();
 
 void write_frames(const seed_directory& directory) {
@@ -133,7 +123,6 @@ void write_frames(const seed_directory& directory) {
   const auto hello = control_frame(hello_fields);
   const auto request = request_frame();
   write("hello", {hello});
-  write("old_hello", {old_hello()});
   write("refusal", {control_frame(wire::rejection{{code::permission_denied, "another cluster"}})});
   write("request", {request});
   write("conversation",

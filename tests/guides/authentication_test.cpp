@@ -97,15 +97,4 @@ TEST_CASE("authentication: a resumed stream keeps its user") {
   }));
 }
 
-TEST_CASE("authentication: a call for a user is not sent to a node that would drop the user") {
-  CHECK(troupe::testing::simulate(1, [](simulation& sim) {
-    sim.options.features = sim.options.features.without(troupe::wire::feature::end_users);
-    const auto account = sim.host<account_service>();
-    sim.check(account.inspect("", "").wait(), "other calls work");
-    const auto reply = account.inspect("", "").as_user(troupe::end_user("ann")).wait();
-    sim.check(!reply && reply.error().explain().find("upgrade the node") != std::string::npos,
-              "the call fails");
-  }));
-}
-
 }  // namespace guides::authentication

@@ -92,7 +92,7 @@ TEST_CASE("a small message overtakes a large one in both directions") {
   const auto large_message = std::make_shared<capnp::MallocMessageBuilder>(64);
   make_item(*large_message, 16'000'000, 7);
   fixture.on_loop([&] {
-    CHECK(pair.a->needs_chunking(wire::message_words(*large_message)));
+    CHECK(connection::needs_chunking(wire::message_words(*large_message)));
     for (auto* conn : {pair.a.get(), pair.b.get()}) {
       CHECK(conn->send_chunked(*large_message, large_message, 1) == connection::send_result::queued);
       (void)send_bytes(*conn, 10, 1);

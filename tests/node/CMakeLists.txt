@@ -3,7 +3,6 @@ troupe_add_test(node
     authorization_test.cpp
     certificate_test.cpp
     cluster_test.cpp
-    features_test.cpp
     greedy_test.cpp
     hostile_test.cpp
     joining_test.cpp
@@ -14,6 +13,7 @@ troupe_add_test(node
     ../config/options_test.cpp
     ../config/otel_variables_test.cpp
     process_test.cpp
+    protocol_test.cpp
     ../config/program_options_test.cpp
     run_test.cpp
     encryption_test.cpp

@@ -178,23 +178,6 @@ TEST_CASE("a gateway without an impersonate rule can forward only anonymous call
   CHECK(response.body.find("node:peer may not call on behalf of client:clerk") != std::string::npos);
 }
 
-TEST_CASE("a gateway does not forward calls to a node that lacks the impersonation feature") {
-  auto options = lab::options_of("old");
-  options.features = options.features.without(wire::feature::impersonation);
-  node old(options);
-  old.host<vault>({}, std::make_shared<construction_gate>());
-  old.mark_ready();
-  options = lab::options_of("gateway", {lab::address_of(old)});
-  options.gateway.listen = "127.0.0.1:0";
-  open_gateway(options.gateway);
-  const node gateway(options);
-  REQUIRE(lab::eventually([&] { return static_cast<bool>(gateway.client<guard::Vault>().byRole().wait()); }));
-  const auto response =
-      raw_http::post(*gateway.gateway_address(), "/guard.Vault/byRole", "{}", {"Connect-Timeout-Ms: 500"});
-  CHECK(response.status != 200);
-  CHECK_MESSAGE(response.body.find("upgrade the node") != std::string::npos, response.body);
-}
-
 TEST_CASE("requests that arrive while a service starts or restarts are authorized like any other") {
   cluster nodes;
   std::map<std::string, raw_link> links;

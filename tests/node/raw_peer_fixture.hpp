@@ -116,7 +116,7 @@ class raw_peer {
     const auto response = receive_message();
     REQUIRE(response);
     REQUIRE(wire::read_welcome(*response));
-    splitter_.complete_handshake(greeting.features);
+    splitter_.complete_handshake();
   }
 
   /// Aborts the connection with RST instead of FIN.

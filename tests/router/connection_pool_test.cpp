@@ -30,9 +30,7 @@ using router::node_status;
 /// Stands in for the router and records the pool's callbacks.
 struct fake_router : connection_pool::listener, connection_pool::attempt_owner {
   void on_node_change(const router::node_view& view, time_point) override { views.push_back(view); }
-  void on_connection_up(node_id node, wire::feature_set features, time_point) override {
-    connected.emplace_back(node, features);
-  }
+  void on_connection_up(node_id node, time_point) override { connected.push_back(node); }
   void on_connection_down(node_id, const std::string& reason, time_point) override {
     close_reasons.push_back(reason);
   }
@@ -56,7 +54,7 @@ struct fake_router : connection_pool::listener, connection_pool::attempt_owner {
   void on_batch_end(time_point) override {}
 
   std::vector<router::node_view> views;
-  std::vector<std::pair<node_id, wire::feature_set>> connected;
+  std::vector<node_id> connected;
   std::vector<std::string> close_reasons;
   std::vector<std::uint64_t> responses;
   std::vector<std::string> loads;
@@ -162,15 +160,16 @@ class pool_fixture {
 
 TEST_CASE("a successful handshake opens the connection with the features that both sides support") {
   pool_fixture fixture;
-  fixture.welcome.features = wire::feature_set::all().without(wire::feature::redirects);
+  SUBCASE("the replica has the feature") { fixture.welcome.features = {wire::feature::test}; }
+  SUBCASE("the replica lacks the feature") { fixture.welcome.features = {}; }
   fixture.announce_replica();
   CHECK_FALSE(fixture.is_open());
   fixture.connect();
   CHECK(fixture.hello.name == "shop-1");
-  CHECK(fixture.events.connected.front().first == replica);
-  CHECK_FALSE(fixture.events.connected.front().second.has(wire::feature::redirects));
-  CHECK(fixture.events.connected.front().second.has(wire::feature::load_queries));
-  CHECK(fixture.is_open());
+  CHECK(fixture.events.connected.front() == replica);
+  REQUIRE(fixture.is_open());
+  const auto features = fixture.event_loop.on_loop([&] { return fixture.pool.find(replica)->features; });
+  CHECK(features == fixture.welcome.features);
   fixture.dial();  // dialing a connected node reports the connection as up again
   CHECK(fixture.events.connected.size() == 2);
   CHECK(fixture.events.close_reasons.empty());

@@ -170,25 +170,6 @@ TEST_CASE("a load query for an unavailable service gets no response") {
   CHECK(fixture.counter("load_queries") == 1);
 }
 
-TEST_CASE("a load query closes a connection that did not negotiate the feature") {
-  ingress_fixture fixture;
-  fixture.echo->admission.lifecycle().on_ready();
-  SUBCASE("the client does not support load queries") {
-    auto hello = valid_hello();
-    hello.features = hello.features.without(wire::feature::load_queries);
-    auto& client = fixture.join(hello);
-    fixture.send(client, control_frame_builder(wire::load_query{service_name}));
-    CHECK(fixture.wait_until_closed(client));
-  }
-  SUBCASE("the server does not support load queries") {
-    fixture.shared.features = wire::feature_set::all().without(wire::feature::load_queries);
-    auto& client = fixture.join();
-    fixture.send(client, control_frame_builder(wire::load_query{service_name}));
-    CHECK(fixture.wait_until_closed(client));
-  }
-  CHECK(fixture.counter("load_queries") == 0);
-}
-
 TEST_CASE("a request reaches its service's queue and the response returns on the same connection") {
   ingress_fixture fixture;
   fixture.echo->admission.lifecycle().on_ready();

@@ -35,7 +35,6 @@ struct dispatcher_fixture {
     echo.admission.lifecycle().on_launch(runtime::now());
     echo.admission.lifecycle().on_ready();
     local.caller = std::make_shared<const sender>(sender{{{7}, {1}}, "shop-1"});
-    local.features = wire::feature_set::all();
     dispatcher.open([] {}, [this] { ++drain_notifications; });
   }
   ~dispatcher_fixture() { take_queued(); }  // Release the queued requests while the dispatcher exists.
@@ -165,15 +164,6 @@ TEST_CASE("a drain completes and notifies the server when the last request finis
   fixture.take_queued().clear();
   CHECK(fixture.drain_notifications == 1);
   CHECK(fixture.dispatcher.is_drained(runtime::now()));
-}
-
-TEST_CASE("a request is never redirected if its connection did not negotiate redirects") {
-  dispatcher_fixture fixture;
-  fixture.local.features = wire::feature_set::all().without(wire::feature::redirects);
-  fixture.send();
-  fixture.send({.redirect_threshold = 1});
-  CHECK(fixture.responses.empty());
-  CHECK(fixture.dispatcher.in_flight() == 2);
 }
 
 TEST_CASE("a request whose connection has closed is cancelled and gets no response") {
@@ -393,7 +383,6 @@ TEST_CASE("reusing an attempt id cancels its open stream and neither stream outl
   dispatcher_fixture fixture;
   auto session = std::make_unique<client_session>();
   session->caller = fixture.local.caller;
-  session->features = fixture.local.features;
   const auto handler_queue = std::make_shared<runtime::run_queue>();
   const runtime::run_queue::scope handler(handler_queue);
   std::vector<request_ptr> requests;

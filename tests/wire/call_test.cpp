@@ -246,6 +246,16 @@ TEST_CASE("a failure replaces the results and survives a round trip") {
   }
 }
 
+TEST_CASE("a rate limit's rejection is reported as not executed and carries the time to wait") {
+  reply_envelope envelope;
+  envelope.fail({.code = code::resource_exhausted, .status = execution_status::rejected, .retry_after = 5ms});
+  const auto message = round_trip(envelope.message());
+  const auto failed = read_reply(*message).value().failed;
+  REQUIRE(failed);
+  CHECK(failed->status == execution_status::rejected);
+  CHECK(failed->retry_after == 5ms);
+}
+
 TEST_CASE("an invalid failure code becomes unknown and the executed flag overrides the redirected flag") {
   for (const std::uint16_t number : {std::uint16_t{0}, std::uint16_t{17}, std::uint16_t{65535}}) {
     const auto message = forge_message([&](auto frame) {

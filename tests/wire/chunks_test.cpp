@@ -60,7 +60,7 @@ message_summary summarize(const frame& received) {
 /// The receiving end of a connection. It reassembles the bytes passed to `feed` into `frames`.
 struct chunk_receiver {
   explicit chunk_receiver(const wire::frame_limits& limits = {}) : splitter(limits) {
-    splitter.complete_handshake(wire::feature_set::all());
+    splitter.complete_handshake();
   }
   result<void> feed(std::span<const std::byte> bytes, std::size_t read_size = ~std::size_t{0}) {
     while (!bytes.empty()) {
@@ -304,12 +304,12 @@ TEST_CASE("an invalid chunk is a connection error") {
   chunk_receiver size_changed;
   REQUIRE(size_changed.feed(make_chunk(2, 1, 10, 8)));
   CHECK_FALSE(size_changed.feed(make_chunk(2, 1, 11, 8)));
-  // A receiver rejects chunks unless both peers agreed on chunking in the handshake.
-  wire::frame_splitter unnegotiated(wire::frame_limits{});
+  // A receiver rejects chunks until the handshake is complete.
+  wire::frame_splitter before_handshake(wire::frame_limits{});
   std::vector<frame> frames;
   const auto bytes = make_chunk(2, 1, 10, 8);
-  std::memcpy(unnegotiated.read_buffer().data(), bytes.data(), bytes.size());
-  CHECK_FALSE(unnegotiated.commit(bytes.size(), frames));
+  std::memcpy(before_handshake.read_buffer().data(), bytes.data(), bytes.size());
+  CHECK_FALSE(before_handshake.commit(bytes.size(), frames));
 }
 
 TEST_CASE("random mixtures of large and small messages arrive intact") {

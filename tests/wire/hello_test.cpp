@@ -26,7 +26,7 @@ bool message_contains(const error& failure, const std::string& text) {
 }  // namespace
 
 TEST_CASE("a hello survives a round trip") {
-  for (const auto features : {feature_set::all(), feature_set{feature::redirects}, feature_set{}}) {
+  for (const auto features : {feature_set::all(), feature_set{}}) {
     auto sent = valid_hello();
     sent.features = features;
     const auto received = read_hello(*round_trip_frame(sent));
@@ -41,7 +41,7 @@ TEST_CASE("a hello survives a round trip") {
 
 TEST_CASE("a welcome survives a round trip") {
   auto local = valid_hello();
-  local.features = feature_set::all().without(feature::load_queries);
+  local.features = {};
   const auto received = read_welcome(*round_trip_frame(make_welcome(local)));
   REQUIRE(received);
   CHECK(received->version == local.version);
@@ -69,21 +69,21 @@ TEST_CASE("a rejection with an invalid code becomes unknown and its long message
   }
 }
 
-TEST_CASE("a peer that lists no features is assumed to support the baseline features") {
+TEST_CASE("a peer that lists no features supports none") {
   const auto caller = read_hello(*forge_message([](auto frame) {
     frame.initHello().setVersion(protocol_version);
     frame.getHello().getFrom().setNode(1);
-    frame.getHello().setName("old");
+    frame.getHello().setName("plain");
   }));
   REQUIRE(caller);
-  CHECK(caller->features == feature_set::baseline());
+  CHECK(caller->features == feature_set{});
   const auto response = read_welcome(*forge_message([](auto frame) {
     frame.initWelcome().setVersion(protocol_version);
     frame.getWelcome().getFrom().setNode(1);
-    frame.getWelcome().setName("old");
+    frame.getWelcome().setName("plain");
   }));
   REQUIRE(response);
-  CHECK(response->features == feature_set::baseline());
+  CHECK(response->features == feature_set{});
 }
 
 TEST_CASE("unknown and duplicate features are ignored") {
@@ -96,11 +96,11 @@ TEST_CASE("unknown and duplicate features are ignored") {
     list.set(0, static_cast<idl::Feature>(feature_count));
     list.set(1, static_cast<idl::Feature>(64));
     list.set(2, static_cast<idl::Feature>(65535));
-    list.set(3, idl::Feature::REDIRECTS);
-    list.set(4, idl::Feature::REDIRECTS);
+    list.set(3, idl::Feature::TEST);
+    list.set(4, idl::Feature::TEST);
   }));
   REQUIRE(received);
-  CHECK(received->features == feature_set{feature::redirects});
+  CHECK(received->features == feature_set{feature::test});
 }
 
 TEST_CASE("only the version is decoded from a handshake frame of another protocol version") {
@@ -159,14 +159,12 @@ TEST_CASE("both sides negotiate the same features") {
   auto caller = valid_hello();
   auto local = valid_hello();
   local.name = "cart-2";
-  caller.features = {feature::load_queries, feature::sync_pings};
-  local.features = {feature::load_queries, feature::redirects};
-  const auto server_features = negotiate(caller, local);
-  const auto client_features = negotiate(make_welcome(local), caller);
-  REQUIRE(server_features);
-  REQUIRE(client_features);
-  CHECK(*server_features == *client_features);
-  CHECK(*server_features == feature_set{feature::load_queries});
+  feature_set expected;
+  SUBCASE("both sides have the feature") { expected = {feature::test}; }
+  SUBCASE("the client lacks the feature") { caller.features = {}; }
+  SUBCASE("the server lacks the feature") { local.features = {}; }
+  CHECK(negotiate(caller, local).value() == expected);
+  CHECK(negotiate(make_welcome(local), caller).value() == expected);
 }
 
 TEST_CASE("a version mismatch is rejected with both versions and the node to upgrade") {
@@ -178,18 +176,18 @@ TEST_CASE("a version mismatch is rejected with both versions and the node to upg
   REQUIRE_FALSE(newer);
   CHECK(newer.error().code == code::failed_precondition);
   CHECK(newer.error().message ==
-        "node cart-2 uses protocol version 2, but the calling node uses version 3; upgrade node cart-2 to "
+        "node cart-2 uses protocol version 1, but the calling node uses version 2; upgrade node cart-2 to "
         "the release of the calling node");
-  caller.version = 1;
+  caller.version = protocol_version - 1;
   CHECK(message_contains(
       negotiate(caller, local).error(),
-      "the calling node uses version 1; upgrade the calling node to the release of node cart-2"));
+      "the calling node uses version 0; upgrade the calling node to the release of node cart-2"));
   local.version = protocol_version + 1;
   const auto response = negotiate(make_welcome(local), valid_hello());
   REQUIRE_FALSE(response);
   CHECK(response.error().code == code::failed_precondition);
   CHECK(response.error().message ==
-        "the remote node uses protocol version 3, but node cart-1 uses version 2; upgrade node cart-1 to the "
+        "the remote node uses protocol version 2, but node cart-1 uses version 1; upgrade node cart-1 to the "
         "release of the remote node");
 }
 

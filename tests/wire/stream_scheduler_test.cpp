@@ -33,7 +33,7 @@ std::vector<std::byte> make_numbered_item(std::uint64_t stream, std::uint64_t nu
 /// Decodes `bytes` and returns the item numbers of each stream, in order of arrival.
 std::map<std::uint64_t, std::vector<std::uint64_t>> decode_items(const std::vector<std::byte>& bytes) {
   wire::frame_splitter splitter({});
-  splitter.complete_handshake(wire::feature_set::all());
+  splitter.complete_handshake();
   std::vector<wire::frame> frames;
   for (std::size_t offset = 0; offset < bytes.size();) {
     const auto buffer = splitter.read_buffer();

@@ -59,8 +59,7 @@ TEST_CASE("a reply indicates whether it opens a stream and carries the initial c
     const auto message = round_trip(reply.message());
     const auto decoded = wire::read_reply(*message);
     CHECK(decoded->opens_stream == opens);
-    // A reply that sets no flow-control credit, such as one from an older release, implies the default window
-    // size.
+    // A reply that sets no flow-control credit implies the default window size.
     CHECK(decoded->stream_credit == (opens ? 1000 : streaming::stream_window::default_initial_size));
   }
 }

@@ -141,8 +141,6 @@ void sync_streams::read_welcome(outbound_stream& stream, const wire::message& re
   if (stream.ping_target.node) {
     if (welcome->from != stream.ping_target)
       return stream.connection->close("a different process is listening at this address");
-    if (!negotiated->has(wire::feature::sync_pings))
-      return stream.connection->close("the peer does not support TCP fallback pings");
     (void)send(stream, delegate_.make_ping(stream.ping_target));
     return;
   }
@@ -168,12 +166,7 @@ result<membership::sync_message> sync_streams::decode_message(
     std::vector<std::byte>& final_message) {
   const auto plaintext = encryption_.decrypt(encryption, bytes, final_message);
   if (!plaintext) return plaintext.error();
-  auto message = membership::decode_sync(*plaintext, cluster_hash_);
-  const bool is_ping_message = message && (message->kind == membership::sync_kind::ping ||
-                                           message->kind == membership::sync_kind::pong);
-  if (is_ping_message && !shared_.features.has(wire::feature::sync_pings))
-    return error{code::unimplemented, "this node does not support TCP fallback pings"};
-  return message;
+  return membership::decode_sync(*plaintext, cluster_hash_);
 }
 
 void sync_streams::handle_message(outbound_stream& stream, std::span<const std::byte> bytes) {

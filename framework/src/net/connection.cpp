@@ -147,8 +147,8 @@ connection::send_result connection::send(capnp::MessageBuilder& message, when_fu
   return send_result::queued;
 }
 
-bool connection::needs_chunking(std::size_t words) const {
-  return peer_accepts_chunks_ && wire::header_bytes + words * sizeof(capnp::word) > wire::max_unchunked_bytes;
+bool connection::needs_chunking(std::size_t words) {
+  return wire::header_bytes + words * sizeof(capnp::word) > wire::max_unchunked_bytes;
 }
 
 connection::send_result connection::send_chunked(capnp::MessageBuilder& message,
@@ -177,11 +177,6 @@ connection::send_result connection::send_stream_frames(std::uint64_t stream, std
 void connection::drop_stream(std::uint64_t stream) {
   streams_.drop(stream, output_);
   schedule_deferred_io();
-}
-
-void connection::complete_handshake(wire::feature_set features) {
-  splitter_.complete_handshake(features);
-  peer_accepts_chunks_ = features.has(wire::feature::chunks);
 }
 
 void connection::flush() {

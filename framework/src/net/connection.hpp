@@ -18,7 +18,6 @@
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/net/connection_limits.hpp>
-#include <troupe/wire/features.hpp>
 #include <troupe/wire/frame.hpp>
 
 #include "net/event_loop.hpp"
@@ -70,9 +69,8 @@ class connection final : public watched_fd {
   /// congested, `when_full::reject` returns `full` and `when_full::append` queues the message anyway. Use
   /// `append` for messages that must be delivered and whose number is already limited, such as responses.
   send_result send(capnp::MessageBuilder& message, when_full policy);
-  /// Returns true if a message of this size (see `wire::message_words`) should be sent with `send_chunked`,
-  /// because it is large and the peer supports chunks.
-  bool needs_chunking(std::size_t words) const;
+  /// Returns true if a message of this size (see `wire::message_words`) should be sent with `send_chunked`.
+  static bool needs_chunking(std::size_t words);
   /// Queues a large message to be sent in chunks, without copying it. `keepalive` must keep the message alive
   /// until it has been sent; see `wire::chunk_writer::add`. Never returns `full`.
   send_result send_chunked(capnp::MessageBuilder& message, std::shared_ptr<const void> keepalive,
@@ -101,9 +99,9 @@ class connection final : public watched_fd {
   /// Returns the identity in the peer's certificate, or null if the peer has no certificate.
   const principal* peer_identity() const { return transport_->peer_identity(); }
   std::int64_t auth_expiry() const { return transport_->auth_expiry(); }
-  /// Applies the negotiated protocol features. Call it once the two nodes have exchanged their hello
+  /// Starts to accept chunks and large frames. Call it once the two nodes have exchanged their hello
   /// messages. Until then, an accepted connection rejects frames that are too large to be a hello.
-  void complete_handshake(wire::feature_set features);
+  void complete_handshake() { splitter_.complete_handshake(); }
   bool is_handshake_pending() const { return splitter_.is_handshake_pending(); }
 
   /// Stops reading from the socket. The kernel's buffer then fills up, which applies backpressure to the
@@ -189,7 +187,6 @@ class connection final : public watched_fd {
   bool had_framing_error_ = false;
   wire::frame_splitter splitter_;
   std::vector<wire::frame> frames_;
-  bool peer_accepts_chunks_ = false;
   wire::chunk_writer large_messages_;
   wire::stream_scheduler streams_;
   chunk_schedule schedule_;

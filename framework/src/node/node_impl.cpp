@@ -171,7 +171,6 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
       .make_transport = [this](int fd, net::side role,
                                const endpoint& peer) { return tls_->current().connect(fd, role, peer); },
       .keepalive = options.keepalive,
-      .features = options.features,
       .is_encrypted = (!keys->empty() || *credentials) && options.trust.tls != net::tls_mode::permissive,
       .certificate_principal = certified,
       .trace_sample_ratio = options.tracing.sample_ratio,

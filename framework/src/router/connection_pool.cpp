@@ -86,7 +86,7 @@ void connection_pool::dial(node_id node, time_point now) {
   if (found == peers_.end()) return listener_.on_connection_down(node, "the node's address is unknown", now);
   auto& remote = found->second;
   if (remote.connection) {
-    if (remote.is_established) listener_.on_connection_up(node, remote.features, now);
+    if (remote.is_established) listener_.on_connection_up(node, now);
     return;
   }
   auto dialed = context_.connector_for(loop_).dial(remote.address, *this);
@@ -220,8 +220,7 @@ result<void> connection_pool::read_frame(peer& remote, wire::frame frame, time_p
     return listener_.on_stream_message(remote.id, std::move(*opened));
   if (kind == wire::frame_kind::pong) return {};  // already counted as keepalive activity
   if (!remote.is_established) return complete_handshake(remote, message, now), result<void>{};
-  if (kind == wire::frame_kind::load_response && remote.features.has(wire::feature::load_queries))
-    return read_load_response(remote, message, now);
+  if (kind == wire::frame_kind::load_response) return read_load_response(remote, message, now);
   if (kind == wire::frame_kind::go_away) return read_go_away(remote, message, now);
   return error{code::invalid_argument,
                "the peer sent a frame that only the client side of a connection may send"};
@@ -248,14 +247,14 @@ void connection_pool::complete_handshake(peer& remote, const wire::message& mess
   remote.instance = welcome.from;
   remote.features = features;
   remote.max_message_size = welcome.max_message_size;
-  remote.connection->complete_handshake(features);
+  remote.connection->complete_handshake();
   remote.dial_deadline = never;
   remote.renewal = router::link_renewal(context_.connection_limits.max_connection_age,
                                         remaining_validity(*remote.connection), now);
   context_.log->debug("connected to {} at {} with features {}", welcome.name, to_string(remote.address),
                       to_string(features));
   remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
-  listener_.on_connection_up(remote.id, remote.features, now);
+  listener_.on_connection_up(remote.id, now);
 }
 
 result<void> connection_pool::read_load_response(const peer& remote, const wire::message& message,
@@ -313,7 +312,7 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
   if (!remote.renewal.is_too_old(now) &&
       remote.replacement->auth_expiry() <= remote.connection->auth_expiry())
     return remote.replacement->close("the certificate has not been renewed yet"), result<void>{};
-  remote.replacement->complete_handshake(remote.features);
+  remote.replacement->complete_handshake();
   std::set<attempt_id> attempts;
   for (const auto attempt : attempt_owner_.attempts_on(remote.id))
     if (connection_for(remote.id, attempt) == remote.connection.get()) attempts.insert(attempt);

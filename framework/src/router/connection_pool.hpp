@@ -24,7 +24,6 @@
 #include <troupe/base/time.hpp>
 #include <troupe/detail/wire/message.hpp>
 #include <troupe/net/keepalive.hpp>
-#include <troupe/wire/features.hpp>
 
 #include "net/connection.hpp"
 #include "router/core/connection_renewal.hpp"
@@ -32,6 +31,7 @@
 #include "runtime/connection_stats.hpp"
 #include "runtime/node_context.hpp"
 #include "wire/control_frames.hpp"
+#include "wire/features.hpp"
 #include "wire/hello.hpp"
 
 namespace troupe::router {
@@ -45,7 +45,7 @@ class connection_pool final : public net::connection::owner {
     virtual ~listener() = default;
     virtual void on_node_change(const router::node_view& view, time_point now) = 0;
     /// The handshake has completed, and the connection is ready for requests.
-    virtual void on_connection_up(node_id node, wire::feature_set features, time_point now) = 0;
+    virtual void on_connection_up(node_id node, time_point now) = 0;
     /// The connection was closed or could not be established. `reason` is human-readable.
     virtual void on_connection_down(node_id node, const std::string& reason, time_point now) = 0;
     virtual void on_congestion(node_id node, congestion state, time_point now) = 0;
@@ -111,7 +111,7 @@ class connection_pool final : public net::connection::owner {
   struct established_connection {
     net::connection* connection;
     wire::feature_set features;      // negotiated in the handshake
-    std::uint64_t max_message_size;  // the peer's limit in bytes, or 0 if it is unknown
+    std::uint64_t max_message_size;  // the peer's limit in bytes
   };
   /// Returns the current connection to `node`, or nullopt if its handshake has not completed.
   std::optional<established_connection> find(node_id node);

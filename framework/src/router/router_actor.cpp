@@ -37,17 +37,6 @@ bool needs_deduplication(const outgoing_call& call) {
          call.traits.idempotency != rpc::idempotency::read_only;
 }
 
-/// Returns why a node with `features` must not receive `call`, or null if it may.
-const char* describe_missing_feature(outgoing_call& call, wire::feature_set features) {
-  if (!features.has(wire::feature::impersonation) && call.envelope().is_forwarded())
-    return "the node's version cannot authorize calls forwarded by a gateway; upgrade the node";
-  if (!features.has(wire::feature::end_users) && call.envelope().has_user())
-    return "the node's version does not support end users; upgrade the node";
-  if (!features.has(wire::feature::exactly_once) && call.traits.idempotency == rpc::idempotency::exactly_once)
-    return "the node's version cannot recognize retries of calls to virtual actors; upgrade the node";
-  return nullptr;
-}
-
 }  // namespace
 
 // --- Setup and new calls ---------------------------------------------------------------------------
@@ -239,7 +228,7 @@ void router_actor::perform(router::send_attempt command, time_point now) {
   if (!owned_call) return;
   auto& call = *owned_call;
   if (command.to == node_context_.self.node()) {
-    stamp_request(call, command, node_context_.features, now);
+    stamp_request(call, command, now);
     auto frame = wire::copy_to_frame(call.envelope().message());
     if (!local_requests_ || !local_requests_->put(frame))
       core_.on_send_failed(command.attempt, "this node is stopping", now, actions_);
@@ -247,18 +236,16 @@ void router_actor::perform(router::send_attempt command, time_point now) {
   }
   const auto target = connections_.assign(command.to, command.attempt);
   if (!target) return core_.on_send_failed(command.attempt, "not connected", now, actions_);
-  if (const auto* const reason = describe_missing_feature(call, target->features))
-    return core_.on_send_failed(command.attempt, reason, now, actions_);
-  stamp_request(call, command, target->features, now);
+  stamp_request(call, command, now);
   auto& message = call.envelope().message();
   const auto words = wire::message_words(message);
-  if (const auto limit = target->max_message_size; limit != 0 && words * sizeof(capnp::word) > limit)
+  if (const auto limit = target->max_message_size; words * sizeof(capnp::word) > limit)
     return core_.on_request_too_large(
         command.attempt,
         "the request size is " + wire::describe_oversize(words, {.max_message_size = limit}) + " of node " +
             connections_.label_of(command.to).name + "; send less data, or raise the limit on that node",
         now, actions_);
-  switch (target->connection->needs_chunking(words)
+  switch (net::connection::needs_chunking(words)
               ? target->connection->send_chunked(message, owned_call, command.attempt.value)
               : target->connection->send(message, net::connection::when_full::reject)) {
     case net::connection::send_result::queued:
@@ -271,14 +258,14 @@ void router_actor::perform(router::send_attempt command, time_point now) {
 }
 
 void router_actor::stamp_request(outgoing_call& call, const router::send_attempt& command,
-                                 wire::feature_set features, time_point now) const {
+                                 time_point now) const {
   call.trace.span = rpc::span_of(command.attempt, node_context_.self);
   call.envelope().stamp(
       {.attempt = command.attempt,
        .call = command.call,
        .number = command.number,
        .criticality = call.traits.criticality_or_normal(),
-       .redirect_threshold = features.has(wire::feature::redirects) ? command.redirect_threshold : 0,
+       .redirect_threshold = command.redirect_threshold,
        .remaining = command.remaining,
        .stream_credit =
            call.response_stream ? call.response_stream->initial_credit(channel_->open_stream_count) : 0,

@@ -17,7 +17,6 @@
 #include <troupe/base/hash.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
 #include <troupe/detail/wire/message.hpp>
-#include <troupe/wire/features.hpp>
 
 #include "net/timer.hpp"
 #include "router/channel_impl.hpp"
@@ -103,7 +102,7 @@ class router_actor final : public runtime::pinned_actor,
  private:
   // Called by the connection pool (router_events.cpp).
   void on_node_change(const router::node_view& view, time_point now) override;
-  void on_connection_up(node_id node, wire::feature_set features, time_point now) override;
+  void on_connection_up(node_id node, time_point now) override;
   void on_connection_down(node_id node, const std::string& reason, time_point now) override;
   void on_congestion(node_id node, net::connection::owner::congestion state, time_point now) override;
   void on_activity(node_id node, time_point now) override { core_.on_frame_received(node, now); }
@@ -133,8 +132,7 @@ class router_actor final : public runtime::pinned_actor,
   void run_actions();
   // Actions are passed by value, because performing one can append to `actions_` and invalidate references.
   void perform(router::send_attempt command, time_point now);
-  void stamp_request(outgoing_call& call, const router::send_attempt& command, wire::feature_set features,
-                     time_point now) const;
+  void stamp_request(outgoing_call& call, const router::send_attempt& command, time_point now) const;
   void perform(router::cancel_attempt command);
   void perform(router::probe command);
   /// Sends a small frame on the connection that carries `attempt`. Drops the frame if there is no connection.

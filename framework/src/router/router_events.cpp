@@ -64,10 +64,8 @@ void router_actor::when_stream_is_open(attempt_id attempt, node_id node, time_po
   delayed_callbacks_.add({now + open_streams::check_interval, nullptr, check_again});
 }
 
-void router_actor::on_connection_up(node_id node, wire::feature_set features, time_point now) {
-  const bool supports_probes = features.has(wire::feature::load_queries);
-  core_.on_link_up(node, now, actions_,
-                   supports_probes ? router::probe_support::supported : router::probe_support::unsupported);
+void router_actor::on_connection_up(node_id node, time_point now) {
+  core_.on_link_up(node, now, actions_);
   run_actions();
 }
 

@@ -55,10 +55,9 @@ struct node_context {
   /// Creates the transport of each connection. It runs on the connection's event loop.
   net::connector::transport_factory make_transport = net::connector::make_tcp_transport;
   net::keepalive_options keepalive;
-  wire::feature_set features = wire::feature_set::all();  // the protocol features that this node supports
-  bool is_encrypted = false;                              // peers must present a cluster key or a certificate
-  std::optional<principal> certificate_principal;         // set if this node has a certificate
-  double trace_sample_ratio = 0;                          // the option `tracing.sample_ratio`
+  bool is_encrypted = false;                       // peers must present a cluster key or a certificate
+  std::optional<principal> certificate_principal;  // set if this node has a certificate
+  double trace_sample_ratio = 0;                   // the option `tracing.sample_ratio`
 
   net::connector connector_for(net::event_loop& loop) const {
     return {loop, connection_limits, make_transport};
@@ -68,9 +67,7 @@ struct node_context {
     return mix(self.node().value ^ self.epoch().value ^ (std::uint64_t{loop.index()} << 56));
   }
   /// Returns the message with which this node starts a handshake.
-  wire::hello make_hello() const {
-    return {.cluster = cluster, .from = self, .name = name, .features = features};
-  }
+  wire::hello make_hello() const { return {.cluster = cluster, .from = self, .name = name}; }
 };
 
 using counters = troupe::event_counts;

@@ -12,11 +12,11 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/detail/server/result_stream.hpp>
 #include <troupe/detail/wire/stream.hpp>
-#include <troupe/wire/features.hpp>
 
 #include "net/connection.hpp"
 #include "server/incoming_request.hpp"
 #include "server/request_list.hpp"
+#include "wire/features.hpp"
 
 namespace troupe::server {
 

@@ -110,6 +110,7 @@ void incoming_request::reject(const admission::rejection& rejected) {
   rejection_ = std::make_unique<admission::rejection>(rejected);
   if (rejected.reason == admission::reject_reason::rate_limit) {
     reply_.fail({.code = admission::code_of(rejected.reason),
+                 .status = wire::execution_status::rejected,
                  .advice = rpc::retry_advice::do_not_retry,
                  .message = admission::describe(rejected),
                  .retry_after = rejected.retry_after});

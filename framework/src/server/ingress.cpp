@@ -69,7 +69,7 @@ ingress::ingress(const runtime::node_context& shared, net::event_loop& loop, con
                   shared.certificate_principal ? &*shared.certificate_principal : nullptr, true);
   local_sender.peer.is_local = true;
   local_session_.caller = std::make_shared<const sender>(std::move(local_sender));
-  local_session_.features = shared.features;
+  local_session_.features = wire::feature_set::all();
 }
 
 // --- Connection lifecycle ------------------------------------------------------------------------------
@@ -289,7 +289,7 @@ result<void> ingress::read_hello(connection_id id, inbound_connection& peer, con
   caller.address = peer.address;
   peer.session.caller = std::make_shared<const sender>(std::move(caller));
   peer.session.features = *features;
-  connection.complete_handshake(*features);
+  connection.complete_handshake();
   connection.peer_name = hello->name;
   shared_.log->debug("accepted connection {} from {} at {} with features: {}", id, hello->name,
                      to_string(peer.address), to_string(*features));
@@ -328,9 +328,6 @@ void ingress::dispatch_request(std::unique_ptr<incoming_request> request, client
 // is not reading has no use for it.
 result<void> ingress::read_load_query(inbound_connection& peer, const wire::message& message,
                                       time_point now) {
-  if (!peer.session.features.has(wire::feature::load_queries))
-    return error{code::invalid_argument,
-                 "received a load query on a connection that did not negotiate the load_queries feature"};
   const auto query = wire::read_load_query(message);
   if (!query) return query.error();
   ++counters_.load_queries;

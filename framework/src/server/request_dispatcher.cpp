@@ -123,7 +123,6 @@ admission::admission_decision request_dispatcher::decide_admission(const incomin
                                                                    hosted_service& service) {
   auto arriving = request.as_arriving();
   arriving.bytes_on_other_loops = request_bytes_.of_other_loops();
-  if (!session.features.has(wire::feature::redirects)) arriving.redirect_threshold = 0;
   std::string limited_caller;
   const auto guard = service.lock();
   if (service.admission.has_rate_limit()) {
@@ -305,7 +304,7 @@ void request_dispatcher::send(std::unique_ptr<incoming_request> request,
   auto& envelope = request->reply().message();
   const auto words = wire::message_words(envelope);
   const bool is_oversized = words > shared_.connection_limits.frames.max_message_words();
-  const bool is_chunked = session.connection != nullptr && session.connection->needs_chunking(words);
+  const bool is_chunked = session.connection != nullptr && net::connection::needs_chunking(words);
   if (is_oversized || request->is_response_over_budget() || (!is_chunked && !may_copy(*request, words))) {
     const auto cause = is_oversized ? oversize_error("the response size is", words)
                                     : unread_responses_error(*request->budget());

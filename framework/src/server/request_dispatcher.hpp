@@ -160,8 +160,7 @@ class request_dispatcher {
   void send_head(const stream_part& part, const client_session& session) const;
   /// Returns the error that prevents the stream of `request` from opening, or nothing if it can open.
   /// `head_bytes` is the size of the initial response that precedes the stream's items.
-  std::optional<error> check_stream(incoming_request& request, const client_session& session,
-                                    std::size_t head_bytes) const;
+  std::optional<error> check_stream(incoming_request& request, std::size_t head_bytes) const;
   void end_stream(std::unique_ptr<incoming_request> request);
   void send_end(const incoming_request& request, const std::optional<wire::failure>& failure,
                 client_session& session) const;

@@ -61,7 +61,7 @@ void request_dispatcher::open_stream(const stream_part& part) {
   // closes.
   orphaned_streams_ += session->detach_stream(request.attempt(), orphans_);
   session->streams.emplace(request.attempt().value, client_session::open_stream{&request, part.opened});
-  const auto failure = check_stream(request, *session, head_charge.bytes());
+  const auto failure = check_stream(request, head_charge.bytes());
   // The stream's initial response stays in memory until the stream ends, so keep counting it against the
   // caller's memory budget.
   request.dispatch.charge.set(request.dispatch.charge.bytes() + head_charge.bytes());
@@ -85,11 +85,7 @@ void request_dispatcher::send_head(const stream_part& part, const client_session
 }
 
 std::optional<error> request_dispatcher::check_stream(incoming_request& request,
-                                                      const client_session& session,
                                                       std::size_t head_bytes) const {
-  if (!session.features.has(wire::feature::streams))
-    return error{code::unimplemented,
-                 "the caller runs a Troupe release that does not support streams; upgrade the caller"};
   if (usage_.streams > max_streams_)
     return error{code::resource_exhausted, "node " + shared_.name + " has reached its limit of " +
                                                std::to_string(max_streams_) +

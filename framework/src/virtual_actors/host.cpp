@@ -50,8 +50,8 @@ void add_idempotency_key(call_identity& identity, const context& ctx, std::uint6
   identity.keep_until = std::max(identity.keep_until, keep_until);
 }
 
-/// Returns the identity of the call that the request of `ctx` is an attempt of. Returns nothing for a caller
-/// of an older release, which retries only methods that are declared as safe to repeat.
+/// Returns the identity of the call that the request of `ctx` is an attempt of. Returns nothing if the
+/// request has none, for example because the caller's version of the schema declares the method as read-only.
 std::optional<call_identity> identify_call(const context& ctx, const runtime_context& runtime) {
   const auto& request = internal::context_access::request(ctx);
   const auto fields = wire::read_deduplication(request.message());

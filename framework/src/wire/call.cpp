@@ -17,8 +17,7 @@ namespace {
 constexpr std::uint64_t max_remaining_micros = to_micros(max_timeout);
 constexpr std::uint64_t max_chain_age_micros = ~std::uint32_t{0};
 
-/// Decodes a stream's initial flow-control credit. A value of 0 means the default window size. Older releases
-/// always send 0.
+/// Decodes a stream's initial flow-control credit. A value of 0 means the default window size.
 std::uint32_t credit_or_default(std::uint32_t wire_credit) {
   return wire_credit != 0 ? wire_credit : streaming::stream_window::default_initial_size;
 }
@@ -76,7 +75,6 @@ failure read(idl::Failure::Reader reader) {
   const auto retry_after_micros = std::min(reader.getRetryAfterMicros(), to_micros(max_timeout));
   return {.code = status_code == code::ok ? code::unknown : status_code,
           .status = reader.getAbandoned()    ? execution_status::abandoned
-                    : retry_after_micros > 0 ? execution_status::rejected
                     : reader.getExecuted()   ? execution_status::executed
                     : reader.getRedirected() ? execution_status::redirected
                                              : execution_status::rejected,
@@ -246,7 +244,7 @@ void reply_envelope::fail(const failure& cause) {
   auto builder = reply_.initFailure();
   builder.setCode(static_cast<std::uint16_t>(cause.code));
   builder.setExecuted(cause.status == execution_status::executed ||
-                      cause.status == execution_status::abandoned || cause.retry_after > duration::zero());
+                      cause.status == execution_status::abandoned);
   builder.setRetryAfterMicros(
       static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::microseconds>(cause.retry_after).count()));
   builder.setAbandoned(cause.status == execution_status::abandoned);

@@ -32,7 +32,7 @@ struct pong {
 struct go_away {
   std::string_view reason;  // Truncated to 1,024 bytes when read.
 };
-/// Requests a load report. Requires `feature::load_queries`.
+/// Requests a load report.
 struct load_query {
   std::string_view service;
 };

@@ -1,25 +1,11 @@
-#include <troupe/wire/features.hpp>
+#include "wire/features.hpp"
 
 namespace troupe::wire {
 
 std::string_view to_string(feature value) {
   switch (value) {
-    case feature::load_queries:
-      return "load_queries";
-    case feature::redirects:
-      return "redirects";
-    case feature::sync_pings:
-      return "sync_pings";
-    case feature::chunks:
-      return "chunks";
-    case feature::streams:
-      return "streams";
-    case feature::impersonation:
-      return "impersonation";
-    case feature::end_users:
-      return "end_users";
-    case feature::exactly_once:
-      return "exactly_once";
+    case feature::test:
+      return "test";
   }
   return "?";
 }

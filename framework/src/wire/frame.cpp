@@ -91,9 +91,9 @@ frame_splitter::frame_splitter(const frame_limits& limits, sender initial_state)
     : limits_(limits), sender_state_(initial_state) {}
 frame_splitter::~frame_splitter() = default;
 
-void frame_splitter::complete_handshake(feature_set features) {
+void frame_splitter::complete_handshake() {
   sender_state_ = sender::established;
-  if (features.has(feature::chunks)) chunks_ = std::make_unique<chunk_reader>(limits_);
+  chunks_ = std::make_unique<chunk_reader>(limits_);
 }
 
 std::span<std::byte> frame_splitter::read_buffer() {

@@ -15,16 +15,7 @@ namespace troupe::wire {
 namespace {
 
 static_assert(protocol_version == idl::PROTOCOL_VERSION);
-static_assert(static_cast<std::uint16_t>(feature::load_queries) ==
-              static_cast<std::uint16_t>(idl::Feature::LOAD_QUERIES));
-static_assert(static_cast<std::uint16_t>(feature::redirects) ==
-              static_cast<std::uint16_t>(idl::Feature::REDIRECTS));
-static_assert(static_cast<std::uint16_t>(feature::sync_pings) ==
-              static_cast<std::uint16_t>(idl::Feature::SYNC_PINGS));
-static_assert(static_cast<std::uint16_t>(feature::chunks) ==
-              static_cast<std::uint16_t>(idl::Feature::CHUNKS));
-static_assert(static_cast<std::uint16_t>(feature::streams) ==
-              static_cast<std::uint16_t>(idl::Feature::STREAMS));
+static_assert(static_cast<std::uint16_t>(feature::test) == static_cast<std::uint16_t>(idl::Feature::TEST));
 
 void write(idl::Identity::Builder builder, const identity& id) {
   builder.setNode(id.node.value);
@@ -45,7 +36,6 @@ void write_features(Struct builder, feature_set features) {
 
 template <class Struct>
 feature_set read_features(Struct reader) {
-  if (!reader.hasFeatures()) return feature_set::baseline();
   feature_set features;
   for (const auto wire_feature : reader.getFeatures()) {
     const auto number = static_cast<std::uint16_t>(wire_feature);

@@ -19,13 +19,15 @@
 #include <troupe/base/principal.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/detail/wire/message.hpp>
-#include <troupe/wire/features.hpp>
+#include <troupe/wire/frame.hpp>
+
+#include "wire/features.hpp"
 
 namespace troupe::wire {
 
 /// The version of the wire protocol, which must be the same on both sides of a connection. Increase it only
 /// for changes that cannot be negotiated as a feature.
-inline constexpr std::uint16_t protocol_version = 2;
+inline constexpr std::uint16_t protocol_version = 1;
 /// An upper bound on the size of a valid hello.
 inline constexpr std::size_t max_hello_bytes = 4096;
 
@@ -42,8 +44,8 @@ struct welcome {
   identity from;
   std::string name;
   feature_set features = feature_set::all();
-  std::string cluster;                 // Empty if the peer is an older release.
-  std::uint64_t max_message_size = 0;  // The server's limit in bytes, or 0 if the peer is an older release.
+  std::string cluster;
+  std::uint64_t max_message_size = frame_limits{}.max_message_size;  // The server's limit in bytes.
 };
 
 struct rejection {

@@ -50,8 +50,6 @@ frame_kind message::kind() const {
       return frame_kind::pong;
     case idl::Frame::GO_AWAY:
       return frame_kind::go_away;
-    case idl::Frame::UNUSED9:
-      return frame_kind::unknown;
     case idl::Frame::LOAD_QUERY:
       return frame_kind::load_query;
     case idl::Frame::LOAD_RESPONSE:

@@ -94,29 +94,18 @@ TEST_CASE(
     CHECK((sent_probe.to == node_number(5) || sent_probe.to == node_number(6)));
 }
 
-TEST_CASE(
-    "a node without probe support is neither probed nor excluded and is probed once it reconnects with "
-    "support") {
+TEST_CASE("the local node is neither probed nor excluded") {
   router_fixture fixture;
   fixture.connect_nodes(2);
-  fixture.add_node(3);
-  fixture.core.on_link_up(node_number(3), fixture.now, fixture.out, probe_support::unsupported);
-  const auto count_probes_to_node_3 = [&] {
-    fixture.out.clear();
-    for (int i = 0; i < 400; ++i) {
-      make_calls(fixture, 1);
-      for (const int n : {1, 2}) fixture.report_load(n, idle_load);
-    }
-    const auto sent_probes = fixture.all<probe>();
-    return std::count_if(sent_probes.begin(), sent_probes.end(),
-                         [](const probe& sent_probe) { return sent_probe.to == node_number(3); });
-  };
-  CHECK(count_probes_to_node_3() == 0);
+  fixture.add_node(0);
+  for (int i = 0; i < 400; ++i) {
+    make_calls(fixture, 1);
+    for (const int n : {1, 2}) fixture.report_load(n, idle_load);
+  }
+  CHECK_FALSE(fixture.all<probe>().empty());
+  for (const probe& sent_probe : fixture.all<probe>()) CHECK(sent_probe.to != node_number(0));
   for (const auto& candidate : fixture.core.explain(fixture.echo, fixture.now).candidates)
     CHECK(candidate.exclusion_reason.empty());
-  fixture.link_down(3);
-  fixture.link_up(3);
-  CHECK(count_probes_to_node_3() > 0);
 }
 
 TEST_CASE("a probe response affects the next pick") {

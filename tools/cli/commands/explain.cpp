@@ -57,8 +57,8 @@ class method_names {
     } catch (const command_error&) {
     }
   }
-  /// Returns the name of the method that `entry` (an `Explanation` or `MethodTimes`) refers to. Older nodes
-  /// send the method's ordinal without its interface id, so several methods may match; their names are then
+  /// Returns the name of the method that `entry` (an `Explanation` or `MethodTimes`) refers to. A node that
+  /// has never called the service reports no interface id, so several methods may match; their names are then
   /// joined with '|'.
   template <class Entry>
   std::string name_of(Entry entry) const {

@@ -36,7 +36,7 @@ enum class health_flag : std::uint8_t {
   suspected = 16,         // the node is suspected of having failed; adds a score penalty
   degraded = 32,          // packet loss or lagging workers; adds half the penalty of `suspected`
   outside_aperture = 64,  // not among the replicas that this router connects to; for diagnostics
-  no_load_probes = 128,   // does not support load probes, so none are sent; no effect on picks
+  no_load_probes = 128,   // on the caller's own node, so it gets no load probes; no effect on picks
 };
 
 }  // namespace troupe::balancing

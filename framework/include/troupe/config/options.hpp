@@ -29,7 +29,6 @@
 #include <troupe/router/core/options.hpp>
 #include <troupe/server/server_options.hpp>
 #include <troupe/server/service_config.hpp>
-#include <troupe/wire/features.hpp>
 
 namespace caf {
 class actor_system_config;
@@ -141,8 +140,6 @@ struct node_options {
   /// Adjusts the configuration of the node's CAF actor system before it starts, for example to add message
   /// types. Troupe overrides the scheduler and its number of threads. Unused in a simulation.
   std::function<void(caf::actor_system_config&)> configure_caf;
-  /// The optional protocol features that this node supports. Tests restrict them to emulate an older release.
-  wire::feature_set features = wire::feature_set::all();
 
   /// Returns the table of the top-level options, which belong to no section.
   static option_list<node_options> list();

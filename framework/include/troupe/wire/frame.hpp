@@ -20,7 +20,6 @@
 
 #include <troupe/base/option_list.hpp>
 #include <troupe/base/result.hpp>
-#include <troupe/wire/features.hpp>
 
 namespace troupe::wire {
 
@@ -64,9 +63,8 @@ class frame_splitter {
   enum class sender : std::uint8_t { established, handshake_pending };
   explicit frame_splitter(const frame_limits& limits, sender initial_state = sender::established);
   ~frame_splitter();
-  /// Lifts the small frame size limit that applies during the handshake, and enables the negotiated
-  /// `features`.
-  void complete_handshake(feature_set features);
+  /// Lifts the small frame size limit that applies during the handshake, and starts to accept chunks.
+  void complete_handshake();
 
   /// Returns the buffer for the next read. It has at least 4 KiB, except while a chunked message is being
   /// received.
@@ -108,7 +106,7 @@ class frame_splitter {
   std::size_t start_ = 0;                // The offset of the first unconsumed byte.
   std::size_t end_ = 0;                  // The offset after the last received byte.
   std::size_t pending_frame_bytes_ = 0;  // The size of the incomplete frame with its header, or 0 if unknown.
-  std::unique_ptr<chunk_reader> chunks_;  // Null unless `feature::chunks` was negotiated.
+  std::unique_ptr<chunk_reader> chunks_;  // Null until `complete_handshake` is called.
   std::size_t chunk_remaining_ = 0;       // The number of bytes still missing from the current chunk.
   bool is_reading_chunk_ = false;         // True if the last `read_buffer` came from `chunks_`.
   std::string_view error_reply_;

@@ -49,9 +49,6 @@ enum class link_state : std::uint8_t {
   broken,  // waiting to reconnect at `redial_at`
 };
 
-/// Whether a node responds to load probes, which are requests for its current load.
-enum class probe_support : bool { unsupported, supported };
-
 struct node_state {
   identity self;
   std::string name;
@@ -60,8 +57,7 @@ struct node_state {
   link_state link = link_state::idle;
   bool congested = false;
   bool unresponsive = false;
-  /// Whether the node supports load probes, as reported when the connection was established.
-  router::probe_support probe_support = router::probe_support::supported;
+  bool is_local = false;  // the router's own node
   bool suspected = false;
   bool degraded = false;
   bool is_polled = false;  // the dashboard of this router's node polls the node every few seconds

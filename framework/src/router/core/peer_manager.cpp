@@ -26,9 +26,7 @@ peer_manager::update_result peer_manager::on_node_changed(const node_view& view,
     node = &nodes_.add(id);
     if (id == self_) {
       node->link = link_state::up;
-      // The router need not ask its own node for its load, because each of that node's responses carries a
-      // fresh load report.
-      node->probe_support = probe_support::unsupported;
+      node->is_local = true;
     }
     node->self = view.self;
     subsets_.schedule_update(now);
@@ -145,12 +143,11 @@ const node_state::replica* peer_manager::find_replica(node_id id, service_ref se
 
 // --- Connections ------------------------------------------------------------------------------------
 
-bool peer_manager::on_link_up(node_id id, time_point now, probe_support probes) {
+bool peer_manager::on_link_up(node_id id, time_point now) {
   node_state* node = nodes_.find(id);
   if (node == nullptr || node->link == link_state::up) return false;
   dialer_.on_connected(*node, now);
   node->congested = node->unresponsive = false;
-  node->probe_support = probes;
   update_replica_health(*node, services_);
   return true;
 }

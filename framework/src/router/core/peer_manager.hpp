@@ -45,7 +45,7 @@ class peer_manager {
 
   /// Records that the connection to the node is established. Returns false if the node is unknown or was
   /// already connected.
-  bool on_link_up(node_id id, time_point now, probe_support probes = probe_support::supported);
+  bool on_link_up(node_id id, time_point now);
   /// Records that the connection broke or could not be established. Returns true if it had been up, in which
   /// case its in-flight attempts are lost.
   bool on_link_down(node_id id, std::string_view reason, time_point now);

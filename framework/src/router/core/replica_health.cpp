@@ -13,8 +13,9 @@ void update_replica_health(const node_state& node, service_table& services) {
     replicas.set_flag(replica.index, health_flag::suspected, node.suspected);
     replicas.set_flag(replica.index, health_flag::degraded, node.degraded);
     replicas.set_flag(replica.index, health_flag::outside_aperture, replica.is_outside_subset());
-    replicas.set_flag(replica.index, health_flag::no_load_probes,
-                      node.probe_support == probe_support::unsupported);
+    // The router need not ask its own node for its load, because each of that node's responses carries a
+    // fresh load report.
+    replicas.set_flag(replica.index, health_flag::no_load_probes, node.is_local);
     services[replica.service].split.set_congested(replica.index,
                                                   node.congested && node.serves(replica.service));
   }

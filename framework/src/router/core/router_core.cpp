@@ -48,9 +48,9 @@ bool router_core::needs_keepalive(node_id node) const {
   });
 }
 
-void router_core::on_link_up(node_id node, time_point now, actions& out, probe_support probes) {
+void router_core::on_link_up(node_id node, time_point now, actions& out) {
   now = advance_clock(now);
-  if (peers_.on_link_up(node, now, probes)) calls_.restart_parked(node, now, out);
+  if (peers_.on_link_up(node, now)) calls_.restart_parked(node, now, out);
 }
 
 void router_core::on_link_down(node_id node, std::string_view reason, time_point now, actions& out) {

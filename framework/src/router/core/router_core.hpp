@@ -62,10 +62,8 @@ class router_core {
   /// epoch) is ignored, and one about a later run resets the statistics of the node's replicas. The local
   /// node is also reported here if it hosts a service. It is never dialed and always counts as connected.
   void on_node_changed(const node_view& view, time_point now, actions& out);
-  /// Reports an established connection. If `probes` is `unsupported`, the router never sends the node load
-  /// probes (requests for its current load).
-  void on_link_up(node_id node, time_point now, actions& out,
-                  probe_support probes = probe_support::supported);
+  /// Reports an established connection.
+  void on_link_up(node_id node, time_point now, actions& out);
   /// Tells the router that the connection to `node` broke or could not be established. All attempts in flight
   /// to the node count as lost. If the node is still needed, the router reconnects after a backoff.
   void on_link_down(node_id node, std::string_view reason, time_point now, actions& out);

@@ -55,7 +55,7 @@ struct attempt_head {
   std::uint8_t number = 1;
   rpc::criticality criticality = rpc::criticality::normal;
   /// A replica with at least this many requests in flight may return the request unexecuted, so that the
-  /// caller can pick another. 0 disables this, and must be sent if `feature::redirects` was not negotiated.
+  /// caller can pick another. 0 disables this.
   std::uint32_t redirect_threshold = 0;
   /// The time until the deadline. The sender writes at least 1 us, and the receiver caps the value at 24 h.
   duration remaining{0};

@@ -115,7 +115,6 @@ void find_refused_polls(const cluster_history& history, std::vector<problem>& pr
   const auto& cause = history.nodes().at(names.front()).poll_error;
   std::string detail = "The call of troupe.Admin.status failed: " + cause.message + ".";
   if (cause.code == code::permission_denied) detail += " Allow this gateway's node to call that method.";
-  if (cause.code == code::unimplemented) detail += " Upgrade the node to the gateway's version of Troupe.";
   problems.push_back({problem_kind::no_status, severity::warning, "", "",
                       "The dashboard has no data from " + list_names(names), detail});
 }

@@ -14,16 +14,9 @@ namespace troupe::wire {
 
 /// The numeric values are part of the wire format and must not change.
 enum class feature : std::uint16_t {
-  load_queries = 0,   // A caller can request a load report.
-  redirects = 1,      // A busy replica can return a request unexecuted.
-  sync_pings = 2,     // A member can be pinged over a TCP connection for membership state exchange.
-  chunks = 3,         // Large messages can be sent in chunks.
-  streams = 4,        // A reply can open a stream of items.
-  impersonation = 5,  // A gateway can call on behalf of its own caller.
-  end_users = 6,      // A request can carry an end user.
-  exactly_once = 7,   // A virtual actor recognizes the retries of a call.
+  test = 0,  // Has no effect. It lets tests exercise the negotiation.
 };
-inline constexpr std::uint16_t feature_count = 8;
+inline constexpr std::uint16_t feature_count = 1;
 
 std::string_view to_string(feature value);
 
@@ -35,18 +28,10 @@ class feature_set {
     for (const feature value : features) bits_ |= bit(value);
   }
   /// The features that this release supports.
-  static constexpr feature_set all() {
-    return {feature::load_queries, feature::redirects,     feature::sync_pings, feature::chunks,
-            feature::streams,      feature::impersonation, feature::end_users,  feature::exactly_once};
-  }
-  /// The features assumed for a peer that sends no feature list. This set must never change.
-  static constexpr feature_set baseline() {
-    return {feature::load_queries, feature::redirects, feature::sync_pings};
-  }
+  static constexpr feature_set all() { return {feature::test}; }
 
   constexpr bool has(feature value) const { return (bits_ & bit(value)) != 0; }
   constexpr feature_set with(feature value) const { return feature_set(bits_ | bit(value)); }
-  constexpr feature_set without(feature value) const { return feature_set(bits_ & ~bit(value)); }
   friend constexpr feature_set operator&(feature_set a, feature_set b) {
     return feature_set(a.bits_ & b.bits_);
   }
@@ -61,7 +46,7 @@ class feature_set {
   std::uint64_t bits_ = 0;
 };
 
-/// Returns a comma-separated list such as "load_queries, redirects", or "none" for the empty set.
+/// Returns the features' names separated by commas, or "none" for the empty set.
 std::string to_string(feature_set features);
 
 }  // namespace troupe::wire
