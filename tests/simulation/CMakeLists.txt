@@ -11,7 +11,6 @@ troupe_add_test(simulation
 troupe_add_test(simulator
   SOURCES
     baselines_test.cpp
-    graphs_test.cpp
     membership_scenario_test.cpp
     option_names_test.cpp
     published_results_test.cpp
@@ -30,3 +29,12 @@ troupe_add_test(overload
     random_workload.cpp
   LINKS troupe_simulator
   LABEL long OPTIMIZED SECONDS 600)
+
+# Overload control in graphs of services, with real nodes in virtual time.
+troupe_add_test(call_graph
+  SOURCES
+    call_graph.cpp
+    call_graph_test.cpp
+  LINKS troupe_static_testing
+  LABEL long SECONDS 900)
+troupe_add_idl(troupe_test_call_graph call_graph.capnp)

@@ -1,7 +1,5 @@
 // Tests goodput, criticality and fairness under overload, with the real router in front of simulated
 // replicas.
-#include <simulator/graphs/trial.hpp>
-#include <simulator/scenario_files.hpp>
 #include <string>
 
 #include <doctest/doctest.h>
@@ -74,17 +72,4 @@ TEST_CASE("no call fails once the queue of a past overload has been empty for tw
         CHECK(metrics.at("errors_percent@overload") > 75);
         CHECK(metrics.at("failed@after") == 0);
       }
-}
-
-TEST_CASE("goodput in overloaded call graphs is at least 85%") {
-  for (const char* name : {"chain", "social"})
-    for (const double load : {1.5, 3.0, 10.0}) {
-      CAPTURE(std::string(name));
-      CAPTURE(load);
-      auto graph = read_graph_scenario(find_scenarios("graphs", name).value().at(0)).value().at(0);
-      graph.load = load;
-      graph.warm_up = 2s;
-      graph.run_duration = 6s;
-      CHECK(graph_world(graph, *find_graph_policy("troupe").value(), 1).run().goodput >= 0.85);
-    }
 }

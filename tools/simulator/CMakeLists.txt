@@ -1,7 +1,7 @@
 # The simulator runs the production routing, admission and membership logic in virtual time. It is built as a library
 # for the tests and the `troupe` command, and as a standalone program that needs neither CAF nor Cap'n Proto.
 file(GLOB_RECURSE balance_sources CONFIGURE_DEPENDS balance/*.cpp)
-file(GLOB other_sources CONFIGURE_DEPENDS *.cpp graphs/*.cpp membership/*.cpp)
+file(GLOB other_sources CONFIGURE_DEPENDS *.cpp membership/*.cpp)
 list(REMOVE_ITEM other_sources "${CMAKE_CURRENT_SOURCE_DIR}/main.cpp")
 add_library(troupe_simulator STATIC ${balance_sources} ${other_sources})
 # The unity build has two translation units. Names in anonymous namespaces must be unique within each of them.

@@ -11,8 +11,6 @@
 #include "balance/baselines/dynamic_score.hpp"
 #include "balance/comparison.hpp"
 #include "balance/recorded.hpp"
-#include "graphs/random_graph.hpp"
-#include "graphs/trial.hpp"
 #include "membership/modes.hpp"
 #include "membership/trial.hpp"
 #include "scenario_files.hpp"
@@ -164,30 +162,6 @@ void run_membership_command(const sim_args& args) {
     throw std::runtime_error(violation_text);
 }
 
-void run_random_surges(const sim_args& args) {
-  const auto policy_name = args.columns.empty() ? "troupe" : args.columns.front();
-  const auto summary = run_random_graphs(args.first_seed, args.random_runs, args.threads,
-                                         *value_or_throw(find_graph_policy(policy_name)));
-  std::printf("Ran %llu random call graphs, each with a traffic surge. The slowest recovery took %.1f s.\n",
-              static_cast<unsigned long long>(summary.runs), summary.max_recovery_s);
-  if (summary.failures > 0)
-    throw std::runtime_error(
-        std::to_string(summary.failures) +
-        " of the graphs took more than 2 s to recover from the surge; the first has seed " +
-        std::to_string(summary.first_failed_seed));
-}
-
-void run_graphs_command(const sim_args& args) {
-  if (args.random_runs > 0) return run_random_surges(args);
-  graph_trial_options options;
-  options.policies = args.columns;
-  options.threads = args.threads;
-  options.seeds = selected_seeds(args);
-  print_results(value_or_throw(
-                    run_graph_trials(load_scenarios("graphs", args.scenarios, read_graph_scenario), options)),
-                options, args);
-}
-
 void add_common_options(CLI::App* command, const std::shared_ptr<sim_args>& args) {
   command
       ->add_option("--seeds", args->seeds, "number of seeds to run; the results are medians over the seeds")
@@ -206,9 +180,6 @@ void add_common_options(CLI::App* command, const std::shared_ptr<sim_args>& args
   command->add_flag("--table", args->table, "with JSON output, also print the table to stderr");
   command->add_option("-o,--output", args->format, "output format: table or json")
       ->check(CLI::IsMember({"table", "json"}));
-}
-
-void add_chart_option(CLI::App* command, const std::shared_ptr<sim_args>& args) {
   command->add_option("--chart-dir", args->chart_dir, "write SVG charts to this directory")->type_name("DIR");
 }
 
@@ -225,7 +196,6 @@ void add_balance_command(CLI::App& parent, std::function<void()>& action, traffi
       ->allow_extra_args(false)
       ->type_name("NAME");
   add_common_options(command, args);
-  add_chart_option(command, args);
   command->add_flag(
       "--quick", args->quick,
       "run one seed; a scenario that has no timed events also runs for only a fifth of its duration");
@@ -275,7 +245,6 @@ void add_membership_command(CLI::App& parent, std::function<void()>& action) {
       ->check(CLI::IsMember({"troupe", "memberlist", "swim"}))
       ->type_name("NAME");
   add_common_options(command, args);
-  add_chart_option(command, args);
   command->add_flag("--quick", args->quick, "run one seed, and skip clusters of more than 200 nodes");
   command
       ->add_option("--schedules", args->random_runs,
@@ -298,37 +267,11 @@ void add_membership_command(CLI::App& parent, std::function<void()>& action) {
   command->callback([args, action = &action] { *action = [args] { run_membership_command(*args); }; });
 }
 
-void add_graphs_command(CLI::App& parent, std::function<void()>& action) {
-  auto args = std::make_shared<sim_args>();
-  args->seeds = 3;
-  auto* command = parent.add_subcommand("graphs", "Compare overload-control policies on service call graphs");
-  command
-      ->add_option("scenarios", args->scenarios, "scenario names or files (default: all built-in scenarios)")
-      ->type_name("SCENARIO");
-  command->add_option("--policies", args->columns, "run only these policies, such as troupe,rajomon")
-      ->delimiter(',')
-      ->allow_extra_args(false)
-      ->type_name("NAME");
-  add_common_options(command, args);
-  command
-      ->add_option("--random", args->random_runs,
-                   "run this many random call graphs instead of scenarios, starting at --first-seed; each "
-                   "gets a traffic surge and must recover within 2 s after the surge ends")
-      ->check(CLI::Range(1, 100'000'000))
-      ->type_name("COUNT");
-  command->footer(
-      "Examples:\n"
-      "  troupe sim graphs                                 run all scenarios with all policies\n"
-      "  troupe sim graphs custom.toml --policies troupe   run your own call graph with one policy");
-  command->callback([args, action = &action] { *action = [args] { run_graphs_command(*args); }; });
-}
-
 void add_sim_command(CLI::App& parent, std::function<void()>& action, traffic_reader read_traffic) {
   auto* command = parent.add_subcommand("sim", "Simulate clusters in virtual time");
   command->require_subcommand(1);
   add_balance_command(*command, action, read_traffic);
   add_membership_command(*command, action);
-  add_graphs_command(*command, action);
 }
 
 }  // namespace troupe::simulator

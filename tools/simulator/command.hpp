@@ -24,10 +24,7 @@ void add_balance_command(CLI::App& parent, std::function<void()>& action,
 /// to a function that runs it.
 void add_membership_command(CLI::App& parent, std::function<void()>& action);
 
-/// Like `add_balance_command`, but adds the `graphs` subcommand.
-void add_graphs_command(CLI::App& parent, std::function<void()>& action);
-
-/// Adds the `sim` command with the subcommands `balance`, `membership` and `graphs`.
+/// Adds the `sim` command with the subcommands `balance` and `membership`.
 void add_sim_command(CLI::App& parent, std::function<void()>& action, traffic_reader read_traffic = nullptr);
 
 }  // namespace troupe::simulator

@@ -10,7 +10,6 @@ int main(int argc, char** argv) {
   std::function<void()> action;
   troupe::simulator::add_balance_command(app, action);
   troupe::simulator::add_membership_command(app, action);
-  troupe::simulator::add_graphs_command(app, action);
   try {
     app.parse(argc, argv);
     action();

@@ -11,7 +11,7 @@
 namespace troupe::simulator {
 
 /// Returns the scenario file for `name`, which is a path or the name of a built-in scenario. If `name` is
-/// empty, returns all built-in scenarios, sorted by name. `kind` is "balance", "membership" or "graphs".
+/// empty, returns all built-in scenarios, sorted by name. `kind` is "balance" or "membership".
 /// Returns `not_found`, listing the available names, if nothing matches.
 result<std::vector<std::filesystem::path>> find_scenarios(const std::string& kind, const std::string& name);
 

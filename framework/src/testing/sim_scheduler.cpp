@@ -41,7 +41,8 @@ void sim_scheduler::thaw(process& target) {
 void sim_scheduler::schedule_turn(process& target) {
   constexpr std::uint32_t max_turn_nanos = 10'000;
   if (target.turns.empty() || std::exchange(target.is_turn_scheduled, true)) return;
-  schedule_at(now_ + target.turn_delay + duration(target.random.below(max_turn_nanos)),
+  const auto idle_at = std::max(now_, target.busy_until);
+  schedule_at(idle_at + target.turn_delay + duration(target.random.below(max_turn_nanos)),
               [this, &target] { run_turn(target); });
 }
 
@@ -56,6 +57,8 @@ void sim_scheduler::run_turn(process& target) {
     const net::event_loop::scope on_loop(turn.loop);
     std::exchange(turn.job, nullptr)();
   }
+  target.busy_until = now_;
+  now_ -= std::exchange(turn_cpu_time_, 0s);
   schedule_turn(target);
   if (after_turn) after_turn();
 }

@@ -39,6 +39,7 @@ struct process {
 
   std::deque<turn> turns;
   bool is_turn_scheduled = false;
+  time_point busy_until{};  // the end of the latest turn
 };
 
 class sim_scheduler {
@@ -59,6 +60,13 @@ class sim_scheduler {
   /// Queues a job on an event loop of the process `target`.
   void post(process& target, process::turn turn);
   void thaw(process& target);
+  /// Makes the current turn take `amount` longer, like a computation on the process's only core. Other
+  /// processes are not delayed: the clock runs ahead until the turn ends, and is then set back. REQUIRES:
+  /// called from a turn.
+  void consume_cpu(duration amount) {
+    now_ += amount;
+    turn_cpu_time_ += amount;
+  }
   /// The simulated process that is running or being started. Null while the test's own code runs.
   process* current = nullptr;
   /// Called after each job that a simulated process runs.
@@ -79,6 +87,7 @@ class sim_scheduler {
   time_point now_ = start_time;
   std::uint64_t steps_ = 0;
   bool is_in_turn_ = false;
+  duration turn_cpu_time_{0};
   std::multimap<time_point, std::function<void()>> events_;
 };
 
