@@ -14,7 +14,6 @@ troupe_add_test(simulator
     membership_scenario_test.cpp
     option_names_test.cpp
     published_results_test.cpp
-    recorded_test.cpp
     server_test.cpp
     simulator_test.cpp
     invariant_checker_test.cpp

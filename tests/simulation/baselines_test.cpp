@@ -12,10 +12,8 @@
 
 #include <troupe/balancing/policy_kind.hpp>
 
-#include "simulator/balance/baselines/c3.hpp"
 #include "simulator/balance/baselines/peak_ewma.hpp"
 #include "simulator/balance/baselines/prequal.hpp"
-#include "simulator/balance/baselines/weighted_round_robin.hpp"
 
 namespace {
 
@@ -72,16 +70,11 @@ class policy_fixture {
     for (const auto server : servers) balancer->on_server_added(server, now);
   }
 
-  std::optional<server_index> try_choose() {
+  server_index choose() {
     const auto chosen = balancer->choose({0, std::nullopt, servers}, now);
     probes.clear();
     balancer->collect_probe_targets(now, probes);
     return chosen;
-  }
-  server_index choose() {
-    const auto chosen = try_choose();
-    REQUIRE(chosen.has_value());
-    return *chosen;
   }
   void finish_attempt(server_index server, time_point sent_at, call_status status = call_status::success,
                       const rpc::load_report* load = nullptr) const {
@@ -154,12 +147,9 @@ TEST_SUITE("baselines") {
                                                static_cast<server_index>(fixture.servers.size() - 1)};
         const auto candidates =
             i % 3 == 0 ? std::span<const server_index>(fixture.servers) : std::span(subset);
-        if (const auto chosen = fixture.balancer->choose({0, std::nullopt, candidates}, fixture.now)) {
-          CHECK(std::find(candidates.begin(), candidates.end(), *chosen) != candidates.end());
-          in_flight.push_back({*chosen, fixture.now});
-        } else {
-          CHECK(fixture.balancer->held_until() > fixture.now);
-        }
+        const auto chosen = fixture.balancer->choose({0, std::nullopt, candidates}, fixture.now);
+        CHECK(std::find(candidates.begin(), candidates.end(), chosen) != candidates.end());
+        in_flight.push_back({chosen, fixture.now});
         std::vector<server_index> probes;
         fixture.balancer->collect_probe_targets(fixture.now, probes);
         for (const auto server : probes) fixture.report_probe(server, random.below(9), 1ms * random.below(9));
@@ -246,91 +236,6 @@ TEST_SUITE("baselines") {
     fixture.finish_attempt(0, sent_at);
     fixture.now += 3100ms;
     CHECK(fixture.serve(1, {1ms, 1ms})[1] == 1);
-  }
-
-  TEST_CASE("LALB avoids a slow server and a server whose requests stay in flight") {
-    policy_fixture fixture("lalb", 3);
-    fixture.serve(600, {5ms, 5ms, 5ms});
-    fixture.serve(600, {5ms, 5ms, 50ms});  // fills LALB's window of 128 latency samples
-    CHECK(share(fixture.serve(600, {5ms, 5ms, 50ms}), 2) < .1);
-
-    policy_fixture stuck("lalb", 2);
-    stuck.serve(400, {5ms, 5ms});
-    // From now on, server 1 does not respond.
-    std::vector<int> counts(2);
-    for (int i = 0; i < 1000; ++i) {
-      const auto sent_at = stuck.now;
-      const auto chosen = stuck.choose();
-      ++counts[chosen];
-      stuck.now += 5ms;
-      if (chosen == 0) stuck.finish_attempt(0, sent_at);
-    }
-    CHECK(counts[1] < 120);  // server 1's weight falls as its unanswered requests age
-  }
-
-  TEST_CASE("gRPC's weight is QPS over utilization with an error penalty and applies after ten seconds") {
-    CHECK(grpc_weight(100, .5, 0) == doctest::Approx(200));
-    CHECK(grpc_weight(100, .5, .5) == doctest::Approx(100));
-    CHECK(grpc_weight(100, 0, 0) == 0);
-    CHECK(grpc_weight(0, .5, 0) == 0);
-
-    policy_fixture fixture("weighted_round_robin", 2);
-    const auto measure_share = [&](duration period) {
-      std::vector<int> counts(2);
-      for (const auto end = fixture.now + period; fixture.now < end;) {
-        const auto chosen = fixture.choose();
-        ++counts[chosen];
-        const auto sent_at = fixture.now;
-        fixture.now += 10ms;
-        // By Little's law, server 1 has a third of the throughput of server 0 at the same utilization.
-        const auto load = make_load_report(2, chosen == 0 ? 10ms : 30ms, 4);
-        fixture.finish_attempt(chosen, sent_at, call_status::success, &load);
-      }
-      return share(counts, 1);
-    };
-    CHECK(measure_share(9s) == doctest::Approx(.5).epsilon(.02));
-    measure_share(3s);
-    CHECK(measure_share(9s) == doctest::Approx(.25).epsilon(.05));
-  }
-
-  TEST_CASE("C3's score is the network time plus the cubed queue estimate times the service time") {
-    CHECK(c3_score({.queue_length = 2, .service_time = .004, .network_time = .001}, 0, 100) ==
-          doctest::Approx(.001 + 27 * .004));
-    CHECK(c3_score({.queue_length = 2, .service_time = .004, .network_time = .001}, 1, 100) ==
-          doctest::Approx(.001 + 103. * 103 * 103 * .004));
-    // Server 0 wins: it is four times as fast, which outweighs even the cube of its longer queue.
-    policy_fixture fixture("c3_ranking", 2);
-    for (const auto server : {0u, 1u})
-      fixture.balancer->choose({0, std::nullopt, std::span(fixture.servers).subspan(server, 1)}, fixture.now);
-    const auto fast = make_load_report(3 + 1, 1ms), slow = make_load_report(2 + 1, 4ms);
-    fixture.finish_attempt(0, fixture.now - 1ms, call_status::success, &fast);  // score: (1 + 3)^3 * 1 = 64
-    fixture.finish_attempt(1, fixture.now - 4ms, call_status::success, &slow);  // (1 + 2)^3 * 4 = 108
-    CHECK(fixture.choose() == 0);
-  }
-
-  TEST_CASE(
-      "C3's rate limiter delays requests and its rate falls to a fifth and recovers along a cubic curve") {
-    // Right after a rate of 10 is cut, the curve gives 8. It is back at 10 after cbrt(10 * .2 / 4e-6) ms.
-    CHECK(c3_cubic_rate(0ms, 10) == doctest::Approx(8));
-    CHECK(c3_cubic_rate(from_seconds(std::cbrt(5e5) / 1000), 10) == doctest::Approx(10));
-    CHECK(c3_cubic_rate(300ms, 10) > 50);
-
-    policy_fixture fixture("c3", 1);
-    for (int i = 0; i < 10; ++i) REQUIRE(fixture.try_choose());  // empties the token bucket
-    CHECK(!fixture.try_choose());
-    CHECK(fixture.balancer->held_until() - fixture.now <= 2ms + 1us);  // 10 tokens per 20 ms, so one per 2 ms
-    fixture.now = fixture.balancer->held_until();
-    CHECK(fixture.try_choose());
-    // Only one response arrives in the first 20 ms window, fewer than the 10 requests sent, so C3 cuts its
-    // sending rate to 2 per window.
-    fixture.now += 20ms;
-    const auto load = make_load_report(1, 1ms);
-    fixture.finish_attempt(0, fixture.now - 1ms, call_status::success, &load);
-    fixture.now += 20ms;
-    fixture.finish_attempt(0, fixture.now - 1ms, call_status::success, &load);
-    while (fixture.try_choose()) {
-    }
-    CHECK(fixture.balancer->held_until() - fixture.now > 9ms);
   }
 
   TEST_CASE("HCL picks the cold server with the lowest latency or the lowest RIF if all are hot") {

@@ -20,8 +20,8 @@ bool fits_fifo_servers(scenario workload, std::uint64_t seed) {
   // Remove the overload phase that precedes some workloads, because FIFO servers would still be working
   // through its backlog when the measurement starts.
   const auto start = workload.find_window("judged")->from;
-  std::erase_if(workload.arrivals.recorded, [&](const auto& call) { return call.arrival_time < start; });
-  for (auto* calls : {&workload.arrivals.recorded, &workload.arrivals.follow_ups})
+  std::erase_if(workload.arrivals.scripted, [&](const auto& call) { return call.arrival_time < start; });
+  for (auto* calls : {&workload.arrivals.scripted, &workload.arrivals.follow_ups})
     for (auto& call : *calls) call.timeout = call.timeout * 4 / 5;
   return test::simulate(workload, {"troupe"}, seed).metrics.at("failed@judged") == 0;
 }

@@ -65,27 +65,16 @@ class scenario_metrics {
 }  // namespace
 
 TEST_SUITE("baselines") {
-  TEST_CASE("Prequal's figure 7 ranks Prequal before C3 before WRR before least loaded before round robin") {
+  TEST_CASE("Prequal's figure 7 ranks Prequal before least loaded before round robin") {
     scenario_metrics p99("figure_7", 25s);
     REQUIRE(p99.cells.size() == 2);
     for (const std::size_t cell : {0u, 1u}) {
       CAPTURE(p99.cells[cell].cell);
-      CHECK(p99(cell, "hcl") < p99(cell, "c3_probing"));
       CHECK(p99(cell, "hcl") < p99(cell, "linear_mix"));  // section 5.3 of the Prequal paper
-      CHECK(p99(cell, "c3_probing") < 2 * p99(cell, "hcl"));
-      CHECK(p99(cell, "c3_probing") < p99(cell, "weighted_round_robin"));
       CHECK(p99(cell, "hcl") < p99(cell, "yarp_p2c"));
       CHECK(p99(cell, "least_loaded") > 4 * p99(cell, "hcl"));
       CHECK(p99(cell, "least_loaded") < p99(cell, "round_robin"));
     }
-    // Weighted round robin applies its weights only after 10 s, and they lag by seconds, so it needs
-    // full-length runs. It also needs the median of several runs, because one run in five starts so badly
-    // that latency never recovers, even at the lower load.
-    if (seed_count == 1) return;
-    scenario_metrics full_length("figure_7", 60s);
-    CHECK(full_length(0, "weighted_round_robin") < p99(0, "least_loaded"));
-    CHECK(full_length(1, "weighted_round_robin") >
-          2 * full_length(0, "weighted_round_robin"));  // the policy cannot sustain the higher load
   }
 
   TEST_CASE("HCL beats both RIF only and latency only in Prequal's figure 9") {
@@ -123,26 +112,11 @@ TEST_SUITE("baselines") {
     CHECK(errors(0, "hcl", "errors_percent") > 30);
   }
 
-  TEST_CASE("C3 beats least loaded in every cell of its grid and gains most if speeds change rarely") {
-    scenario_metrics p99("c3_grid", 2s);
-    std::vector<double> gains;
-    for (std::size_t cell = 0; cell < p99.cells.size(); ++cell) {
-      if (p99.cells[cell].routers != 150) continue;
-      CAPTURE(p99.cells[cell].cell);
-      CHECK(p99(cell, "c3") < p99(cell, "least_loaded"));
-      CHECK(p99(cell, "c3", "p999_ms") < p99(cell, "least_loaded", "p999_ms"));
-      gains.push_back(p99(cell, "least_loaded") / p99(cell, "c3"));
-    }
-    REQUIRE(gains.size() == 5);
-    CHECK(gains.back() > 1.4 * gains.front());
-    CHECK(gains.back() > 1.8);
-  }
-
-  TEST_CASE("brpc's P2C avoids one slow server of four but avoiding two takes LALB or four choices") {
+  TEST_CASE("brpc's P2C avoids one slow server of four but avoiding two takes four choices") {
     scenario_metrics p99("brpc_four", 8s);
     REQUIRE(p99.cells.size() == 3);
     const double healthy = p99(0, "round_robin");
-    for (const std::string policy_name : {"lalb", "brpc_p2c", "brpc_p2c4"}) {
+    for (const std::string policy_name : {"brpc_p2c", "brpc_p2c4"}) {
       CAPTURE(policy_name);
       CHECK(p99(1, policy_name) < 1.2 * healthy);
       CHECK((p99(2, policy_name) < 1.2 * healthy) == (policy_name != "brpc_p2c"));

@@ -28,7 +28,7 @@ struct flow {
 };
 
 struct call {
-  recorded_request request;  // its `follow_up` field is an index into `calls_`
+  scripted_request request;  // its `follow_up` field is an index into `calls_`
   std::size_t flow = 0;
   bool is_follow_up = false;
 };
@@ -75,7 +75,7 @@ class generator {
     duration time{0};
     for (int i = 0; i < 600; ++i) {
       time += from_seconds(random_.exponential(work / load / scenario.servers.count));
-      scenario.arrivals.recorded.push_back({.arrival_time = time,
+      scenario.arrivals.scripted.push_back({.arrival_time = time,
                                             .work = work,
                                             .router = random_.below(scenario.routers),
                                             .timeout = timeout});
@@ -112,8 +112,8 @@ class generator {
                  << added.mean_work << " s";
   }
 
-  recorded_request draw_request(const flow& source, double time) {
-    recorded_request request{.arrival_time = from_seconds(time),
+  scripted_request draw_request(const flow& source, double time) {
+    scripted_request request{.arrival_time = from_seconds(time),
                              .work = source.mean_work,
                              .method = source.method,
                              .router = source.router,
@@ -185,18 +185,18 @@ class generator {
 
   void fill_scenario(double base_work) {
     auto& scenario = result_.scenario;
-    auto& recorded = scenario.arrivals.recorded;
+    auto& scripted = scenario.arrivals.scripted;
     for (const auto& generated_call : calls_) {
       scenario.arrivals.follow_ups.push_back(generated_call.request);
       if (generated_call.is_follow_up) continue;
-      recorded.push_back(generated_call.request);
-      recorded.back().arrival_time += start_;
+      scripted.push_back(generated_call.request);
+      scripted.back().arrival_time += start_;
     }
-    std::stable_sort(recorded.begin(), recorded.end(),
+    std::stable_sort(scripted.begin(), scripted.end(),
                      [](const auto& a, const auto& b) { return a.arrival_time < b.arrival_time; });
     scenario.work.mean = from_seconds(base_work);
     scenario.warm_up = duration::zero();
-    scenario.run_duration = recorded.back().arrival_time + 1ms;
+    scenario.run_duration = scripted.back().arrival_time + 1ms;
     scenario.tick = 1h;
     scenario.calls = one_in(2) ? calls::idempotent : calls::non_idempotent;
     scenario.windows.push_back({"judged", start_ - 1s, 1000h});

@@ -16,7 +16,7 @@ namespace troupe::simulator::test {
 class uniform_random_policy : public policy {
  public:
   explicit uniform_random_policy(std::uint64_t seed) : random_(seed) {}
-  std::optional<server_index> choose(const pick_request& request, time_point) override {
+  server_index choose(const pick_request& request, time_point) override {
     return request.candidates[random_.below(static_cast<std::uint32_t>(request.candidates.size()))];
   }
   void on_attempt_finished(const attempt_result&, time_point) override {}
@@ -48,7 +48,7 @@ inline scenario with_event_loops(scenario config, std::uint32_t loops) {
   for (const double share : std::exchange(arrivals.shares, {}))
     arrivals.shares.insert(arrivals.shares.end(), loops, share / loops);
   std::uint32_t position = 0;
-  for (auto* calls : {&arrivals.recorded, &arrivals.follow_ups})
+  for (auto* calls : {&arrivals.scripted, &arrivals.follow_ups})
     for (auto& call : *calls) call.router = call.router * loops + position++ % loops;
   return config;
 }

@@ -19,21 +19,11 @@ using namespace troupe::simulator::test;
 
 namespace {
 
-/// A policy that delays every request by a millisecond and probes server 0.
-class delaying_policy : public uniform_random_policy {
+/// A policy that probes server 0 for every request.
+class probing_policy : public uniform_random_policy {
  public:
   using uniform_random_policy::uniform_random_policy;
-  std::optional<server_index> choose(const pick_request& request, time_point now) override {
-    if (now >= until_ && std::exchange(held_, false)) return uniform_random_policy::choose(request, now);
-    if (!std::exchange(held_, true)) until_ = now + 1ms;
-    return std::nullopt;
-  }
-  time_point held_until() const override { return until_; }
   void collect_probe_targets(time_point, std::vector<server_index>& out) override { out.push_back(0); }
-
- private:
-  bool held_ = false;
-  time_point until_{};
 };
 
 std::string parse_error_message(const std::string& text) {
@@ -217,7 +207,7 @@ TEST_CASE("every request completes exactly once despite incidents and all polici
       const double requests =
           simulate(config, make_spec<uniform_random_policy>("at_random"), seed).metrics["requests"];
       for (const auto& spec : {make_spec<uniform_random_policy>("at_random"),
-                               make_spec<delaying_policy>("hesitant"), policy_spec{"troupe"}}) {
+                               make_spec<probing_policy>("probing"), policy_spec{"troupe"}}) {
         CAPTURE(spec.name);
         auto run_result = simulate(config, spec, seed);
         CHECK(run_result.metrics["requests"] == requests);
@@ -361,7 +351,7 @@ TEST_CASE("every built-in balancing scenario parses and produces the metrics tha
 TEST_CASE("a threshold can be relative to another policy or the best published one or another cell") {
   cell_result calm{{.cell = "calm"}, {}}, busy{{.cell = "busy"}, {}};
   calm.policy_results = {{.policy = "dynamic_score", .metrics = {{"p99_ms", 100.}}},
-                         {.policy = "c3", .metrics = {{"p99_ms", 120.}}},
+                         {.policy = "hcl", .metrics = {{"p99_ms", 120.}}},
                          {.policy = "oracle", .metrics = {{"p99_ms", 50.}}}};
   busy.policy_results = {{.policy = "dynamic_score", .metrics = {{"p99_ms", 106.}}}};
   const std::vector<const cell_result*> file{&calm, &busy};

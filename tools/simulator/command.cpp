@@ -7,10 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "../lib/number_between.hpp"
 #include "balance/baselines/dynamic_score.hpp"
 #include "balance/comparison.hpp"
-#include "balance/recorded.hpp"
 #include "membership/modes.hpp"
 #include "membership/trial.hpp"
 #include "scenario_files.hpp"
@@ -33,8 +31,6 @@ struct sim_args {
   bool table = false;
   std::string format = "table";
   std::string chart_dir;
-  std::string traffic;
-  double speed = 1;
 };
 
 constexpr double quick_duration_factor = .2;
@@ -102,21 +98,7 @@ comparison_options make_comparison_options(const sim_args& args) {
   return options;
 }
 
-void run_recorded_traffic(const sim_args& args, const recorded_traffic& recorded) {
-  auto options = make_comparison_options(args);
-  options.duration_scale = 1;
-  if (options.policies.empty()) options.policies = built_in_policies();
-  auto results =
-      value_or_throw(run_comparison({value_or_throw(make_replay_scenario(recorded, args.speed))}, options));
-  rank_policies(results.front());
-  const bool as_json = args.format == "json";
-  if (as_json) std::fputs(format_comparison_json(results, options).c_str(), stdout);
-  if (!as_json || args.table)
-    std::fputs(format_recommendation(results.front(), recorded.policy).c_str(), as_json ? stderr : stdout);
-}
-
-void run_balance_command(const sim_args& args, traffic_reader read_traffic) {
-  if (!args.traffic.empty()) return run_recorded_traffic(args, read_traffic(args.traffic));
+void run_balance_command(const sim_args& args) {
   auto cells = load_scenarios("balance", args.scenarios, read_scenario);
   const auto options = make_comparison_options(args);
   const auto results = value_or_throw(run_comparison(std::move(cells), options));
@@ -185,7 +167,7 @@ void add_common_options(CLI::App* command, const std::shared_ptr<sim_args>& args
 
 }  // namespace
 
-void add_balance_command(CLI::App& parent, std::function<void()>& action, traffic_reader read_traffic) {
+void add_balance_command(CLI::App& parent, std::function<void()>& action) {
   auto args = std::make_shared<sim_args>();
   auto* command = parent.add_subcommand("balance", "Compare load-balancing policies in virtual time");
   command
@@ -207,28 +189,13 @@ void add_balance_command(CLI::App& parent, std::function<void()>& action, traffi
           "options are accepted too)")
       ->allow_extra_args(false)
       ->type_name("NAME=VALUE");
-  if (read_traffic != nullptr) {
-    auto* const traffic_option =
-        command
-            ->add_option(
-                "--traffic", args->traffic,
-                "compare the policies on a recording made by 'troupe record' instead of on scenarios")
-            ->type_name("FILE")
-            ->excludes("scenarios")
-            ->excludes("--chart-dir");
-    command->add_option("--speed", args->speed, "multiply the recorded request rate by this factor")
-        ->check(number_between("0.001", "1000000"))
-        ->needs(traffic_option);
-  }
   command->footer(
       "Examples:\n"
       "  troupe sim balance                               run all scenarios with all policies\n"
       "  troupe sim balance prequal_grid --quick          get a quick estimate\n"
       "  troupe sim balance sinkhole --seed 3             reproduce one run\n"
       "  troupe sim balance custom.toml --chart-dir out   run your own scenario and write charts");
-  command->callback([args, read_traffic, action = &action] {
-    *action = [args, read_traffic] { run_balance_command(*args, read_traffic); };
-  });
+  command->callback([args, action = &action] { *action = [args] { run_balance_command(*args); }; });
 }
 
 void add_membership_command(CLI::App& parent, std::function<void()>& action) {
@@ -267,10 +234,10 @@ void add_membership_command(CLI::App& parent, std::function<void()>& action) {
   command->callback([args, action = &action] { *action = [args] { run_membership_command(*args); }; });
 }
 
-void add_sim_command(CLI::App& parent, std::function<void()>& action, traffic_reader read_traffic) {
+void add_sim_command(CLI::App& parent, std::function<void()>& action) {
   auto* command = parent.add_subcommand("sim", "Simulate clusters in virtual time");
   command->require_subcommand(1);
-  add_balance_command(*command, action, read_traffic);
+  add_balance_command(*command, action);
   add_membership_command(*command, action);
 }
 

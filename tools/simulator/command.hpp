@@ -10,21 +10,15 @@
 
 namespace troupe::simulator {
 
-struct recorded_traffic;
-/// Loads the recording named by `--traffic`. Throws `std::runtime_error` on failure.
-using traffic_reader = recorded_traffic (*)(const std::string& path);
-
 /// Adds the `balance` subcommand to `parent`. If the user selects this subcommand, parsing sets `action` to a
-/// function that runs it and throws `std::runtime_error` on failure. The option `--traffic` is only available
-/// if `read_traffic` is not null.
-void add_balance_command(CLI::App& parent, std::function<void()>& action,
-                         traffic_reader read_traffic = nullptr);
+/// function that runs it and throws `std::runtime_error` on failure.
+void add_balance_command(CLI::App& parent, std::function<void()>& action);
 
 /// Adds the `membership` subcommand to `parent`. If the user selects this subcommand, parsing sets `action`
 /// to a function that runs it.
 void add_membership_command(CLI::App& parent, std::function<void()>& action);
 
 /// Adds the `sim` command with the subcommands `balance` and `membership`.
-void add_sim_command(CLI::App& parent, std::function<void()>& action, traffic_reader read_traffic = nullptr);
+void add_sim_command(CLI::App& parent, std::function<void()>& action);
 
 }  // namespace troupe::simulator

@@ -1,4 +1,4 @@
-// Tests `bench`, `record`, `replay` and `sim balance --traffic` on examples/shop.
+// Tests `bench`, `record` and `replay` on examples/shop.
 #include <filesystem>
 #include <future>
 #include <string>
@@ -42,7 +42,6 @@ TEST_CASE("a load can be measured per replica and then recorded and replayed and
   const auto mismatch = cli.run(replay + " -o json");
   CHECK(mismatch.exit_code == 1);
   CHECK(mismatch.as_json().at("differences").at(0).at("field").get<std::string>() == "servedBy");
-  CHECK(contains(cli.run_ok("sim balance --traffic calls --quick").out, "200 calls at"));
 
   cli.run_ok("fault cart-2 shop.Cart --fail 100");
   const auto failing = cli.run("bench " + get + " --node cart-2 --calls 3 --expect errors=0 -o json");

@@ -59,10 +59,8 @@ class policy {
  public:
   virtual ~policy() = default;
 
-  /// Picks one of the request's candidates; the caller then sends the request there. Returns `std::nullopt`
-  /// to hold the request back, as C3's rate control does. The caller tries again at `held_until`.
-  virtual std::optional<server_index> choose(const pick_request& request, time_point now) = 0;
-  virtual time_point held_until() const { return never; }
+  /// Picks one of the request's candidates; the caller then sends the request there.
+  virtual server_index choose(const pick_request& request, time_point now) = 0;
   /// Returns the redirect threshold for the latest pick, or 0 to disable redirects. If the picked server
   /// already has this many requests in flight, it returns the request unexecuted and `choose` is called
   /// again. A request is redirected at most once.
@@ -115,13 +113,12 @@ enum class proximity : std::uint8_t { same_host, same_zone, same_region, remote 
 
 /// The configuration that a policy is created with.
 struct policy_context {
-  std::uint32_t servers = 0;           // number of servers, including those that join later
-  std::uint32_t routers = 1;           // total number of routers
-  std::uint32_t router = 0;            // index of this router
-  std::uint32_t workers = 1;           // configured workers per server
-  duration deadline{0};                // request timeout
-  std::vector<double> static_weights;  // indexed by server; empty if all weights are equal
-  std::vector<proximity> zones;        // indexed by server; empty if all servers are in the router's zone
+  std::uint32_t servers = 0;     // number of servers, including those that join later
+  std::uint32_t routers = 1;     // total number of routers
+  std::uint32_t router = 0;      // index of this router
+  std::uint32_t workers = 1;     // configured workers per server
+  duration deadline{0};          // request timeout
+  std::vector<proximity> zones;  // indexed by server; empty if all servers are in the router's zone
   const simulator::ground_truth* oracle = nullptr;  // must outlive the policy
   std::map<std::string, double> settings;  // overrides of Troupe's options, as in `--set cost_floor=2ms`
 };

@@ -36,7 +36,6 @@ void policy_client::send_or_hold(std::uint32_t slot, time_point now) {
   if (try_send(slot, now) == send_result::sent) return;
   slots_[slot].state = pending_request::phase::held;
   held_.push_back(slot);
-  host_.wake_at(std::max(policy_->held_until(), now + 10us));
 }
 
 policy_client::send_result policy_client::try_send(std::uint32_t slot, time_point now) {
@@ -47,9 +46,8 @@ policy_client::send_result policy_client::try_send(std::uint32_t slot, time_poin
   policy_->collect_probe_targets(now, probes_);
   for (const auto server : probes_) host_.send_probe(server);
   probes_.clear();
-  if (!chosen) return send_result::held;
   call.state = pending_request::phase::in_flight;
-  call.server = *chosen;
+  call.server = chosen;
   call.sent_at = now;
   ++call.attempt_count;
   const auto kind = call.attempt_count > 1 ? rpc::attempt_kind::subsequent : rpc::attempt_kind::first;
@@ -131,8 +129,7 @@ void policy_client::on_wake(time_point now) {
   }
   if (!timers_.empty()) host_.wake_at(timers_.front().due);
   while (!held_.empty()) {
-    if (try_send(held_.front(), now) == send_result::held)
-      return host_.wake_at(std::max(policy_->held_until(), now + 10us));
+    if (try_send(held_.front(), now) == send_result::held) return;
     held_.pop_front();
   }
 }

@@ -104,16 +104,14 @@ struct call_kind {
   item_model items;  // if `items.count` is nonzero, the response is a stream
 };
 
-/// A request replayed from a recording.
-struct recorded_request {
+/// A request that a test specifies in advance.
+struct scripted_request {
   duration arrival_time{0};
   double work = 0;  // service time in seconds; must be positive
   duration await_time{0};
-  std::optional<std::uint64_t> key;
   std::uint32_t method = 0;
   std::uint32_t router = 0;
-  std::uint32_t replica = 0;  // the replica that originally executed the request
-  duration timeout{0};        // if 0, the scenario's `deadline` applies
+  duration timeout{0};  // if 0, the scenario's `deadline` applies
   rpc::criticality criticality = rpc::criticality::normal;
   /// For closed-loop workloads, the index in `arrival_model::follow_ups` of the request to send after this
   /// one finishes.
@@ -143,11 +141,11 @@ struct arrival_model {
   /// Classes of requests with special behavior. A request in none of them calls a random method.
   std::vector<call_kind> kinds;
   double critical = 0, sheddable = 0;  // fractions of requests; the rest have normal criticality
-  /// If not empty, these requests are replayed instead of generating random arrivals.
-  std::vector<recorded_request> recorded;
+  /// If not empty, these requests are sent instead of generating random arrivals.
+  std::vector<scripted_request> scripted;
   /// The requests of closed-loop clients. Each is sent only after an earlier request has finished, and its
   /// `arrival_time` is the delay after that finish.
-  std::vector<recorded_request> follow_ups;
+  std::vector<scripted_request> follow_ups;
 };
 
 struct network_model {

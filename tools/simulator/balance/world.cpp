@@ -76,10 +76,6 @@ result<void> world::create_clients(const policy_spec& spec) {
                          .deadline = scenario_.deadline,
                          .oracle = this,
                          .settings = spec.settings};
-  // Policies may use configured server speeds as static weights. Speeds that were estimated from a recording
-  // are withheld, because a real router would not know them.
-  if (scenario_.speed.base.size() > 1 && scenario_.arrivals.recorded.empty())
-    for (const auto& host : machines_) context.static_weights.push_back(host.base);
   for (std::uint32_t r = 0; r < scenario_.routers; ++r) {
     context.router = r;
     context.zones.clear();

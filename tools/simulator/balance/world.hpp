@@ -112,8 +112,8 @@ class world : public client_host, public ground_truth {
   void handle_event(const balance_event& event);
   void schedule_arrival();
   void on_request_arrived();
-  /// Starts the recorded request, or a randomly generated one if `recorded` is null.
-  void begin_request(const recorded_request* recorded);
+  /// Starts the scripted request, or a randomly generated one if `scripted` is null.
+  void begin_request(const scripted_request* scripted);
   std::size_t series_index(const attempt& entry);
   void on_attempt_arrived(std::uint32_t slot);
   void redirect(std::uint32_t slot);

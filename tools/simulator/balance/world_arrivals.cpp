@@ -27,9 +27,9 @@ double truncated_mean(double deviation) {
 }  // namespace
 
 void world::schedule_arrival() {
-  if (const auto& recorded = scenario_.arrivals.recorded; !recorded.empty()) {
-    if (arrival_count_ < recorded.size())
-      events_.push(start_ + recorded[arrival_count_].arrival_time, {balance_event::kind::request_arrives});
+  if (const auto& scripted = scenario_.arrivals.scripted; !scripted.empty()) {
+    if (arrival_count_ < scripted.size())
+      events_.push(start_ + scripted[arrival_count_].arrival_time, {balance_event::kind::request_arrives});
     return;
   }
   auto offset = now_ - start_;
@@ -116,26 +116,26 @@ std::optional<std::uint64_t> world::draw_request(request& call) {
 }
 
 void world::on_request_arrived() {
-  const auto& recorded = scenario_.arrivals.recorded;
-  begin_request(recorded.empty() ? nullptr : &recorded[arrival_count_++]);
+  const auto& scripted = scenario_.arrivals.scripted;
+  begin_request(scripted.empty() ? nullptr : &scripted[arrival_count_++]);
   schedule_arrival();
 }
 
-void world::begin_request(const recorded_request* recorded) {
+void world::begin_request(const scripted_request* scripted) {
   const auto slot = requests_.open_request();
   request& call = requests_.request(slot);
-  const auto key = recorded == nullptr ? draw_request(call) : recorded->key;
+  const auto key = scripted == nullptr ? draw_request(call) : std::nullopt;
   call.arrived = now_;
   call.deadline = now_ + scenario_.deadline;
   call.shedding_priority = priority_random_.uniform();
-  if (recorded != nullptr) {
-    call.router = recorded->router;
-    call.method = recorded->method;
-    call.work = recorded->work;
-    call.await_time = recorded->await_time;
-    call.criticality = recorded->criticality;
-    call.follow_up = recorded->follow_up;
-    if (recorded->timeout > duration{0}) call.deadline = now_ + recorded->timeout;
+  if (scripted != nullptr) {
+    call.router = scripted->router;
+    call.method = scripted->method;
+    call.work = scripted->work;
+    call.await_time = scripted->await_time;
+    call.criticality = scripted->criticality;
+    call.follow_up = scripted->follow_up;
+    if (scripted->timeout > duration{0}) call.deadline = now_ + scripted->timeout;
   }
   call.is_live = true;
   ++live_requests_;

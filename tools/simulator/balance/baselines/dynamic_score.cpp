@@ -70,7 +70,7 @@ class troupe_policy_adapter final : public policy {
         replicas_(context.servers, no_replica),
         missed_keepalives_(context.servers) {}
 
-  std::optional<server_index> choose(const pick_request& request, time_point now) override {
+  server_index choose(const pick_request& request, time_point now) override {
     balancing::pick_args args;
     args.group = balancing::replica_set::group_of(request.method);
     args.key = request.key;

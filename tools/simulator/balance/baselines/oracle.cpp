@@ -12,7 +12,7 @@ class rif_oracle final : public policy {
  public:
   rif_oracle(const policy_context& context, std::uint64_t seed) : truth_(*context.oracle), random_(seed) {}
 
-  std::optional<server_index> choose(const pick_request& request, time_point) override {
+  server_index choose(const pick_request& request, time_point) override {
     return pick_min(request.candidates, random_, [&](server_index server) {
       return truth_.in_flight(server) / std::max(1e-9, truth_.workers(server));
     });
@@ -28,7 +28,7 @@ class oracle final : public policy {
  public:
   oracle(const policy_context& context, std::uint64_t seed) : truth_(*context.oracle), random_(seed) {}
 
-  std::optional<server_index> choose(const pick_request& request, time_point) override {
+  server_index choose(const pick_request& request, time_point) override {
     return pick_min(request.candidates, random_,
                     [&](server_index server) { return expected_latency(server); });
   }

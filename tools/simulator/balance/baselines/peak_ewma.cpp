@@ -34,7 +34,7 @@ class p2c_peak_ewma final : public counting_policy {
   // The latency in seconds that Linkerd2 records for a failure without a Retry-After header.
   static constexpr double failure_penalty = 5;
 
-  std::optional<server_index> pick(const pick_request& request, time_point now) override {
+  server_index pick(const pick_request& request, time_point now) override {
     const auto [first, second] = pick_two(request.candidates, random_);
     return load(first, now) <= load(second, now) ? first : second;
   }
@@ -77,7 +77,7 @@ class brpc_p2c final : public counting_policy {
     time_point updated_at{};
   };
 
-  std::optional<server_index> pick(const pick_request& request, time_point now) override {
+  server_index pick(const pick_request& request, time_point now) override {
     sampled_.clear();
     sample_servers(request.candidates, choices_, random_, sampled_);
     return pick_min(sampled_, random_, [&](server_index server) { return score(server, now); });
@@ -136,7 +136,7 @@ class kratos final : public counting_policy {
     time_point predicted_at{};
   };
 
-  std::optional<server_index> pick(const pick_request& request, time_point now) override {
+  server_index pick(const pick_request& request, time_point now) override {
     auto [better, worse] = pick_two(request.candidates, random_);
     if (weight(worse, now) > weight(better, now)) std::swap(better, worse);
     if (now - servers_[worse].picked_at > force_pick_interval) better = worse;

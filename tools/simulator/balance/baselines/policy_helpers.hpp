@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <limits>
-#include <optional>
 #include <span>
 #include <vector>
 
@@ -20,9 +19,9 @@ class counting_policy : public policy {
   counting_policy(const policy_context& context, std::uint64_t seed)
       : random_(seed), in_flight_(context.servers, 0) {}
 
-  std::optional<server_index> choose(const pick_request& request, time_point now) final {
+  server_index choose(const pick_request& request, time_point now) final {
     const auto chosen = pick(request, now);
-    if (chosen) ++in_flight_[*chosen];
+    ++in_flight_[chosen];
     return chosen;
   }
   void on_attempt_finished(const attempt_result& result, time_point now) final {
@@ -32,7 +31,7 @@ class counting_policy : public policy {
 
  protected:
   /// Picks a server on behalf of `choose`. `in_flight` does not count the new request yet.
-  virtual std::optional<server_index> pick(const pick_request& request, time_point now) = 0;
+  virtual server_index pick(const pick_request& request, time_point now) = 0;
   /// Lets the subclass learn from a finished attempt. `in_flight` no longer counts that attempt.
   virtual void record_result(const attempt_result& result, time_point now) { (void)result, (void)now; }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cmath>
 
-#include "c3.hpp"
 #include "policy_helpers.hpp"
 
 namespace troupe::simulator {
@@ -81,7 +80,7 @@ class prequal final : public policy {
         pool_(pool_size),
         ejections_(context.servers) {}
 
-  std::optional<server_index> choose(const pick_request& request, time_point now) override;
+  server_index choose(const pick_request& request, time_point now) override;
   void on_attempt_finished(const attempt_result& result, time_point now) override;
 
   void collect_probe_targets(time_point, std::vector<server_index>& out) override {
@@ -125,7 +124,7 @@ class prequal final : public policy {
   bool evict_oldest_next_ = true;
 };
 
-std::optional<server_index> prequal::choose(const pick_request& request, time_point now) {
+server_index prequal::choose(const pick_request& request, time_point now) {
   // A scenario may restrict each request to a subset of the servers. A request then probes only its own
   // subset. All subsets share one probe pool, so the pool grows to hold a probe from every server.
   const bool restricted = request.candidates.size() < present_.size();
@@ -190,10 +189,6 @@ void prequal::evict(Eligible eligible) {
 }
 
 double prequal::score(const pooled_probe& probe) const {
-  // C3 normally adds an estimate of the requests that clients have in flight. The probe already counts those
-  // requests, so pass 0 for both the in-flight count and the number of clients.
-  if (options_.ranking == prequal_options::rule::c3)
-    return c3_score({.queue_length = double(probe.rif), .service_time = probe.service_time}, 0, 0);
   return (1 - options_.rif_weight) * probe.latency + options_.rif_weight * mean_service_time_ * probe.rif;
 }
 
@@ -247,7 +242,7 @@ class yarp_p2c final : public policy {
   yarp_p2c(const policy_context& context, std::uint64_t seed)
       : random_(seed), polled_rif_(context.servers, 0) {}
 
-  std::optional<server_index> choose(const pick_request& request, time_point) override {
+  server_index choose(const pick_request& request, time_point) override {
     const auto [first, second] = pick_two(request.candidates, random_);
     return polled_rif_[first] <= polled_rif_[second] ? first : second;
   }

@@ -86,9 +86,9 @@ class rif_history {
 };
 
 struct prequal_options {
-  // How probes are ranked: by Prequal's hot-cold rule, by a weighted sum of latency and requests in flight,
-  // or by the scoring function of the C3 algorithm.
-  enum class rule : std::uint8_t { hot_cold, linear, c3 };
+  // How probes are ranked: by Prequal's hot-cold rule, or by a weighted sum of latency and requests in
+  // flight.
+  enum class rule : std::uint8_t { hot_cold, linear };
   /// Whether the load reports piggybacked on responses are added to the probe pool.
   enum class reports : bool { ignored, pooled };
   /// Whether five consecutive failures eject a server, as in the prequal-core crate. The ejection time starts

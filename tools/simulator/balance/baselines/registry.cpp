@@ -4,14 +4,11 @@
 #include <charconv>
 #include <functional>
 
-#include "c3.hpp"
 #include "dynamic_score.hpp"
-#include "lalb.hpp"
 #include "oracle.hpp"
 #include "peak_ewma.hpp"
 #include "prequal.hpp"
 #include "simple_policies.hpp"
-#include "weighted_round_robin.hpp"
 
 namespace troupe::simulator {
 
@@ -60,7 +57,6 @@ const std::vector<named_policy>& all_policies() {
   static const std::vector<named_policy> policies{
       {"random", make_random},
       {"round_robin", make_round_robin},
-      {"weighted_round_robin", make_weighted_round_robin},
       {"least_loaded", make_least_loaded},
       {"p2c_least", make_p2c_least},
       {"p2c_peak_ewma", make_p2c_peak_ewma},
@@ -68,11 +64,7 @@ const std::vector<named_policy>& all_policies() {
       {"kratos", make_kratos},
       {"brpc_p2c", make_brpc_p2c},
       {"brpc_p2c4", make_brpc_p2c4},
-      {"lalb", make_lalb},
       {"yarp_p2c", make_yarp_p2c},
-      {"c3", make_c3},
-      {"c3_ranking", make_c3_ranking},
-      {"c3_probing", prequal_factory({.ranking = prequal_options::rule::c3})},
       {"hcl", prequal_factory({})},
       {"hcl_q.6", prequal_factory({.hot_quantile = .6})},  // the default of the Rust crate prequal-core
       {"hcl_half", prequal_factory(hcl_half)},

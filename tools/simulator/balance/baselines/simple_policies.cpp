@@ -11,7 +11,7 @@ class random_choice final : public counting_policy {
   using counting_policy::counting_policy;
 
  private:
-  std::optional<server_index> pick(const pick_request& request, time_point) override {
+  server_index pick(const pick_request& request, time_point) override {
     return pick_random(request.candidates, random_);
   }
 };
@@ -23,7 +23,7 @@ class round_robin final : public counting_policy {
       : counting_policy(context, seed), next_(random_() >> 32) {}
 
  private:
-  std::optional<server_index> pick(const pick_request& request, time_point) override {
+  server_index pick(const pick_request& request, time_point) override {
     return request.candidates[next_++ % request.candidates.size()];
   }
 
@@ -35,7 +35,7 @@ class least_loaded final : public counting_policy {
   using counting_policy::counting_policy;
 
  private:
-  std::optional<server_index> pick(const pick_request& request, time_point) override {
+  server_index pick(const pick_request& request, time_point) override {
     return pick_min(request.candidates, random_,
                     [&](server_index server) { return double(in_flight(server)); });
   }
@@ -46,7 +46,7 @@ class p2c_least final : public counting_policy {
   using counting_policy::counting_policy;
 
  private:
-  std::optional<server_index> pick(const pick_request& request, time_point) override {
+  server_index pick(const pick_request& request, time_point) override {
     const auto [first, second] = pick_two(request.candidates, random_);
     return in_flight(first) <= in_flight(second) ? first : second;
   }
