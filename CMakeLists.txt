@@ -7,7 +7,7 @@ option(TROUPE_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_EXAMPLES "Build the examples and the demo" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_BENCHMARKS "Add the target `benchmarks`; see tools/bench" OFF)
 option(TROUPE_FUZZ "Add the target `fuzzers` (requires clang); see tools/checks/fuzz" OFF)
-option(TROUPE_TOOLS "Build the troupe command and the simulator" ${PROJECT_IS_TOP_LEVEL})
+option(TROUPE_TOOLS "Build the troupe command" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_INSTALL "Generate install rules and Debian packaging rules" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_WERROR "Treat warnings as errors" OFF)
 

@@ -5,12 +5,12 @@
 #include <filesystem>
 #include <simulator/balance/comparison.hpp>
 #include <simulator/balance/world.hpp>
-#include <simulator/chart.hpp>
 #include <simulator/scenario_files.hpp>
 #include <string>
 
 #include <doctest/doctest.h>
 
+#include "chart/chart.hpp"
 #include "simulation_helpers.hpp"
 
 using namespace troupe;
@@ -371,7 +371,7 @@ TEST_CASE("a threshold can be relative to another policy or the best published o
 
 TEST_CASE("a chart escapes its title and labels its curves and tolerates empty data") {
   const auto svg = render_svg({.title = "a < b",
-                               .y_scale = scale::logarithmic,
+                               .y_scale = axis_scale::logarithmic,
                                .curves = {{"one", {{1, 10}, {2, 1000}}}, {"two", {}}}});
   CHECK(svg.starts_with("<svg"));
   CHECK(svg.find("a &lt; b") != std::string::npos);

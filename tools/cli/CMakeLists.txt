@@ -9,7 +9,7 @@ set(commands
   "Inspection" members rtt services stats top graph explain calls trace tap
   "Virtual actors" actors locate inspect actor store
   "Cluster management" join leave drain policy canary
-  "Fault injection and simulation" kill pause resume fault chaos sim
+  "Fault injection" kill pause resume fault chaos
   "Load testing" bench record replay
   "Security" keyring certs can-i
   "Help" options docs man completion)
@@ -66,7 +66,7 @@ troupe_add_tool(troupe_command
     ${command_sources}
     "${CMAKE_CURRENT_BINARY_DIR}/starter.cpp"
     "${CMAKE_CURRENT_BINARY_DIR}/commands.cpp"
-  LINKS idl_check local_cluster troupe_load troupe_simulator troupe_traffic
+  LINKS idl_check local_cluster troupe_load troupe_chart troupe_scenario_reader troupe_traffic
     troupe_static_gateway troupe_static_sqlite troupe_static_postgres
     CLI11::CLI11 nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
 # Split the unity build into two translation units, so that they compile in parallel.
@@ -75,5 +75,6 @@ list(LENGTH sources source_count)
 math(EXPR half "(${source_count} + 1) / 2")
 set_target_properties(troupe_command PROPERTIES OUTPUT_NAME troupe UNITY_BUILD_BATCH_SIZE ${half})
 troupe_optimize_lightly(troupe_command)
+target_include_directories(troupe_command PRIVATE "${PROJECT_SOURCE_DIR}/tools")
 target_compile_definitions(troupe_command PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 troupe_install(TARGETS troupe_command RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT command)

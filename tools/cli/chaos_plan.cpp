@@ -4,7 +4,7 @@
 
 #include "command.hpp"
 #include "parameters.hpp"
-#include "simulator/scenario_reader.hpp"
+#include "scenario_reader/scenario_reader.hpp"
 #include "usage_error.hpp"
 
 namespace troupe::command {
@@ -29,12 +29,12 @@ std::string escape_wildcards(const std::string& line) {
 }
 
 /// Splits `line` into arguments and validates them with the `troupe` command-line parser, reporting errors to
-/// `section`. Validating up front catches a typo in the last step before the first step disrupts the cluster.
-chaos_step parse_chaos_step(const std::string& line, simulator::section& section, const char* key) {
+/// `reader`. Validating up front catches a typo in the last step before the first step disrupts the cluster.
+chaos_step parse_chaos_step(const std::string& line, section& reader, const char* key) {
   chaos_step step{line};
   wordexp_t split{};
   if (::wordexp(escape_wildcards(line).c_str(), &split, WRDE_NOCMD | WRDE_UNDEF) != 0) {
-    section.report_invalid(key, "\"" + line + "\": expected a single command with valid shell quoting");
+    reader.report_invalid(key, "\"" + line + "\": expected a single command with valid shell quoting");
     return step;
   }
   step.words.assign(split.we_wordv, split.we_wordv + split.we_wordc);
@@ -49,17 +49,17 @@ chaos_step parse_chaos_step(const std::string& line, simulator::section& section
   try {
     app.parse(std::vector<std::string>(step.words.rbegin(), step.words.rend()));
   } catch (const CLI::ParseError& parse_error) {
-    section.report_invalid(key, "\"" + line + "\": " + usage_error_message(parse_error, app));
+    reader.report_invalid(key, "\"" + line + "\": " + usage_error_message(parse_error, app));
   }
   if (app.got_subcommand("chaos"))
-    section.report_invalid(key, "a plan cannot run another plan; copy its steps into this file");
+    reader.report_invalid(key, "a plan cannot run another plan; copy its steps into this file");
   return step;
 }
 
-chaos_plan parse_chaos_plan(simulator::section& root) {
+chaos_plan parse_chaos_plan(section& root) {
   chaos_plan plan;
   root.read_number("rate", plan.per_second, 1, 10'000);
-  root.for_each_table("call", [&](simulator::section& entry) {
+  root.for_each_table("call", [&](section& entry) {
     auto& [method, params] = plan.calls.emplace_back("", "{}");
     entry.read_string("method", method);
     entry.read_string("params", params);
@@ -71,7 +71,7 @@ chaos_plan parse_chaos_plan(simulator::section& root) {
                        metadata.emplace_back(key, std::move(value));
                        return result<void>();
                      });
-  root.for_each_table("step", [&](simulator::section& entry) {
+  root.for_each_table("step", [&](section& entry) {
     std::string line;
     entry.read_string("run", line);
     auto& step = plan.steps.emplace_back(parse_chaos_step(line, entry, "run"));
@@ -96,9 +96,8 @@ chaos_plan parse_chaos_plan(simulator::section& root) {
 
 chaos_plan read_chaos_plan(const std::string& path) {
   std::vector<chaos_plan> plans;
-  value_or_throw(simulator::read_cells(
-                     value_or_throw(read_file_contents(path), exit_usage), path,
-                     [&](simulator::section& root, const auto&) { plans.push_back(parse_chaos_plan(root)); }),
+  value_or_throw(read_cells(value_or_throw(read_file_contents(path), exit_usage), path,
+                            [&](section& root, const auto&) { plans.push_back(parse_chaos_plan(root)); }),
                  exit_usage);
   if (plans.size() != 1)
     throw command_error(

@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "../lib/until_interrupted.hpp"
+#include "chart/chart.hpp"
 #include "fan_out.hpp"
 #include "output.hpp"
-#include "simulator/chart.hpp"
 
 namespace troupe::command {
 
@@ -36,8 +36,8 @@ void print_latency_histogram(const load::histogram& latencies) {
   bars.print();
 }
 
-simulator::curve latency_percentile_curve(const std::string& name, const load::histogram& latencies) {
-  simulator::curve curve{name, {}};
+curve latency_percentile_curve(const std::string& name, const load::histogram& latencies) {
+  troupe::curve curve{name, {}};
   for (int step = 0; std::pow(10, step / 20.) <= static_cast<double>(latencies.count()); ++step)
     curve.points.emplace_back(step / 20., to_millis(latencies.quantile(1 - std::pow(10, -step / 20.))));
   return curve;
@@ -197,11 +197,11 @@ nlohmann::ordered_json load_run::as_json() const {
 
 void load_run::finish(std::vector<std::string> failures) const {
   if (!options_.chart_file.empty()) {
-    simulator::chart chart{service_,
-                           "percentile in nines (1 = p90, 2 = p99, 3 = p99.9)",
-                           "ms",
-                           simulator::scale::logarithmic,
-                           {latency_percentile_curve("total", total().latencies)}};
+    troupe::chart chart{service_,
+                        "percentile in nines (1 = p90, 2 = p99, 3 = p99.9)",
+                        "ms",
+                        axis_scale::logarithmic,
+                        {latency_percentile_curve("total", total().latencies)}};
     for (const auto& [name, stats] : replicas_)
       chart.curves.push_back(latency_percentile_curve(name, stats.latencies));
     if (const auto written = write_chart(chart, options_.chart_file); !written)

@@ -1,5 +1,5 @@
 # The simulator runs the production routing, admission and membership logic in virtual time. It is built as a library
-# for the tests and the `troupe` command, and as a standalone program that needs neither CAF nor Cap'n Proto.
+# for the long tests, and as the development tool that `tools/bench sim` runs. Neither is installed.
 file(GLOB_RECURSE balance_sources CONFIGURE_DEPENDS balance/*.cpp)
 file(GLOB other_sources CONFIGURE_DEPENDS *.cpp membership/*.cpp)
 list(REMOVE_ITEM other_sources "${CMAKE_CURRENT_SOURCE_DIR}/main.cpp")
@@ -12,10 +12,8 @@ set_source_files_properties(${other_sources} PROPERTIES UNITY_GROUP other)
 target_include_directories(troupe_simulator PUBLIC "${PROJECT_SOURCE_DIR}/tools")
 target_compile_definitions(troupe_simulator PRIVATE TROUPE_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios")
 target_link_libraries(troupe_simulator
-  PUBLIC troupe_router_core troupe_admission troupe_membership_swim CLI11::CLI11
-  PRIVATE tomlplusplus::tomlplusplus nlohmann_json::nlohmann_json Threads::Threads)
+  PUBLIC troupe_router_core troupe_admission troupe_membership_swim troupe_chart
+  PRIVATE troupe_scenario_reader nlohmann_json::nlohmann_json Threads::Threads)
 troupe_set_warnings(troupe_simulator)
 
-troupe_add_tool(troupe_sim SOURCES main.cpp LINKS troupe_simulator)
-troupe_install(TARGETS troupe_sim RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT command)
-troupe_install(DIRECTORY scenarios/ DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe/scenarios" COMPONENT command)
+troupe_add_tool(troupe_sim SOURCES main.cpp LINKS troupe_simulator CLI11::CLI11)

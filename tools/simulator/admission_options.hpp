@@ -3,7 +3,7 @@
 
 #include <troupe/admission/options.hpp>
 
-#include "scenario_reader.hpp"
+#include "scenario_reader/scenario_reader.hpp"
 
 namespace troupe::simulator {
 

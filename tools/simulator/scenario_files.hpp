@@ -1,5 +1,4 @@
-// Locates and reads scenario files. Built-in scenarios are looked up in the installation's share/ directory
-// first, then in the source tree.
+// Locates and reads scenario files. The built-in scenarios are read from the source tree.
 #pragma once
 
 #include <filesystem>

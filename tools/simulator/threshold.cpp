@@ -1,8 +1,24 @@
 #include "threshold.hpp"
 
+#include "scenario_reader/scenario_reader.hpp"
 #include "text_table.hpp"
 
 namespace troupe::simulator {
+
+threshold read_threshold(section& reader, std::string default_subject) {
+  threshold spec;
+  spec.subject = std::move(default_subject);
+  reader.read_string("metric", spec.metric);
+  reader.read_string("subject", spec.subject);
+  if (reader.has("at_least")) spec.bound = threshold::bound_kind::at_least;
+  reader.read_number("at_most", spec.factor, 0, 1e9);
+  reader.read_number("at_least", spec.factor, 0, 1e9);
+  reader.read_string("baseline", spec.baseline);
+  reader.read_string("cell", spec.cell);
+  reader.read_number("margin", spec.margin, 0, 1e9);
+  if (spec.metric.empty()) reader.report_error("[[threshold]] is missing the required key 'metric'");
+  return spec;
+}
 
 const char* name_of(enum threshold_result::state state) {
   switch (state) {

@@ -6,6 +6,10 @@
 #include <optional>
 #include <string>
 
+namespace troupe {
+class section;
+}  // namespace troupe
+
 namespace troupe::simulator {
 
 /// A bound on one metric of `subject`, which names a simulated policy or a membership protocol variant:
@@ -25,6 +29,9 @@ struct threshold {
   std::string cell;  // the scenario variant in which `baseline` is measured; if empty, the current one
   double margin = 0;
 };
+
+/// Reads a `[[threshold]]` table. `default_subject` applies if the table has no `subject` key.
+threshold read_threshold(section& reader, std::string default_subject);
 
 struct threshold_result {
   std::string text;  // for example, "dynamic_score p99_ms 206 <= 0.8 x best_published 272 = 218"

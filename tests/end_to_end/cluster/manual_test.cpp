@@ -18,7 +18,7 @@ TEST_CASE("docs finds a section by keyword and prints it by name") {
 TEST_CASE("man writes a page for each command and subcommand") {
   const cli_fixture cli;
   cli.run_ok("man pages");
-  for (const auto* page : {"troupe.1", "troupe-drain.1", "troupe-sim-balance.1"})
+  for (const auto* page : {"troupe.1", "troupe-drain.1", "troupe-idl-check.1"})
     CHECK(std::filesystem::exists(cli.directory().path() / "pages" / page));
   CHECK(contains(cli.run("man pages/troupe.1").err, "cannot write"));
 }
@@ -29,7 +29,7 @@ TEST_CASE("completion suggests commands and options and enumerated values and no
     return cli.run("completion --line '" + line + "'").out;
   };
   CHECK(complete("troupe dra").starts_with("drain\t"));
-  CHECK(complete("troupe --cluster up sim mem").starts_with("membership\t"));
+  CHECK(complete("troupe --cluster up idl che").starts_with("check\t"));
   CHECK(complete("troupe drain --rea") == "--reason\treason to write to the node's log\n");
   CHECK(complete("troupe drain --clu").starts_with("--cluster\t"));
   CHECK(complete("troupe keyring ret") == "retire\t\n");

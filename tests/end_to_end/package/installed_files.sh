@@ -11,10 +11,10 @@ troupe docs systemd | grep '^# .*systemd'
 COMP_LINE='troupe dra --reason' COMP_POINT=10 _troupe
 [ "${COMPREPLY[*]}" = drain ]
 if command -v zsh; then
-  zsh -fc '_describe() { print -l ${(P)2} }; words=(troupe sim ""); CURRENT=3; . zsh/*/_troupe' | grep '^balance:'
+  zsh -fc '_describe() { print -l ${(P)2} }; words=(troupe idl ""); CURRENT=3; . zsh/*/_troupe' | grep '^check:'
 fi
 if command -v fish; then
-  fish --no-config -c 'source fish/*/troupe.fish; complete -C "troupe sim "' | grep '^balance'
+  fish --no-config -c 'source fish/*/troupe.fish; complete -C "troupe idl "' | grep '^check'
 fi
 if command -v groff; then
   [ -z "$(zcat man/man1/* | groff -k -man -Tutf8 -z -ww -Wbreak 2>&1)" ]

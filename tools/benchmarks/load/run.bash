@@ -5,7 +5,7 @@
 # It fails if p99 differs by more than 5%, or if one core sends fewer than 200,000 calls per second. Takes about three
 # minutes and needs two idle cores.
 
-prepare troupe_command bench_load_server
+prepare troupe_command troupe_sim bench_load_server
 work_dir=$(mktemp -d)
 cd "$work_dir"
 trap 'troupe down > /dev/null 2>&1; rm -rf "$work_dir"' EXIT
@@ -17,7 +17,7 @@ status=0
 
 echo "Transport: Unix sockets"
 echo "8 workers, service time 0 to 40 ms, Poisson arrivals at 300 calls/s"
-troupe sim balance "$troupe_root/tools/benchmarks/load/queue.toml" --policies random --seeds 3 \
+troupe_sim balance "$troupe_root/tools/benchmarks/load/queue.toml" --policies random --seeds 3 \
   -o json > simulated.json
 bench bench.Queue.work '{"micros": {0..40000}}' --rate 300 --poisson --warm-up 1s --duration 2m \
   --expect errors=0 -o json > measured.json

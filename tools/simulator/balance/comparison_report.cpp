@@ -3,8 +3,8 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "../chart.hpp"
 #include "../text_table.hpp"
+#include "chart/chart.hpp"
 #include "comparison.hpp"
 
 namespace troupe::simulator {
@@ -54,7 +54,8 @@ curve metric_curve(const std::vector<const cell_result*>& cells, const std::stri
 
 // Charts the request rate of each of the first ten servers, averaged over half-second intervals.
 chart request_rate_chart(const cell_result& cell, const policy_result& entry) {
-  chart plot{cell.config.title + ": " + entry.policy, "time (s)", "requests/s per server", scale::linear, {}};
+  chart plot{
+      cell.config.title + ": " + entry.policy, "time (s)", "requests/s per server", axis_scale::linear, {}};
   constexpr std::uint32_t max_curves = 10;
   const auto& series = entry.series;
   constexpr std::size_t rows_per_point = 5;
@@ -162,7 +163,7 @@ result<void> write_grid_charts(const std::vector<const cell_result*>& cells,
     chart plot{first.title + (prefix.empty() ? "" : "; " + prefix),
                cell_name(first.cell).axis,
                metric_name,
-               scale::logarithmic,
+               axis_scale::logarithmic,
                {}};
     for (const auto& name : policy_columns(group))
       plot.curves.push_back(metric_curve(group, name, metric_name));

@@ -3,9 +3,9 @@
 
 #include "../admission_options.hpp"
 #include "../scenario_files.hpp"
-#include "../scenario_reader.hpp"
 #include "baselines/dynamic_score.hpp"
 #include "scenario.hpp"
+#include "scenario_reader/scenario_reader.hpp"
 
 namespace troupe::simulator {
 

@@ -3,9 +3,9 @@
 #include <sstream>
 
 #include "../scenario_files.hpp"
-#include "../scenario_reader.hpp"
 #include "modes.hpp"
 #include "scenario.hpp"
+#include "scenario_reader/scenario_reader.hpp"
 
 namespace troupe::simulator {
 

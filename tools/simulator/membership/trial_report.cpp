@@ -3,8 +3,8 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "../chart.hpp"
 #include "../text_table.hpp"
+#include "chart/chart.hpp"
 #include "trial.hpp"
 
 namespace troupe::simulator {
@@ -123,7 +123,7 @@ curve metric_curve(const std::vector<const trial_result*>& cells, const std::str
 }
 
 chart time_series_chart(const trial_result& cell, const char* label, double second_sample::*metric) {
-  chart plot{cell.config.title, "seconds", label, scale::linear, {}};
+  chart plot{cell.config.title, "seconds", label, axis_scale::linear, {}};
   for (const auto& mode : cell.modes) {
     curve series{mode.mode, {}};
     for (std::size_t k = 0; k < mode.time_series.size(); ++k)
@@ -208,7 +208,7 @@ result<void> write_charts(const std::vector<trial_result>& results, const std::f
     for (const auto* cell : cells) x_values.insert(cell->config.x);
     if (x_values.size() > 1)
       for (const auto& metric : config.metrics) {
-        chart plot{config.title, "", metric, scale::linear, {}};
+        chart plot{config.title, "", metric, axis_scale::linear, {}};
         for (const auto& mode : mode_names(cells)) plot.curves.push_back(metric_curve(cells, mode, metric));
         const auto file = directory / (config.file + "_" + metric + ".svg");
         if (auto status = write_chart(plot, file); !status) return status;

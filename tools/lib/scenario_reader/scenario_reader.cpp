@@ -2,7 +2,7 @@
 
 #include <filesystem>
 
-namespace troupe::simulator {
+namespace troupe {
 
 void error_collector::record_lines(const toml::table& table, const std::string& path) {
   for (const auto& [key, value] : table) {
@@ -25,21 +25,6 @@ void error_collector::add(const std::string& path, const std::string& message) {
     for (const auto line : found->second)
       location += (location.empty() ? ", line " : " or ") + std::to_string(line);
   first_error = error{code::invalid_argument, file + location + ": " + message};
-}
-
-threshold read_threshold(section& reader, std::string default_subject) {
-  threshold spec;
-  spec.subject = std::move(default_subject);
-  reader.read_string("metric", spec.metric);
-  reader.read_string("subject", spec.subject);
-  if (reader.has("at_least")) spec.bound = threshold::bound_kind::at_least;
-  reader.read_number("at_most", spec.factor, 0, 1e9);
-  reader.read_number("at_least", spec.factor, 0, 1e9);
-  reader.read_string("baseline", spec.baseline);
-  reader.read_string("cell", spec.cell);
-  reader.read_number("margin", spec.margin, 0, 1e9);
-  if (spec.metric.empty()) reader.report_error("[[threshold]] is missing the required key 'metric'");
-  return spec;
 }
 
 namespace {
@@ -167,4 +152,4 @@ result<void> read_cells(std::string_view text, const std::string& name, const ce
   }
 }
 
-}  // namespace troupe::simulator
+}  // namespace troupe

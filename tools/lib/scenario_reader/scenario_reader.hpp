@@ -24,9 +24,8 @@
 #include <troupe/base/time.hpp>
 
 #include "base/did_you_mean.hpp"
-#include "threshold.hpp"
 
-namespace troupe::simulator {
+namespace troupe {
 
 /// Keeps the first error found in a file, and adds the file name and line numbers to it.
 ///
@@ -222,9 +221,6 @@ class section {
   std::vector<std::string> known_keys_;
 };
 
-/// Reads a `[[threshold]]` table. `default_subject` applies if the table has no `subject` key.
-threshold read_threshold(section& reader, std::string default_subject);
-
 /// Identifies one variant (cell) of a scenario, that is, one combination of parameters to simulate.
 struct cell_info {
   std::string file;  // file name without directory and extension
@@ -254,4 +250,4 @@ result<std::vector<Scenario>> read_all_cells(std::string_view text, const std::s
   return scenarios;
 }
 
-}  // namespace troupe::simulator
+}  // namespace troupe

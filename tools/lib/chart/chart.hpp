@@ -8,9 +8,9 @@
 
 #include <troupe/base/result.hpp>
 
-namespace troupe::simulator {
+namespace troupe {
 
-enum class scale : bool { linear, logarithmic };
+enum class axis_scale : bool { linear, logarithmic };
 
 struct curve {
   std::string name;
@@ -19,7 +19,7 @@ struct curve {
 
 struct chart {
   std::string title, x_label, y_label;
-  scale y_scale = scale::linear;
+  axis_scale y_scale = axis_scale::linear;
   std::vector<curve> curves;
 };
 
@@ -28,4 +28,4 @@ std::string render_svg(const chart& plot);
 /// Writes the chart to `file` as SVG. Returns `unavailable` if the file cannot be written.
 result<void> write_chart(const chart& plot, const std::filesystem::path& file);
 
-}  // namespace troupe::simulator
+}  // namespace troupe

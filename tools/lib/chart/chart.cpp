@@ -7,7 +7,7 @@
 #include <limits>
 #include <sstream>
 
-namespace troupe::simulator {
+namespace troupe {
 
 namespace {
 
@@ -34,10 +34,10 @@ struct axis {
   double low = std::numeric_limits<double>::infinity();
   double high = -std::numeric_limits<double>::infinity();
   double start_px = 0, end_px = 1;
-  scale scale_type = scale::linear;
+  axis_scale scale_type = axis_scale::linear;
 
   double scaled(double value) const {
-    return scale_type == scale::logarithmic ? std::log10(std::max(value, 1e-6)) : value;
+    return scale_type == axis_scale::logarithmic ? std::log10(std::max(value, 1e-6)) : value;
   }
   void include(double value) {
     low = std::min(low, scaled(value));
@@ -45,9 +45,9 @@ struct axis {
   }
   void finalize_range() {
     if (low > high) low = 0, high = 1;
-    if (scale_type == scale::linear && low > 0 && low < high / 2) low = 0;
+    if (scale_type == axis_scale::linear && low > 0 && low < high / 2) low = 0;
     // If the range spans less than a factor of ten, round its ends outward to one significant digit.
-    if (scale_type == scale::logarithmic && high - low < 1) {
+    if (scale_type == axis_scale::logarithmic && high - low < 1) {
       const double decade = std::floor(low);
       low = decade + std::log10(std::floor(std::pow(10, low - decade) + 1e-9));
       const double top_decade = std::floor(high);
@@ -61,7 +61,7 @@ struct axis {
 
   std::vector<double> ticks() const {
     std::vector<double> values;
-    if (scale_type == scale::logarithmic) {
+    if (scale_type == axis_scale::logarithmic) {
       // A range that spans less than a factor of ten gets ticks at 1, 2, ..., 9 times a power of ten. A wider
       // range gets them at 1, 2 and 5 times each power of ten.
       const bool is_narrow = high - low < 1;
@@ -162,4 +162,4 @@ result<void> write_chart(const chart& plot, const std::filesystem::path& file) {
   return {};
 }
 
-}  // namespace troupe::simulator
+}  // namespace troupe
