@@ -11,9 +11,7 @@ troupe_add_test(balancing
     outlier_detector_test.cpp
     stats/service_stats_test.cpp
     explain_test.cpp
-    hash_ring_test.cpp
     stats/latency_histogram_test.cpp
-    policies/maglev_table_test.cpp
     stats/method_stats_test.cpp
     stats/outcome_counts_test.cpp
     policy_kind_test.cpp

@@ -1,11 +1,15 @@
-// Tests for `replica_table`: health flags, the reuse of indices, and a replica order that all routers share.
+// Tests for `replica_table`: health flags, the reuse of indices, the replica order and key owners.
 #include "balancing/replica_table.hpp"
 
+#include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <string>
 #include <vector>
 
 #include <doctest/doctest.h>
+
+#include <troupe/base/random.hpp>
 
 using namespace troupe;
 using namespace troupe::balancing;
@@ -14,6 +18,16 @@ namespace {
 
 replica_info make_replica_info(std::uint64_t node) {
   return {.node = {node}, .name = "r" + std::to_string(node), .address = "127.0.0.1:7100"};
+}
+
+/// Checks that the number of keys of each replica is within five standard deviations of an equal share.
+void check_even_spread(const replica_table& table, std::uint64_t keys_per_replica) {
+  std::vector<double> key_counts(table.size());
+  for (std::uint64_t key = 0; key < keys_per_replica * table.size(); ++key)
+    ++key_counts[table.owner_of(key).value()];
+  const auto mean = static_cast<double>(keys_per_replica);
+  CHECK(std::ranges::min(key_counts) > mean - 5 * std::sqrt(mean));
+  CHECK(std::ranges::max(key_counts) < mean + 5 * std::sqrt(mean));
 }
 
 }  // namespace
@@ -69,7 +83,6 @@ TEST_CASE("updating a replica's info does not change its hash, generation or hea
   table.set_flag(i, health_flag::suspected, true);
   const auto replica_generation = table.generation_of(i);
   const auto hash = table.hash(i);
-  const auto table_version = table.version();
   auto moved = make_replica_info(5);
   moved.address = "127.0.0.1:7200";
   moved.distance = distance::remote;
@@ -79,20 +92,6 @@ TEST_CASE("updating a replica's info does not change its hash, generation or hea
   CHECK(table.has_flag(i, health_flag::suspected));
   CHECK(table.generation_of(i) == replica_generation);
   CHECK(table.hash(i) == hash);
-  CHECK(table.version() == table_version);
-}
-
-TEST_CASE("the table version changes only when a replica is added or removed") {
-  replica_table table;
-  const auto empty_version = table.version();
-  const auto i = table.add(make_replica_info(5));
-  const auto version_after_add = table.version();
-  CHECK(version_after_add != empty_version);
-  table.set_flag(i, health_flag::unreachable, false);
-  CHECK(table.version() == version_after_add);
-  table.remove(i);
-  CHECK(table.version() != version_after_add);
-  CHECK(table.version() != empty_version);
 }
 
 TEST_CASE("all routers agree on the replica order and on key owners regardless of reachability") {
@@ -110,7 +109,54 @@ TEST_CASE("all routers agree on the replica order and on key owners regardless o
     CHECK(table.hash(index) == other_table.hash(other_index));
     if (n > 0) CHECK(table.hash(table.nth_by_hash(n - 1)) < table.hash(index));
   }
-  for (std::uint64_t key = 0; key < 1000; ++key)
-    REQUIRE(table.info(table.owners_of(key).next().value()).node ==
-            other_table.info(other_table.owners_of(key).next().value()).node);
+  for (std::uint64_t key = 0; key < 20'000; ++key)
+    REQUIRE(table.info(table.owner_of(key).value()).node ==
+            other_table.info(other_table.owner_of(key).value()).node);
+}
+
+TEST_CASE("an empty table has no key owners and a single replica owns every key") {
+  replica_table table;
+  CHECK_FALSE(table.owner_of(5));
+  const auto i = table.add(make_replica_info(3));
+  for (std::uint64_t key = 0; key < 100; ++key) REQUIRE(table.owner_of(key) == i);
+  table.remove(i);
+  CHECK_FALSE(table.owner_of(5));
+}
+
+TEST_CASE("removing a replica moves only its keys and adding it back restores them") {
+  replica_table before;
+  for (std::uint64_t node = 0; node < 30; ++node) before.add(make_replica_info(node));
+  auto table = before;
+  table.remove(7);
+  for (std::uint64_t key = 0; key < 20'000; ++key) {
+    REQUIRE(table.owner_of(key) != 7u);
+    if (before.owner_of(key) != 7u) REQUIRE(table.owner_of(key) == before.owner_of(key));
+  }
+  table.add(make_replica_info(7));
+  for (std::uint64_t key = 0; key < 20'000; ++key) REQUIRE(table.owner_of(key) == before.owner_of(key));
+}
+
+TEST_CASE("keys spread evenly over few or many replicas with consecutive or random node ids") {
+  struct sample {
+    std::uint64_t replicas, id_sets, keys_per_replica;
+  };
+  random_source random(1);
+  for (const auto size :
+       {sample{2, 100, 2500}, {3, 100, 2500}, {4, 100, 2500}, {10, 20, 2500}, {100, 2, 1000}, {1000, 1, 100}})
+    for (std::uint64_t id_set = 0; id_set < size.id_sets; ++id_set) {
+      CAPTURE(size.replicas);
+      CAPTURE(id_set);
+      replica_table table;
+      for (std::uint64_t n = 1; n <= size.replicas; ++n)
+        table.add(make_replica_info(id_set == 0 ? n : random()));
+      check_even_spread(table, size.keys_per_replica);
+    }
+}
+
+TEST_CASE("two replicas with the same hash are added and removed independently") {
+  replica_table table;
+  const auto first = table.add(make_replica_info(5));
+  const auto second = table.add(make_replica_info(5));
+  table.remove(first);
+  CHECK(table.owner_of(9) == second);
 }

@@ -129,7 +129,7 @@ TEST_CASE("errors in an options file report the line and column") {
             .find("option weights.load is 'x': it must be a number, at least 0") != std::string::npos);
   CHECK(file_error("[service.\"a\"]\nweight = 1\n").find("valid options are 'policy', 'weights'") !=
         std::string::npos);
-  CHECK(file_error("[service]\npolicy = \"random\"\n")
+  CHECK(file_error("[service]\npolicy = \"by_load\"\n")
             .find("needs its own table, such as [service.\"shop.Cart\"]") != std::string::npos);
   CHECK(file_error("[node]\n\n  naem = \"x\"\n")
             .find(", line 3, column 10: unknown option 'naem'; did you mean 'name'?") == 0);
@@ -150,7 +150,7 @@ TEST_CASE("errors in an options file report the line and column") {
 
 TEST_CASE("per-service options are merged and the command line takes precedence") {
   const temp_file file(
-      "[service.\"shop.Cart\"]\npolicy = \"random\"\nweights = { load = 0.9, cost = 2 }\n"
+      "[service.\"shop.Cart\"]\npolicy = \"by_load\"\nweights = { load = 0.9, cost = 2 }\n"
       "[service.\"shop.Payment\"]\npolicy = \"round_robin\"\n");
   const auto parsed = parse_arguments({"--config", file.path().c_str(), "--service",
                                        "shop.Cart:policy=consistent_hash,cost=3", "--service",

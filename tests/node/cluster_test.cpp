@@ -362,7 +362,7 @@ TEST_CASE("the admin service validates and handles requests to set a policy, joi
   };
   CHECK(set_policy("lab.Bench", "round_robin"));
   CHECK(set_policy("lab.Bench", "best").error().code == code::invalid_argument);
-  CHECK(set_policy("lab.Nothing", "random").error().code == code::not_found);
+  CHECK(set_policy("lab.Nothing", "by_load").error().code == code::not_found);
   const auto join = [&](const char* seed) {
     return admin.join([&](auto params) { params.initSeeds(1).set(0, seed); }).to_node(id).wait();
   };

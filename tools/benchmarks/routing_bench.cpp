@@ -115,16 +115,13 @@ void whole_call(benchmark::State& state, policy_kind kind, replica_fixture::keys
 TROUPE_AMONG(pick, dynamic_score, policy_kind::dynamic_score, replica_fixture::keys::none);
 TROUPE_AMONG(pick, dynamic_score_keyed, policy_kind::dynamic_score, replica_fixture::keys::distinct);
 TROUPE_AMONG(pick, consistent_hash, policy_kind::consistent_hash, replica_fixture::keys::distinct);
-TROUPE_AMONG(pick, maglev, policy_kind::maglev, replica_fixture::keys::distinct);
-TROUPE_AMONG(pick, least_loaded, policy_kind::least_loaded, replica_fixture::keys::none);
-TROUPE_AMONG(pick, prequal, policy_kind::prequal, replica_fixture::keys::none);
+TROUPE_AMONG(pick, least_request, policy_kind::least_request, replica_fixture::keys::none);
 TROUPE_AMONG(pick, by_load, policy_kind::by_load,
              replica_fixture::keys::none);  // This policy scans all replicas for every pick.
 TROUPE_AMONG(whole_call, dynamic_score, policy_kind::dynamic_score, replica_fixture::keys::none);
 TROUPE_AMONG(whole_call, dynamic_score_keyed, policy_kind::dynamic_score, replica_fixture::keys::distinct);
 TROUPE_AMONG(whole_call, consistent_hash, policy_kind::consistent_hash, replica_fixture::keys::distinct);
-TROUPE_AMONG(whole_call, maglev, policy_kind::maglev, replica_fixture::keys::distinct);
-TROUPE_AMONG(whole_call, least_loaded, policy_kind::least_loaded, replica_fixture::keys::none);
+TROUPE_AMONG(whole_call, least_request, policy_kind::least_request, replica_fixture::keys::none);
 #undef TROUPE_AMONG
 
 std::size_t heap_in_use() {

@@ -2,7 +2,6 @@
 #include <cmath>
 
 #include <troupe/balancing/candidates.hpp>
-#include <troupe/base/hash.hpp>
 
 #include "balancing/replica_table.hpp"
 #include "balancing/score_cache.hpp"
@@ -74,20 +73,7 @@ pick_result candidates::pick_lowest(random_source& random) const {
 }
 
 std::optional<replica_index> candidates::owner(std::uint64_t key, double bound) const {
-  hash_ring::owners owners = all_replicas().owners_of(key);
-  bool has_candidate = false;
-  while (const auto i = owners.next()) {
-    if (!contains(*i)) continue;
-    if (load(*i) + 1 <= bound) return i;
-    has_candidate = true;
-  }
-  if (has_candidate || is_full_list_) return std::nullopt;
-  // The candidates are so few, such as the canaries of a large service, that the key's preference order
-  // misses them all. Rendezvous hashing still gives the key a fixed replica among them.
-  const auto rank = [&](replica_index i) { return mix(key ^ all_replicas().hash(i)); };
-  const replica_index best =
-      *std::max_element(begin(), end(), [&](auto a, auto b) { return rank(a) < rank(b); });
-  return load(best) + 1 <= bound ? std::optional(best) : std::nullopt;
+  return all_replicas().highest_ranked(key, indices_, [&](replica_index i) { return load(i) + 1 <= bound; });
 }
 
 }  // namespace troupe::balancing

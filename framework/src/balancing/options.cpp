@@ -63,10 +63,8 @@ constexpr std::array balancing_option_table = {
     option_of<&options::hash_balance_factor>(
         "hash_balance_factor", above(1),
         "Load limit for key affinity, as a multiple of the mean replica load. Calls go to the replica that "
-        "their affinity key hashes to unless that replica's load exceeds the limit. The consistent_hash and "
-        "maglev policies "
-        "also tolerate random variation above "
-        "this limit."),
+        "their affinity key hashes to unless that replica's load exceeds the limit. The consistent_hash "
+        "policy also tolerates random variation above this limit."),
 };
 
 constexpr std::array balancing_internal_table = {

@@ -117,7 +117,7 @@ class replica_set {
   replica_index nth_by_hash(std::uint32_t n) const { return table_.nth_by_hash(n); }
   /// Returns the replica that the affinity key `key` hashes to, even if that replica is unreachable. Returns
   /// `nullopt` if there are no replicas.
-  std::optional<replica_index> owner_of(std::uint64_t key) const { return table_.owners_of(key).next(); }
+  std::optional<replica_index> owner_of(std::uint64_t key) const { return table_.owner_of(key); }
 
   /// Returns the load and latency estimates of all replicas as of the last `pick` for `group`, the index
   /// under which a method's statistics are kept (see `group_of`).

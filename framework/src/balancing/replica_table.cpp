@@ -1,8 +1,7 @@
 #include "balancing/replica_table.hpp"
 
+#include <algorithm>
 #include <utility>
-
-#include <troupe/base/hash.hpp>
 
 namespace troupe::balancing {
 
@@ -21,8 +20,8 @@ replica_index replica_table::add(replica_info attributes) {
   entry.flags = static_cast<std::uint8_t>(health_flag::unreachable);
   entry.distance = attributes.distance;
   infos_[i] = std::move(attributes);
-  ring_.add(entry.hash, i);
-  ++version_;
+  const auto hash_of_replica = [this](replica_index replica) { return hash(replica); };
+  by_hash_.insert(std::ranges::upper_bound(by_hash_, entry.hash, {}, hash_of_replica), i);
   return i;
 }
 
@@ -36,9 +35,8 @@ void replica_table::remove(replica_index replica) {
   ++entry.generation;
   entry.flags =
       static_cast<std::uint8_t>(health_flag::absent) | static_cast<std::uint8_t>(health_flag::unreachable);
-  ring_.remove(entry.hash, replica);
+  std::erase(by_hash_, replica);
   free_indices_.push_back(replica);
-  ++version_;
 }
 
 bool replica_table::set_flag(replica_index replica, health_flag flag, bool value) {
@@ -48,6 +46,10 @@ bool replica_table::set_flag(replica_index replica, health_flag flag, bool value
   if (new_flags == flags) return false;
   flags = new_flags;
   return true;
+}
+
+std::optional<replica_index> replica_table::owner_of(std::uint64_t key) const {
+  return highest_ranked(key, by_hash_, [](replica_index) { return true; });
 }
 
 }  // namespace troupe::balancing

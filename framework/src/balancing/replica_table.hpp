@@ -1,18 +1,21 @@
 // The replicas of one service and their health flags, by index (comparable to Envoy's `HostSet`).
 //
 // Indices are stable and are reused after a removal. A generation number distinguishes successive replicas at
-// the same index. All routers order the replicas by the hashes of their node ids, which consistent hashing
-// and subsetting rely on.
+// the same index. All routers order the replicas by the hashes of their node ids, which subsetting relies on.
+//
+// Affinity keys map to replicas by rendezvous hashing (Thaler and Ravishankar, 1998): a key ranks the
+// replicas by a hash of the key and the node id. Every replica is equally likely to rank highest, whatever
+// the node ids are, and adding or removing a replica moves only that replica's keys.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include <troupe/balancing/replica.hpp>
+#include <troupe/base/hash.hpp>
 #include <troupe/base/ids.hpp>
-
-#include "balancing/hash_ring.hpp"
 
 namespace troupe::balancing {
 
@@ -37,14 +40,27 @@ class replica_table {
   /// Returns the XXH3 hash of the replica's node id, which is the same on every router.
   std::uint64_t hash(replica_index replica) const { return slots_[replica].hash; }
   std::uint32_t generation_of(replica_index replica) const { return slots_[replica].generation; }
-  /// Returns a counter that increases whenever a replica is added or removed.
-  std::uint64_t version() const { return version_; }
 
   /// Returns the `n`th replica in hash order. REQUIRES: `n` is less than the number of replicas.
-  replica_index nth_by_hash(std::uint32_t n) const { return ring_.replica_at(n); }
-  /// Returns the replica that the affinity key `key` hashes to, followed by its fallback replicas in order of
-  /// preference. Unreachable replicas are included.
-  hash_ring::owners owners_of(std::uint64_t key) const { return ring_.owners_of(key); }
+  replica_index nth_by_hash(std::uint32_t n) const { return by_hash_[n]; }
+  /// Returns the replica that ranks highest for the affinity key `key`, even if it is unreachable. Returns
+  /// `nullopt` if there are no replicas. O(replicas).
+  std::optional<replica_index> owner_of(std::uint64_t key) const;
+  /// Like `owner_of`, but considers only the members of `replicas` that satisfy `is_acceptable`. If most of
+  /// them do, the predicate is called O(log replicas) times.
+  template <class Predicate>
+  std::optional<replica_index> highest_ranked(std::uint64_t key, std::span<const replica_index> replicas,
+                                              Predicate is_acceptable) const {
+    std::optional<replica_index> best;
+    std::uint64_t best_rank = 0;
+    for (const replica_index replica : replicas) {
+      const std::uint64_t rank = mix(key ^ hash(replica));
+      if (rank < best_rank || !is_acceptable(replica)) continue;
+      best = replica;
+      best_rank = rank;
+    }
+    return best;
+  }
 
  private:
   struct slot {
@@ -57,8 +73,7 @@ class replica_table {
   std::vector<slot> slots_;
   std::vector<replica_info> infos_;
   std::vector<replica_index> free_indices_;
-  hash_ring ring_;
-  std::uint64_t version_ = 0;
+  std::vector<replica_index> by_hash_;  // the indices in use
 };
 
 }  // namespace troupe::balancing

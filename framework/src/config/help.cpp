@@ -166,7 +166,7 @@ constexpr const char* page_service_section = R"md(
 ## Per-service options
 
 To set options for a single service, use a table such as `[service."shop.Cart"]` in a TOML file, or pass
-`--service shop.Cart:policy=random,load=.5` on the command line. Repeat the table or the flag for each service.
+`--service shop.Cart:policy=by_load,load=.5` on the command line. Repeat the table or the flag for each service.
 
 In addition to the keys below, a service accepts every option of the sections `balancing`, `balancing.weight`,
 `balancing.outlier_detection` and `retry` under its full name, such as `retry.max_attempts`. In TOML, the score

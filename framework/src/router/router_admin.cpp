@@ -35,13 +35,11 @@ class guarded_policy final : public balancing::policy {
     } catch (...) {
       error_log_("threw an exception that does not derive from std::exception");
     }
-    return fallback_policy_->pick(candidates, args, random);
+    return {candidates[random.below(candidates.size())]};
   }
 
  private:
   std::unique_ptr<balancing::policy> custom_policy_;
-  std::unique_ptr<balancing::policy> fallback_policy_ =
-      balancing::make_policy(balancing::policy_kind::random);
   runtime::rate_limited_logger error_log_;
 };
 

@@ -476,8 +476,8 @@ TEST_CASE("each failure has an error message and a stable exit code") {
   const auto unknown_term = cli.run("policy hello.Greeter dynamic_score --weight lod=1");
   CHECK(unknown_term.exit_code == 2);
   CHECK(contains(unknown_term.err, "\"lod\" is not a score term. The valid terms are: ejected, "));
-  CHECK(cli.run("policy hello.Nobody random").exit_code == 3);
-  CHECK(cli.run("policy hello.Greeter random --node nobody").exit_code == 3);
+  CHECK(cli.run("policy hello.Nobody by_load").exit_code == 3);
+  CHECK(cli.run("policy hello.Greeter by_load --node nobody").exit_code == 3);
   CHECK(cli.run("explain hello.Greeter --method wave").exit_code == 3);
   CHECK(cli.run("scale greeter=none").exit_code == 2);
   CHECK(contains(cli.run("fault greeter-1 hello.Greeter --fail most").err,

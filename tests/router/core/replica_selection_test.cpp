@@ -79,7 +79,6 @@ TEST_CASE("a replica that returns an error for every key loses its keys until it
   options config;
   SUBCASE("the policy is dynamic_score") {}
   SUBCASE("the policy is consistent_hash") { config.policy = balancing::policy_kind::consistent_hash; }
-  SUBCASE("the policy is maglev") { config.policy = balancing::policy_kind::maglev; }
   virtual_cluster cluster(replicas_with({.code = code::aborted, .end = 10s}, 1, 5), 1, config);
   cluster.run({{.rate = 200, .end = 25s, .work = 5ms, .key_count = 100}});
   CHECK(cluster.error_rate(0s, 2s) < .1);  // round robin would give 0.2

@@ -33,7 +33,7 @@ TEST_CASE("unused service names are evicted and names in use are kept") {
   router_fixture fixture;
   fixture.connect_nodes(1);
   const service_ref configured = fixture.core.intern("test.Chosen");
-  REQUIRE(fixture.core.set_policy("test.Chosen", balancing::policy_kind::random));
+  REQUIRE(fixture.core.set_policy("test.Chosen", balancing::policy_kind::by_load));
   const service_ref called = fixture.core.intern("test.Called");
   fixture.core.begin({.service = called, .deadline = fixture.now + 10s}, fixture.now, fixture.out);
   for (int i = 0; i < 20'000; ++i) {
@@ -59,7 +59,7 @@ TEST_CASE("a service's policy can be changed at runtime") {
   CHECK(targets[1] == targets[4]);
   CHECK(targets[0] != targets[1]);
   CHECK(fixture.core.explain(fixture.echo, fixture.now).policy == "round_robin");
-  const auto status = fixture.core.set_policy("test.Nothing", balancing::policy_kind::random);
+  const auto status = fixture.core.set_policy("test.Nothing", balancing::policy_kind::by_load);
   REQUIRE_FALSE(status);
   CHECK(status.error().code == code::not_found);
 }
@@ -70,20 +70,20 @@ TEST_CASE(
     return fixture.core.explain(fixture.echo, fixture.now).policy;
   };
   options config;
-  config.policy = balancing::policy_kind::random;
+  config.policy = balancing::policy_kind::by_load;
   router_fixture plain(config);
-  CHECK(policy_of(plain) == "random");
+  CHECK(policy_of(plain) == "by_load");
   plain.core.declare_policy(plain.echo, "a policy of next year");
-  CHECK(policy_of(plain) == "random");
+  CHECK(policy_of(plain) == "by_load");
   plain.core.declare_policy(plain.echo, "round_robin");
   CHECK(policy_of(plain) == "round_robin");
   REQUIRE(plain.core.set_options("test.Echo", {balancing::policy_kind::weighted, {}}));
   plain.core.declare_policy(plain.echo, "round_robin");
   CHECK(policy_of(plain) == "weighted");
 
-  router_fixture configured(with_service("test.Echo:policy=least_loaded"));
+  router_fixture configured(with_service("test.Echo:policy=least_request"));
   configured.core.declare_policy(configured.echo, "round_robin");
-  CHECK(policy_of(configured) == "least_loaded");
+  CHECK(policy_of(configured) == "least_request");
 
   // These options set a weight but no policy, so the policy declared in the schema applies.
   router_fixture weights_only(with_service("test.Echo:load=.9"));
@@ -106,7 +106,7 @@ TEST_CASE("score weights are per service and can be changed at runtime") {
   CHECK(weight_of(other_service, "load") == balancing::weights{}.load);
   REQUIRE(fixture.core.set_options("test.Echo", {std::nullopt, {{"load", .2}}}));
   CHECK(weight_of(fixture.echo, "load") == .2);
-  const auto status = fixture.core.set_options("test.Echo", {balancing::policy_kind::random, {{"lod", 1}}});
+  const auto status = fixture.core.set_options("test.Echo", {balancing::policy_kind::by_load, {{"lod", 1}}});
   REQUIRE_FALSE(status);
   CHECK(status.error().code == code::invalid_argument);
   CHECK(status.error().message.find("The valid terms are: ejected, cost") != std::string::npos);
@@ -121,7 +121,7 @@ TEST_CASE("score weights are per service and can be changed at runtime") {
 
 TEST_CASE("configuring an unknown service fails and does not intern its name") {
   components_fixture parts;
-  CHECK(parts.services.set_policy("test.Nothing", balancing::policy_kind::random).error().code ==
+  CHECK(parts.services.set_policy("test.Nothing", balancing::policy_kind::by_load).error().code ==
         code::not_found);
   CHECK(parts.services.set_options("test.Nothing", {}).error().code == code::not_found);
   CHECK_FALSE(parts.services.find("test.Nothing"));

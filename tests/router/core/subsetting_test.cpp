@@ -284,10 +284,10 @@ TEST_CASE("a router that uses no subset stays connected to a replica that is not
 }
 
 TEST_CASE("the aperture option of a single service can be parsed, formatted and changed at runtime") {
-  const auto parsed = parse_service_options("test.Echo:aperture=7,policy=random");
+  const auto parsed = parse_service_options("test.Echo:aperture=7,policy=by_load");
   REQUIRE(parsed);
   CHECK(parsed->options.aperture == 7u);
-  CHECK(format_service_options(*parsed) == "test.Echo:policy=random,aperture=7");
+  CHECK(format_service_options(*parsed) == "test.Echo:policy=by_load,aperture=7");
   CHECK_FALSE(parse_service_options("test.Echo:aperture=many"));
   router_fixture fixture(with_aperture(0));
   add_callers(fixture);

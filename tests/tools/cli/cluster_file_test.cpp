@@ -68,7 +68,7 @@ TEST_CASE("service tables become options for every node") {
 policy = "consistent_hash"
 weights = { load = 0.8, cost = 2 }
 [service."shop.Payment"]
-policy = "random"
+policy = "by_load"
 [[node]]
 name = 'a'
 run = '/bin/sh'
@@ -76,7 +76,7 @@ run = '/bin/sh'
   const auto parsed = read_cluster_file(scratch.path());
   REQUIRE_MESSAGE(parsed, parsed.error().message);
   CHECK(parsed->services == std::vector<std::string>{"shop.Cart:policy=consistent_hash,cost=2,load=0.8",
-                                                     "shop.Payment:policy=random"});
+                                                     "shop.Payment:policy=by_load"});
 }
 
 TEST_CASE("a cluster is secure unless its file sets insecure") {

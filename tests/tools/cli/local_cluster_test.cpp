@@ -242,7 +242,7 @@ TEST_CASE("the cluster state survives a save and a load") {
                       "warn",
                       lifetime::bound,
                       {{"cart", "/bin/cart", 2, {"--note", "a \"quoted\"\n"}}},
-                      {"shop.Cart:policy=random"},
+                      {"shop.Cart:policy=by_load"},
                       {}};
   state.nodes.push_back({"cart-2", "cart", 2, 65535, {4321, 9'007'199'254'740'993u}, -1, "killed"});
   REQUIRE(save_state(scratch.path(), state));

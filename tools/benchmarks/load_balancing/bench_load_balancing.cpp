@@ -35,8 +35,7 @@ struct settings {
   double work_ms = 5;
   unsigned rounds = 1;
   std::vector<std::string> scenarios;
-  std::vector<std::string> policies = {"dynamic_score", "round_robin", "random", "least_loaded",
-                                       "peak_ewma",     "prequal",     "c3"};
+  std::vector<std::string> policies = {"dynamic_score", "round_robin", "least_request"};
   std::string output = "table";
 };
 

@@ -41,7 +41,7 @@ class candidates : public replica_estimates {
         is_full_list_(false) {}
 
   /// Returns a view that contains only the candidates in `replicas`. REQUIRES: `replicas` is not empty and
-  /// outlives the view. It must be in ascending order if `contains` or `owner` will be called on the view.
+  /// outlives the view. It must be in ascending order if `contains` will be called on the view.
   candidates subset(std::span<const replica_index> replicas) const {
     return {*this, *cache_, replicas, *scratch_};
   }
@@ -76,7 +76,7 @@ class candidates : public replica_estimates {
 
   /// Returns the replica for an affinity key, by consistent hashing with bounded loads. This is the first
   /// candidate in the key's preference order whose load, including the new request, is at most `bound`.
-  /// Returns `nullopt` if no candidate qualifies. O(1), or O(size) if few replicas are candidates.
+  /// Returns `nullopt` if no candidate qualifies. O(size).
   std::optional<replica_index> owner(std::uint64_t key, double bound) const;
   /// Returns the load above which a replica's affinity keys are sent to another replica, for policies that
   /// treat affinity only as a preference. The value is `options::hash_balance_factor` * (mean load + 1).

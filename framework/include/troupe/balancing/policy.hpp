@@ -12,7 +12,7 @@
 // - A suspected replica ranks last.
 // - Except in `dynamic_score`, a replica also ranks last while its very first call is in flight.
 //
-// The round-robin, weighted, random and hashing policies give a new replica its full share immediately.
+// The round-robin, weighted and hashing policies give a new replica its full share immediately.
 #pragma once
 
 #include <functional>

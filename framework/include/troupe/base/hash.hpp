@@ -1,4 +1,4 @@
-// Stable 64-bit hashing (XXH3) for values on which all nodes must agree, such as hash rings, affinity keys
+// Stable 64-bit hashing (XXH3) for values on which all nodes must agree, such as affinity keys
 // and node ids. Not a cryptographic hash.
 #pragma once
 

@@ -1,7 +1,6 @@
 // Consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam, 2018): picks the replica that
-// the call's affinity key maps to on a multi-probe hash ring (hash_ring.hpp). Removing a replica moves only
-// that replica's keys. Falls back to `dynamic_score` if the call has no key, or if the key's replica and all
-// its fallbacks exceed the load bound. O(1).
+// ranks highest for the call's affinity key (see replica_table.hpp), among those within the load bound.
+// Falls back to `dynamic_score` if the call has no key, or if all replicas exceed the bound. O(replicas).
 #pragma once
 
 #include <string_view>

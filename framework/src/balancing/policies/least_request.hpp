@@ -1,6 +1,8 @@
 // Least request, as in gRPC and Envoy: samples two replicas and picks the one with fewer calls in flight from
 // this node. It does not depend on load reports, which makes it a fair baseline for comparisons and a
 // fallback if reports are misleading. O(1).
+//
+// Source: Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing" (2001).
 #pragma once
 
 #include <string_view>

@@ -1,7 +1,7 @@
 // Weighted round robin with measured weights. A replica's weight is its capacity times its success rate,
 // divided by its service time relative to the median. O(replicas).
 //
-// Unlike the weights of gRPC's weighted_round_robin (request rate / utilization, gRFC A58), these weights do
+// Unlike the weights of gRPC's weighted round robin (request rate / utilization, gRFC A58), these weights do
 // not depend on how much traffic a replica has received, so they cannot create a feedback loop.
 #pragma once
 

@@ -81,7 +81,7 @@ const std::vector<named_policy>& all_policies() {
   return policies;
 }
 
-// Names with this prefix, such as "troupe:prequal", select one of Troupe's built-in policies.
+// Names with this prefix, such as "troupe:by_load", select one of Troupe's built-in policies.
 constexpr std::string_view troupe_prefix = "troupe:";
 
 // Parses the quantile from a policy name such as "hcl_q.99", which selects Prequal's hot-cold rule with that

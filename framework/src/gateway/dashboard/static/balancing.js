@@ -10,10 +10,6 @@ import {createScoreBar, describeInput, explainTerm, formatProduct, weightedValue
 const methodKey = (interfaceId, ordinal) => `${interfaceId}:${ordinal}`;
 const anyMethod = methodKey(0, 65535);
 
-const hashingDescription =
-  "Sends a call with an affinity key to the key's owner, unless the owner is overloaded. " +
-  "Other calls go to the replica with the lowest score.";
-
 /// The built-in policies. Keep this list in sync with framework/include/troupe/balancing/policies.def.
 const policyDescriptions = {
   dynamic_score: "Picks the replica with the lowest score.",
@@ -23,17 +19,13 @@ const policyDescriptions = {
   round_robin: "Picks each replica in turn.",
   weighted: "Picks replicas in proportion to their static weights.",
   weighted_by_metrics: "Picks replicas in proportion to weights computed from capacity, success rate and speed.",
-  random: "Picks a replica uniformly at random.",
   least_request: "Samples two replicas and picks the one with fewer calls in flight from this node.",
-  least_loaded: "Samples two replicas and picks the one with the lower load relative to its capacity.",
-  peak_ewma: "Samples two replicas and picks the one with the lower expected latency.",
-  consistent_hash: hashingDescription,
-  maglev: hashingDescription,
-  prequal: "Excludes the most heavily loaded replicas and picks the fastest of the rest.",
-  c3: "Picks the replica with the lowest value of network latency + service time × queue length³.",
+  consistent_hash:
+    "Sends a call with an affinity key to the key's owner, unless the owner is overloaded. " +
+    "Other calls go to the replica with the lowest score.",
 };
 
-const scoredPolicies = ["dynamic_score", "consistent_hash", "maglev"];
+const scoredPolicies = ["dynamic_score", "consistent_hash"];
 
 const serviceSelect = byId("balancing-service");
 const callerSelect = byId("balancing-caller");

@@ -4,7 +4,7 @@ using Troupe = import "/troupe/annotations.capnp";
 interface Base $Troupe.virtualActor {
   ping @0 ();
 }
-interface Account extends(Base) $Troupe.service("bank.Account") $Troupe.virtualActor $Troupe.policy("random") {
+interface Account extends(Base) $Troupe.service("bank.Account") $Troupe.virtualActor $Troupe.policy("by_load") {
   get @0 (name :Text $Troupe.affinityKey) $Troupe.idempotency(readOnly) $Troupe.hedge(true);
   find @1 (number :UInt64 $Troupe.affinityKey);
   watch @2 (name :Text $Troupe.affinityKey) -> (lines :Troupe.Stream(Text));
