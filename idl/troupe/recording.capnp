@@ -46,14 +46,8 @@ struct RecordedCall {
   # The arrival time, relative to when the node started recording.
   timeoutNanos @8 :UInt64;
   # The time from arrival to the deadline.
-  executionNanos @9 :UInt64;
-  # The time that the handler ran on a worker.
-  suspendedNanos @10 :UInt64;
-  # The time that the handler was suspended.
 
-  workers @11 :UInt16;
-  # The number of requests that the replica can execute in parallel.
-  replica @12 :UInt16;
+  replica @9 :UInt16;
   # An index into `Recording.replicas`. Set only in files.
 }
 

@@ -27,13 +27,10 @@ class call_recorder final : public server::request_observer {
  public:
   using item_ptr = std::unique_ptr<capnp::MallocMessageBuilder>;  // The root is a `RecordedItem`.
 
-  call_recorder(reflection::interface_view interface, admin::Admin::RecordParams::Reader params,
-                const node_options& options)
+  call_recorder(reflection::interface_view interface, admin::Admin::RecordParams::Reader params)
       : interface_(std::move(interface)),
         method_(wire::text_of(params.getMethod())),
-        sample_one_in_(std::max(params.getSampleOneIn(), 1u)),
-        event_loops_(*options.event_loops),
-        pool_threads_(options.pool_threads) {}
+        sample_one_in_(std::max(params.getSampleOneIn(), 1u)) {}
 
   void on_request_completed(server::incoming_request& request, std::string_view service,
                             code status) override {
@@ -80,13 +77,6 @@ class call_recorder final : public server::request_observer {
     return !failure || failure->status == wire::execution_status::executed;
   }
 
-  std::size_t worker_count(const service_config& config) const {
-    if (config.runs_on == placement::event_loop) return 1;
-    if (config.runs_on == placement::per_loop) return event_loops_;
-    return config.runs_on == placement::pool ? std::min<std::size_t>(config.instances, pool_threads_)
-                                             : config.instances;
-  }
-
   /// Copies a completed call, without its secret fields, into a `RecordedItem`. Returns null if the
   /// parameters or the results are too large or malformed.
   item_ptr copy_call(server::incoming_request& request, const reflection::method_view& method,
@@ -107,16 +97,12 @@ class call_recorder final : public server::request_observer {
     call.setCode(static_cast<std::uint16_t>(status));
     call.setArrivedNanos(nanos(request.arrived() - start_time_));
     call.setTimeoutNanos(nanos(request.timeout()));
-    call.setExecutionNanos(nanos(request.timings().executing));
-    call.setSuspendedNanos(nanos(request.timings().suspended));
-    call.setWorkers(static_cast<std::uint16_t>(worker_count(request.dispatch.service->spec.config)));
     return item;
   }
 
   reflection::interface_view interface_;
   std::string method_;  // If empty, all methods are recorded.
   std::uint32_t sample_one_in_;
-  std::size_t event_loops_, pool_threads_;
   time_point start_time_ = runtime::now();
   std::mutex mutex_;  // Guards the members below.
   std::deque<item_ptr> buffer_;
@@ -145,7 +131,7 @@ task<> admin_service::record(context& ctx, RecordParams::Reader params, RecordRe
   auto view = reflection::interface_view::load(name, interface->schema());
   if (!view) co_return ctx.fail(view.error());
 
-  const auto recorder = std::make_shared<call_recorder>(std::move(*view), params, node_.options);
+  const auto recorder = std::make_shared<call_recorder>(std::move(*view), params);
   node_.server().add_observer(recorder);
   // End the stream when the node stops. Otherwise graceful shutdown, which waits for open streams, would be
   // held up until the client closes this one.

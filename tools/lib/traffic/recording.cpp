@@ -147,8 +147,7 @@ recorded_call read_call(kj::InputStream& input, capnp::ReaderOptions limits, con
   copy.setRoot(stored);
   auto call = copy.getRoot<admin::RecordedCall>();
   const bool is_valid = stored.getReplica() < source.replicas.size() &&
-                        std::max({stored.getArrivedNanos(), stored.getTimeoutNanos(),
-                                  stored.getExecutionNanos(), stored.getSuspendedNanos()}) < max_nanos &&
+                        std::max(stored.getArrivedNanos(), stored.getTimeoutNanos()) < max_nanos &&
                         copy_redacted(stored, *method, call);
   KJ_REQUIRE(is_valid);
   return {method, duration(stored.getArrivedNanos()), capnp::canonicalize(call.asReader())};
