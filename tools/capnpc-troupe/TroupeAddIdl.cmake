@@ -85,20 +85,16 @@ function(_troupe_idl_prefix result file import_dirs others)
   set(${result} "${prefix}" PARENT_SCOPE)
 endfunction()
 
-# Adds generated sources to the file <unit>, which includes all generated sources of <target> and is compiled instead
-# of them. The file is written after the last call, when CMake generates the build system.
-function(_troupe_idl_add_to_unit target unit)
-  get_property(has_unit TARGET ${target} PROPERTY TROUPE_IDL_INCLUDES SET)
-  if(NOT has_unit)
-    file(GENERATE OUTPUT "${unit}" CONTENT "$<TARGET_PROPERTY:${target},TROUPE_IDL_INCLUDES>")
-    # The user's warning flags and unity builds do not apply to generated code.
-    set_source_files_properties("${unit}" PROPERTIES COMPILE_OPTIONS -w SKIP_UNITY_BUILD_INCLUSION ON)
-    target_sources(${target} PRIVATE "${unit}")
-  endif()
-  set_source_files_properties(${ARGN} PROPERTIES HEADER_FILE_ONLY ON)
-  foreach(source IN LISTS ARGN)
-    set_property(TARGET ${target} APPEND_STRING PROPERTY TROUPE_IDL_INCLUDES "#include \"${source}\"\n")
-  endforeach()
+# Adds the source file that includes all generated code of <target>. CMake writes it after the last call of
+# troupe_add_idl. Cap'n Proto's code comes first, because Troupe's headers bring in macros such as EOF, which would
+# collide with enumerants.
+function(_troupe_idl_add_unit target file)
+  file(GENERATE OUTPUT "${file}" CONTENT
+    "$<TARGET_PROPERTY:${target},TROUPE_IDL_TYPE_INCLUDES>$<TARGET_PROPERTY:${target},TROUPE_IDL_STUB_INCLUDES>")
+  # Do not apply the user's warning flags, precompiled headers or unity builds to generated code.
+  set_source_files_properties("${file}" TARGET_DIRECTORY ${target} PROPERTIES
+    GENERATED ON COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
+  target_sources(${target} PRIVATE "${file}")
 endfunction()
 
 function(troupe_add_idl target)
@@ -125,22 +121,16 @@ function(troupe_add_idl target)
   endif()
   list(TRANSFORM import_dirs PREPEND "-I" OUTPUT_VARIABLE import_options)
 
-  # Use a helper library if <target> cannot compile the generated sources itself. An INTERFACE library has no sources,
-  # and a custom command is visible only to targets in the same directory.
+  # An INTERFACE library compiles nothing, so it gets a helper library.
   get_target_property(kind ${target} TYPE)
-  get_target_property(target_source_dir ${target} SOURCE_DIR)
   set(compiled ${target})
-  set(scope PUBLIC)
-  if(kind STREQUAL "INTERFACE_LIBRARY" OR NOT target_source_dir STREQUAL CMAKE_CURRENT_SOURCE_DIR)
+  if(kind STREQUAL "INTERFACE_LIBRARY")
     set(compiled "${target}_idl")
-    if(kind STREQUAL "INTERFACE_LIBRARY")
-      set(scope INTERFACE)
-    endif()
     if(NOT TARGET ${compiled})
       add_library(${compiled} STATIC)
       set_target_properties(${compiled} PROPERTIES POSITION_INDEPENDENT_CODE ON)
       target_link_libraries(${compiled} PUBLIC troupe::troupe)
-      target_link_libraries(${target} ${scope} ${compiled})
+      target_link_libraries(${target} INTERFACE ${compiled})
     endif()
   endif()
 
@@ -157,19 +147,27 @@ function(troupe_add_idl target)
     endif()
     list(APPEND schema_paths "${schema}")
   endforeach()
+  get_property(known_schemas TARGET ${compiled} PROPERTY TROUPE_IDL_SCHEMAS)
+  if(NOT known_schemas)
+    _troupe_idl_add_unit(${compiled} "${out}/schemas.cpp")
+  endif()
   set(include_dirs "${out}")
+  set(headers)
   foreach(schema IN LISTS schema_paths)
+    if(schema IN_LIST known_schemas)
+      continue()
+    endif()
+    list(APPEND known_schemas "${schema}")
     _troupe_idl_prefix(prefix "${schema}" "${own_import_dirs}" "${schema_paths}")
     cmake_path(RELATIVE_PATH schema BASE_DIRECTORY "${prefix}" OUTPUT_VARIABLE name)
     cmake_path(REMOVE_EXTENSION name LAST_ONLY OUTPUT_VARIABLE stem)
     cmake_path(GET name PARENT_PATH directory)
     list(APPEND include_dirs "${out}/${directory}")
     _troupe_idl_imports(dependencies "${schema}" "${import_dirs}")
-    set(headers "${out}/${name}.h" "${out}/${stem}.troupe.hpp")
-    set(sources "${out}/${name}.c++" "${out}/${stem}.troupe.cpp")
+    list(APPEND headers "${out}/${name}.h")
     # Run capnpc-troupe first, so that no files are written if it rejects the schema.
     add_custom_command(
-      OUTPUT ${headers} ${sources}
+      OUTPUT "${out}/${name}.h" "${out}/${name}.c++" "${out}/${stem}.troupe.hpp" "${out}/${stem}.troupe.cpp"
       COMMAND "${CMAKE_COMMAND}" -E env --unset=PWD  # make leaves PWD stale, which makes capnp print a warning.
         "${CAPNP_EXECUTABLE}" compile "-o$<TARGET_FILE:troupe::capnpc-troupe>:${out}"
         "-o${CAPNPC_CXX_EXECUTABLE}:${out}" "--src-prefix=${prefix}" ${import_options} "${schema}"
@@ -177,13 +175,21 @@ function(troupe_add_idl target)
       COMMENT "Compiling ${name}"
       VERBATIM)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${dependencies})
-    target_sources(${compiled} PRIVATE ${headers} ${sources})
-    _troupe_idl_add_to_unit(${compiled} "${out}/schemas.cpp" ${sources})
+    set_property(TARGET ${compiled} APPEND_STRING PROPERTY TROUPE_IDL_TYPE_INCLUDES "#include \"${out}/${name}.c++\"\n")
+    set_property(TARGET ${compiled} APPEND_STRING PROPERTY TROUPE_IDL_STUB_INCLUDES "#include \"${out}/${stem}.troupe.cpp\"\n")
   endforeach()
+  if(NOT headers)
+    return()
+  endif()
+  set_property(TARGET ${compiled} PROPERTY TROUPE_IDL_SCHEMAS ${known_schemas})
+
+  # The commands get a target of their own. It can be in another directory than <target>, and does not wait for the
+  # libraries that <target> links.
+  list(LENGTH known_schemas count)
+  add_custom_target(${target}_generate_${count} DEPENDS ${headers})
+  add_dependencies(${compiled} ${target}_generate_${count})
+
   list(TRANSFORM include_dirs REPLACE "/$" "")
   list(REMOVE_DUPLICATES include_dirs)
-  if(NOT compiled STREQUAL target)
-    set(scope PUBLIC)
-  endif()
-  target_include_directories(${compiled} SYSTEM ${scope} "$<BUILD_INTERFACE:${include_dirs}>")
+  target_include_directories(${compiled} SYSTEM PUBLIC "$<BUILD_INTERFACE:${include_dirs}>")
 endfunction()

@@ -14,6 +14,7 @@ find_package(doctest REQUIRED)
 add_library(shop_idl INTERFACE)
 troupe_add_idl(shop_idl
   idl/common/money.capnp idl/stock/desk.capnp idl/bills/desk.capnp idl/orders/desk.capnp IMPORT_DIRS idl)
+troupe_add_idl(shop_idl idl/common/money.capnp IMPORT_DIRS idl)  # Listing a schema again has no effect.
 
 add_executable(shop_server shop.cpp)
 target_link_libraries(shop_server PRIVATE shop_idl troupe::troupe)
