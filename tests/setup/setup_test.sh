@@ -50,6 +50,9 @@ rival && system_is_unchanged || fail "a conflicting package was not unpacked, al
 
 ! (packages=(rival) && install_packages) && system_is_unchanged || fail "a conflict did not stop the installation"
 
+(packages=(h++) && install_packages)
+system_is_unchanged || fail "an unknown name was used as a regular expression"
+
 packages=(old harmless)
 install_packages
 grep -q -e '--unpack.*harmless' dpkg.log || fail "a missing package was not installed"

@@ -47,7 +47,10 @@ missing_packages() {
   done
 }
 
-is_available() { [[ $(LC_ALL=C apt-cache policy "$1" 2>/dev/null) == *"Candidate: "[^\(]* ]]; }
+# Without this option, apt treats an unknown name such as g++ as a regular expression, and selects all that match.
+exact_names=(-o APT::Cmd::Pattern-Only=true)
+
+is_available() { [[ $(LC_ALL=C apt-cache "${exact_names[@]}" policy "$1" 2>/dev/null) == *"Candidate: "[^\(]* ]]; }
 
 apt_as_root() {
   local as_root=()
@@ -55,7 +58,7 @@ apt_as_root() {
     command -v sudo >/dev/null || fail_to_install "This command needs root or sudo: apt-get $*"
     as_root=(sudo)
   fi
-  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=120 "$@" >&2
+  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get "${exact_names[@]}" -o DPkg::Lock::Timeout=120 "$@" >&2
 }
 
 # With --no-remove, apt fails instead of removing an installed package that conflicts with a new one.
