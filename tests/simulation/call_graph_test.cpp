@@ -89,9 +89,8 @@ scenario social_network() {
 ///   2504.13141v2, table 1).
 /// - Call graphs are mostly trees, and about 10% have more than 40 services. About 5% of services are used by
 ///   over 90% of entry points (Luo et al., TPDS 2022, as summarized at datawine.github.io).
-/// - The call depth is 2 to 6, a service calls 1 to 10 others, and 16% of calls are repeated calls (Luo et
-/// al.
-///   and Du et al., arXiv 2412.19083, as summarized at github.com/andrewh/motel).
+/// - The call depth is 2 to 6, a service calls 1 to 10 others, and 16% of calls are repeated calls
+///   (Luo et al. and Du et al., arXiv 2412.19083, as summarized at github.com/andrewh/motel).
 ///
 /// The order of the calls, the replica counts and the service times have no published source.
 std::vector<service_spec> alibaba_services() {

@@ -113,8 +113,8 @@ load_run::load_run(const connection& cluster, const std::string& service, const 
     : service_(service), options_(options) {
   const auto pinned_node = options.node.empty() ? node_id{} : cluster.require_node(options.node);
   plan.max_in_flight = plan.scheduled_time ? max_load_concurrency : std::max(options.concurrency, 1u);
-  plan.batch_interval =
-      100us;  // At high rates, one wakeup per call would cost more than the calls themselves.
+  // At high rates, one wakeup per call would cost more than the calls themselves.
+  plan.batch_interval = 100us;
   const auto make_call = [&](std::uint64_t number) {
     auto pending = source.make_call(number);
     if (!pending) return pending;

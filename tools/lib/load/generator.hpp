@@ -1,7 +1,7 @@
 // A load generator for any asynchronous client. It sends the calls of a plan in the background.
 //
-//   load::generator calls(load::steady_rate(1000), [&](auto, auto done) { greeter.greet("ann").then(done);
-//   });
+//   load::generator calls(load::steady_rate(1000),
+//                         [&](auto, auto done) { greeter.greet("ann").then(done); });
 //   ...
 //   const auto report = calls.finish();
 #pragma once
