@@ -90,11 +90,6 @@ recording_session start_recording(const connection& cluster, const record_option
   std::vector<std::string> names;
   for (const auto& stream : streams) {
     names.push_back(replicas[names.size()].name);
-    if (!stream && stream.error().code == code::unimplemented)
-      throw command_error(
-          exit_failed,
-          "node " + names.back() +
-              " runs a version that does not support recording; select a newer replica with --node");
     if (!stream)
       throw command_error(exit_code_of(stream.error()),
                           "cannot record on " + names.back() + ": " + stream.error().message);

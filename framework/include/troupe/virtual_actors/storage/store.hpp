@@ -97,7 +97,7 @@ enum class if_missing : bool { fail, create };
 /// - `permission_denied` if PostgreSQL rejects the login.
 /// - `not_found` if the PostgreSQL database or role does not exist, or if the file or the tables do not exist
 ///   and `on_missing` is `fail`.
-/// - `failed_precondition` if the tables belong to a newer release, a privilege is missing, the SQLite
+/// - `failed_precondition` if the tables have another schema version, a privilege is missing, the SQLite
 ///   file is unusable, or PostgreSQL runs with fsync=off.
 /// - `unimplemented` if the program does not link troupe::sqlite or troupe::postgres, as required.
 result<std::shared_ptr<store>> open(std::string_view location, if_missing on_missing = if_missing::create);
