@@ -57,8 +57,9 @@ load::report run_with_progress(load::plan plan, const call_source& source) {
       return done(code::cancelled);
     }
     std::move(*pending).then([&source, number, done = std::move(done)](const any_response& reply) {
+      const auto arrival = runtime::now();
       if (source.on_complete) source.on_complete(number, reply);
-      done(reply);
+      done(reply, arrival);
     });
   });
   progress_line progress;

@@ -93,6 +93,14 @@ TEST_CASE("calls that complete immediately do not overflow the stack of a closed
   CHECK(calls.wait().all.calls == 100'000);
 }
 
+TEST_CASE("a closed loop waits for its start time") {
+  const auto start_time = runtime::now() + 5ms;
+  const load::generator calls(
+      {.max_calls = 3}, [](auto, auto done) { done(code::ok); }, start_time);
+  CHECK(calls.wait().all.calls == 3);
+  CHECK(runtime::now() >= start_time);
+}
+
 TEST_CASE("a node rejects recording unless allow_recording is set") {
   CHECK(vault_fixture(false).record("test.Vault").error().code == code::failed_precondition);
 }

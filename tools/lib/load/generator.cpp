@@ -19,7 +19,6 @@ struct generator_state : std::enable_shared_from_this<generator_state> {
     // Use a timer slack of 1 ns. The default would add 50 us to each sleep, and so to each call's latency.
     ::prctl(PR_SET_TIMERSLACK, 1);
     std::unique_lock lock(mutex);
-    if (is_closed_loop) return send_due(lock, runtime::now());  // The responses start all further calls.
     while (!calls.is_stopped()) {
       const auto now = runtime::now();
       const auto wakeup = std::max(calls.next_due(), last_send + batch_interval);
@@ -29,6 +28,8 @@ struct generator_state : std::enable_shared_from_this<generator_state> {
         changed.wait_for(lock, wakeup - now);
       else if (is_sending)
         changed.wait_for(lock, batch_interval);
+      else if (is_closed_loop)
+        return send_due(lock, now);  // The responses start all further calls.
       else
         send_due(lock, now);
     }
@@ -47,8 +48,7 @@ struct generator_state : std::enable_shared_from_this<generator_state> {
     if (calls.is_stopped()) changed.notify_all();
   }
 
-  void complete(ticket call, const outcome& call_outcome) {
-    const auto now = runtime::now();
+  void complete(ticket call, const outcome& call_outcome, time_point now) {
     std::unique_lock lock(mutex);
     const bool was_full = calls.next_due() == never;
     calls.complete_call(call, now, call_outcome);
@@ -68,13 +68,15 @@ struct generator_state : std::enable_shared_from_this<generator_state> {
   time_point last_send{};
 };
 
-void completion::complete(const outcome& call_outcome) const { state_->complete(call_, call_outcome); }
+void completion::complete(const outcome& call_outcome, time_point arrival) const {
+  state_->complete(call_, call_outcome, arrival);
+}
 
 generator::generator(plan load_plan, call_starter start_call, time_point start_time)
     : state_(std::make_shared<generator_state>(std::move(load_plan), std::move(start_call), start_time)),
       thread_(&generator_state::run, state_.get()) {}
 
-void generator::complete_call(ticket call) { state_->complete(call, {}); }
+void generator::complete_call(ticket call) { state_->complete(call, {}, runtime::now()); }
 
 void generator::stop() {
   const std::lock_guard lock(state_->mutex);

@@ -26,18 +26,19 @@ class completion {
  public:
   completion(std::shared_ptr<generator_state> state, ticket call) : state_(std::move(state)), call_(call) {}
 
-  /// Reports the response to a Troupe call.
+  /// Reports the response to a Troupe call. Pass `arrival` to keep work on the response out of its latency.
   template <class Response>
-  void operator()(const Response& reply) const {
+  void operator()(const Response& reply, time_point arrival = runtime::now()) const {
     complete(
-        {reply ? code::ok : reply.error().code, [&] { return reply.error().explain(); }, reply.replica()});
+        {reply ? code::ok : reply.error().code, [&] { return reply.error().explain(); }, reply.replica()},
+        arrival);
   }
   void operator()(code status, const std::string& message = {}) const {
-    complete({status, [&] { return message; }});
+    complete({status, [&] { return message; }}, runtime::now());
   }
 
  private:
-  void complete(const outcome& call_outcome) const;
+  void complete(const outcome& call_outcome, time_point arrival) const;
 
   std::shared_ptr<generator_state> state_;
   ticket call_;
