@@ -37,3 +37,10 @@ troupe_add_test(call_graph
   LINKS troupe_static_testing
   LABEL long SECONDS 900)
 troupe_add_idl(troupe_test_call_graph call_graph.capnp)
+
+# The simulator's command line, which `tools/bench sim` runs.
+add_test(NAME sim_balance COMMAND troupe_sim balance control --quick)
+add_test(NAME sim_membership COMMAND troupe_sim membership --schedules 1)
+foreach(name sim_balance sim_membership)
+  troupe_configure_test(${name} LABEL long NEEDS troupe_sim)
+endforeach()
