@@ -59,7 +59,7 @@ class compilation_database:
         """Generates the schema headers that the sources include.
 
         The generator commands are run directly, with the plugin that tools/check has built. Ninja would first build
-        all the modules, because targets with schemas link them.
+        the plugin again, with this directory's compiler.
         """
         def run_ninja_tool(*arguments):
             result = subprocess.run(["ninja", "-C", self.build, "-t", *arguments],

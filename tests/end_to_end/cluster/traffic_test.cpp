@@ -25,7 +25,7 @@ void record_calls(const cli_fixture& cli, const std::string& service, const std:
 
 }  // namespace
 
-TEST_CASE("a load can be measured per replica and then recorded and replayed and simulated") {
+TEST_CASE("a load can be measured per replica and then recorded and replayed") {
   const cli_fixture cli;
   cli.run_ok("up " + cli.shop_path());
   const std::string get = R"(shop.Cart.get '{"user": "user{1..100}"}' --timeout 20s)";

@@ -1,7 +1,8 @@
 // Lowest-score policy: picks uniformly among the replicas whose score (see score.hpp) is within
 // `options::score_tolerance` of the lowest. A call with an affinity key goes to the replica that consistent
 // hashing assigns to that key, unless that replica's score exceeds the lowest by more than
-// `weights::affinity` plus the tolerance. A pick takes O(replicas / 64) time.
+// `weights::affinity` plus the tolerance. A pick takes O(replicas / 64) time, or O(replicas) if the call has
+// an affinity key.
 #pragma once
 
 #include <string_view>
