@@ -29,6 +29,10 @@ class compile_command:
             elif argument == "-isystem":
                 self.include_dirs.append(following)
 
+    def target(self):
+        """Identifies the CMake target by the directory of its object files, which is named TARGET.dir."""
+        return self.arguments[self.arguments.index("-o") + 1].partition(".dir/")[0]
+
     def flags(self):
         """Returns the compiler flags, without the compiler, the input file and the output file."""
         return [argument for previous, argument in zip(self.arguments, self.arguments[1:])

@@ -4,8 +4,9 @@ Results are cached in build/tidy/found, keyed by a hash of the source, the proje
 command and .clang-tidy. Later runs therefore check only changed files. With --changed or explicit files, a header is
 checked through one source that includes it.
 
-Most of clang-tidy's time goes into parsing headers, so sources from the same directory are first checked together as
-one translation unit. Sources with diagnostics, which may only be conflicts between them, are then rechecked one by one.
+Most of clang-tidy's time goes into headers, so the sources of a CMake target are checked together as one translation
+unit. If that unit does not compile, the sources with errors are checked one by one, because their names may only
+conflict with each other.
 """
 
 import os
@@ -22,7 +23,7 @@ CLANG_TIDY = "clang-tidy-14"
 OPTIONAL = re.compile(r"tools/benchmarks/(echo/grpc_|(routing|sealing)_bench)"
                       r"|tests/end_to_end/package/(outside|embedded)/|examples/starter/|tests/testing/(gtest|catch2)_")
 DIAGNOSTIC = re.compile(r"^(/[^:\n]+):(\d+):\d+: (warning|error|note): (.*)$", re.MULTILINE)
-BATCH_SIZE = 8
+BATCH_SIZE = 32
 
 
 class linter:
@@ -42,26 +43,30 @@ class linter:
             else:
                 diagnostics += cached
         while len(pending) > 1:
-            suspects = self.find_suspects(pending)
-            if not suspects:
-                for path in pending:
-                    self.cache.put(self.digest(path), [])
-                return diagnostics
+            result = self.run_together(pending)
+            found = self.parse_diagnostics(result.stdout)
+            if result.returncode == 0:
+                self.cache_clean_sources(pending, found)
+                return diagnostics + found
+            with_errors = {path for path, line, message in found if "[clang-diagnostic-error]" in message}
+            suspects = [path for path in pending if path in with_errors] or pending
             diagnostics += [diagnostic for path in suspects for diagnostic in self.lint_one(path)]
             pending = [path for path in pending if path not in suspects]
         return diagnostics + [diagnostic for path in pending for diagnostic in self.lint_one(path)]
 
-    def find_suspects(self, paths):
-        """Checks `paths` as one translation unit. Returns the sources with diagnostics, or all if that is unclear."""
-        command = self.database.commands[paths[0]]
+    def run_together(self, paths):
         with tempfile.NamedTemporaryFile("w", suffix=".cpp", dir=self.database.build) as unit:
             unit.writelines(f'#include "{self.database.commands[path].file}"  // NOLINT\n' for path in paths)
             unit.flush()
-            result = self.run(unit.name, "--", *command.flags())
-        if result.returncode == 0 and not result.stdout.strip():
-            return []
-        flagged = {path for path, line, message in self.parse_diagnostics(result.stdout)}
-        return [path for path in paths if path in flagged] or paths
+            return self.run(unit.name, "--", *self.database.commands[paths[0]].flags())
+
+    def cache_clean_sources(self, paths, diagnostics):
+        """Records those of `paths` that have no diagnostics, either in themselves or in a header that they include."""
+        flagged = {os.path.join(self.tree.root, path) for path, line, message in diagnostics}
+        for path in paths:
+            command = self.database.commands[path]
+            if flagged.isdisjoint(self.database.include_closure(command.file, command.include_dirs)):
+                self.cache.put(self.digest(path), [])
 
     def lint_one(self, path):
         file = self.database.commands[path].file
@@ -81,10 +86,11 @@ class linter:
         return self.database.digest(self.version, command.file, command)
 
     def batches(self, paths):
-        """Groups sources by directory and compiler flags, into batches of at most `BATCH_SIZE`."""
+        """Groups sources by target and compiler flags, into batches of at most `BATCH_SIZE`."""
         groups = {}
         for path in paths:
-            groups.setdefault((os.path.dirname(path), *self.database.commands[path].flags()), []).append(path)
+            command = self.database.commands[path]
+            groups.setdefault((command.target(), *command.flags()), []).append(path)
         return [group[start:start + BATCH_SIZE]
                 for group in groups.values() for start in range(0, len(group), BATCH_SIZE)]
 
