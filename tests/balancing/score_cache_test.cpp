@@ -6,6 +6,7 @@
 
 #include <doctest/doctest.h>
 
+#include "balancing/replica_table.hpp"
 #include "balancing/stats/service_stats.hpp"
 
 using namespace troupe;

@@ -34,7 +34,7 @@ TEST_CASE("the exporter pauses if a full batch was the last one") {
   node_interface node{.cluster_client = reflection::dynamic_client(nullptr)};
   node.collector.timeout = std::chrono::seconds(10);
   node.warn = [](const std::string&) {};
-  node.collect_spans = [&reads](telemetry::span_position, auto on_ready) {
+  node.collect_spans = [&reads](const telemetry::span_position&, auto on_ready) {
     telemetry::span_batch batch;
     batch.has_more = ++reads == 1;
     if (batch.has_more) batch.spans.emplace_back();

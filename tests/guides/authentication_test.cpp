@@ -32,7 +32,7 @@ void with_chain(const std::function<void(simulation&, troupe::client<Account>)>&
 bool is_denied(const auto& reply) { return !reply && reply.error().code == troupe::code::permission_denied; }
 
 TEST_CASE("authentication: the third service in a chain sees the end user") {
-  with_chain([](simulation& sim, troupe::client<Account> account) {
+  with_chain([](simulation& sim, const troupe::client<Account>& account) {
     const auto ann = troupe::end_user("ann").add_claim("roles", "vip");
     const auto reply = account.greet().as_user(ann).wait();
     sim.check(reply && reply->getText() == "Hello, ann!", "the subject and the claims arrive");
@@ -42,7 +42,7 @@ TEST_CASE("authentication: the third service in a chain sees the end user") {
 }
 
 TEST_CASE("authentication: rules match users and claims behind open services, without certificates") {
-  with_chain([](simulation& sim, troupe::client<Account> account) {
+  with_chain([](simulation& sim, const troupe::client<Account>& account) {
     const auto anonymous = account.greet().wait();
     sim.check(is_denied(anonymous), "user:* denies a call without a user");
     sim.check(anonymous.error().message.find("no end user") != std::string::npos,
@@ -56,7 +56,7 @@ TEST_CASE("authentication: rules match users and claims behind open services, wi
 }
 
 TEST_CASE("authentication: an invalid user fails the call before it is sent") {
-  with_chain([](simulation& sim, troupe::client<Account> account) {
+  with_chain([](simulation& sim, const troupe::client<Account>& account) {
     for (const auto& user : {troupe::end_user(""), troupe::end_user("ann\nforged log line"),
                              troupe::end_user(std::string(256, 'a')),
                              troupe::end_user("ann").add_claim("large", std::string(17'000, 'x'))}) {
@@ -68,7 +68,7 @@ TEST_CASE("authentication: an invalid user fails the call before it is sent") {
 }
 
 TEST_CASE("authentication: only the listed metadata is inherited, and the stub's own metadata wins") {
-  with_chain([](simulation& sim, troupe::client<Account> account) {
+  with_chain([](simulation& sim, const troupe::client<Account>& account) {
     const auto received = [](const troupe::client<Account>& stub, const std::string& key) {
       const auto reply = stub.inspect("", key).metadata(key, "outer").wait();
       return std::string(reply.value().getMetadata().cStr());

@@ -73,7 +73,7 @@ void kill_replica(simulation& sim, troupe::node_id replica) {
 }
 
 TEST_CASE("streaming: a server stream delivers its results, then its items") {
-  with_news([](simulation& sim, troupe::client<News> news, progress&) {
+  with_news([](simulation& sim, const troupe::client<News>& news, progress&) {
     std::vector<std::uint64_t> numbers;
     auto articles = news.list(3).wait();
     if (!articles) throw troupe::call_failed(articles.error());
@@ -84,7 +84,7 @@ TEST_CASE("streaming: a server stream delivers its results, then its items") {
 }
 
 TEST_CASE("streaming: a client stream ends with a response") {
-  with_news([](simulation& sim, troupe::client<News> news, progress&) {
+  with_news([](simulation& sim, const troupe::client<News>& news, progress&) {
     auto upload = news.measure().wait();
     if (!upload) throw troupe::call_failed(upload.error());
     for (const capnp::Text::Reader chunk : {"first", "second"})
@@ -95,7 +95,7 @@ TEST_CASE("streaming: a client stream ends with a response") {
 }
 
 TEST_CASE("streaming: a bidirectional stream can be read after it is half-closed") {
-  with_news([](simulation& sim, troupe::client<News> news, progress&) {
+  with_news([](simulation& sim, const troupe::client<News>& news, progress&) {
     std::vector<std::string> replies;
     auto chat = news.echo().wait();
     if (chat.send(capnp::Text::Reader("hello")).wait()) chat.close_send();
@@ -105,7 +105,7 @@ TEST_CASE("streaming: a bidirectional stream can be read after it is half-closed
 }
 
 TEST_CASE("streaming: a slow reader suspends the handler, and cancelling ends it") {
-  with_news([](simulation& sim, troupe::client<News> news, progress& shared) {
+  with_news([](simulation& sim, const troupe::client<News>& news, progress& shared) {
     {
       const auto articles = news.list(1'000'000).wait();
       sim.wait(1s);
@@ -118,7 +118,7 @@ TEST_CASE("streaming: a slow reader suspends the handler, and cancelling ends it
 }
 
 TEST_CASE("streaming: a resumable stream survives its replica and outlives the timeout") {
-  with_news([](simulation& sim, troupe::client<News> news, progress&) {
+  with_news([](simulation& sim, const troupe::client<News>& news, progress&) {
     auto articles = news.watch(0).timeout(1s).wait();
     for (std::uint64_t expected = 1; expected <= 30; ++expected) {
       if (expected == 5) kill_replica(sim, articles.replica());
@@ -129,7 +129,7 @@ TEST_CASE("streaming: a resumable stream survives its replica and outlives the t
 }
 
 TEST_CASE("streaming: any other stream fails with its replica") {
-  with_news([](simulation& sim, troupe::client<News> news, progress&) {
+  with_news([](simulation& sim, const troupe::client<News>& news, progress&) {
     auto articles = news.list(1'000'000).wait();
     sim.check(articles.next().wait(), "the first item arrives");
     kill_replica(sim, articles.replica());

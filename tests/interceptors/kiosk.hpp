@@ -77,7 +77,7 @@ inline std::shared_ptr<client_interceptor> on_call(std::function<task<>(context&
 
 /// Records "NAME>" before `proceed`, and "NAME<STATUS" after it.
 inline auto recorder(journal& events, std::string name) {
-  return [&events, name](context&, intercepted_rpc& rpc) -> task<> {
+  return [&events, name = std::move(name)](context&, intercepted_rpc& rpc) -> task<> {
     events.push_back(name + ">");
     const auto status = co_await rpc.proceed();
     events.push_back(name + "<" + to_string(status));

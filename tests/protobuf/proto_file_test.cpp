@@ -122,8 +122,8 @@ TEST_CASE("only the given methods and their types are mapped") {
 TEST_CASE("methods have their streams and their idempotency") {
   mapped_service(R"(m @0 (name :Text, parts :Troupe.Stream(Data)) -> () $Troupe.idempotency(idempotent);
                     both @1 (rows :Troupe.Stream(List(Bool))) -> (lines :Troupe.Stream(Text));)")
-      .check_text({"rpc M(stream LabRpc.MRequest) returns (LabRpc.MResponse) {\n    option idempotency_level "
-                   "= IDEMPOTENT;",
+      .check_text({("rpc M(stream LabRpc.MRequest) returns (LabRpc.MResponse) {\n"
+                    "    option idempotency_level = IDEMPOTENT;"),
                    "rpc Both(stream LabRpc.BothRequest) returns (stream LabRpc.BothResponse);",
                    "optional bytes parts = 2;", "  LabTypes.ListOfBool rows = 1;",
                    "optional string lines = 1;"});

@@ -121,7 +121,7 @@ TEST_CASE("the test cluster names the on_start that it gave up on, and that node
       if (plan.starts == 1) throw std::runtime_error("no database");
       co_await ctx.sleep(1h);
     };
-    plan.on_stop = [&plan](context& ctx) { return plan.events.push_back("stop"), do_nothing(ctx); };
+    plan.on_stop = [&plan](context& ctx) { return plan.events.emplace_back("stop"), do_nothing(ctx); };
     std::string message;
     try {
       sim.add("node", 1,
@@ -149,11 +149,11 @@ TEST_CASE("a shutdown drains requests, then cancels background tasks, and then r
         } catch (const troupe::operation_cancelled&) {
         }
         co_await troupe::uninterruptible(troupe::sleep(100ms));
-        plan.events.push_back("task");
+        plan.events.emplace_back("task");
       });
     };
-    plan.on_request = [&plan](context& ctx) { return plan.events.push_back("request"), do_nothing(ctx); };
-    plan.on_stop = [&plan](context& ctx) { return plan.events.push_back("stop"), do_nothing(ctx); };
+    plan.on_request = [&plan](context& ctx) { return plan.events.emplace_back("request"), do_nothing(ctx); };
+    plan.on_stop = [&plan](context& ctx) { return plan.events.emplace_back("stop"), do_nothing(ctx); };
     sim.host<scripted_worker>(1, &plan).work(2000).then([](auto) {});
     sim.wait(500ms);
     sim.drain(0);
@@ -168,7 +168,7 @@ TEST_CASE("a shutdown ends on time although a request, a background task and on_
     plan.on_request = hang;
     plan.on_stop = [&plan](context& ctx) -> task<> {
       co_await ctx.sleep(1s);
-      plan.events.push_back("stop");
+      plan.events.emplace_back("stop");
       co_await hang(ctx);
     };
     sim.host<scripted_worker>(1, &plan).work(0).then([](auto) {});
@@ -197,7 +197,7 @@ TEST_CASE("a restart that is requested after the drain does not skip or interrup
     plan.on_stop = [&plan](context& ctx) -> task<> {
       ctx.spawn(restart_when_woken(10ms));
       co_await ctx.sleep(100ms);
-      plan.events.push_back("stop");
+      plan.events.emplace_back("stop");
     };
     sim.host<scripted_worker>(1, &plan);
     sim.drain(0);

@@ -37,7 +37,7 @@ TEST_CASE("an instance that restarts does not serve a shard that it has given up
   world.advance(50ms);  // the coordinator reopens the shard, because the hook is slow
   old_owner.instances[0].frozen_until = world.now + 200ms;
   world.advance(100ms);
-  world.kill_instance(old_owner, 1);
+  manager_fixture::kill_instance(old_owner, 1);
   world.start_instance(old_owner, 1);
   CHECK(world.owners_of(1).empty());
   world.advance(2s);
@@ -50,7 +50,7 @@ TEST_CASE("the restart of an instance affects other instances only if it runs th
     auto& machine = world.machines[0];
     for (std::uint32_t key = 0; key < 4; ++key) world.run(increment, key);
     world.advance(100ms);
-    world.kill_instance(machine, restarted);
+    manager_fixture::kill_instance(machine, restarted);
     CHECK(world.value(2) == 1);
     world.start_instance(machine, restarted);
     world.advance(2s);

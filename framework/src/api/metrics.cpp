@@ -19,8 +19,8 @@ namespace troupe::metrics {
 // --- Series --------------------------------------------------------------------------------------------
 
 struct series_state {
-  explicit series_state(const std::vector<double>& upper_bounds)
-      : bounds(upper_bounds), bucket_counts(bounds.empty() ? 0 : bounds.size() + 1) {}
+  explicit series_state(std::vector<double> upper_bounds)
+      : bounds(std::move(upper_bounds)), bucket_counts(bounds.empty() ? 0 : bounds.size() + 1) {}
 
   std::atomic<double> value{0};  // for a histogram, the sum
   const std::vector<double> bounds;

@@ -123,7 +123,7 @@ class kj_worker::state final : private kj::TaskSet::ErrorHandler {
   void close_connection(connection_id id) {
     if (const auto found = evictions_.find(id); found != evictions_.end()) found->second->fulfill();
   }
-  void drain(std::function<void()> on_drained) {
+  void drain(const std::function<void()>& on_drained) {
     rpc_.drain();
     // The delay also gives Cap'n Proto time to write the last response.
     tasks_->add(timer_.afterDelay(kj::MILLISECONDS).then([this, was_idle = rpc_.is_idle(), on_drained] {

@@ -85,7 +85,7 @@ node_interface make_node_interface(managed_node& node) {
           [&node](std::function<void(text_writer)> on_done) { collect_metrics(node, std::move(on_done)); },
       .collect_spans =
           [&node](telemetry::span_position position, std::function<void(telemetry::span_writer)> on_done) {
-            collect_spans(node, position, std::move(on_done));
+            collect_spans(node, std::move(position), std::move(on_done));
           },
       .origin = describe_origin(node),
       .collector = {parse_header_list(node.options.tracing.otlp_headers).value(),

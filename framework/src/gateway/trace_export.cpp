@@ -52,7 +52,7 @@ kj::TlsContext make_collector_tls(const std::string& roots_path) {
   kj::TlsContext::Options tls_options;
   tls_options.useSystemTrustStore = roots.empty();
   tls_options.trustedCertificates = kj::arrayPtr(roots.data(), roots.size());
-  return kj::TlsContext(kj::mv(tls_options));
+  return {kj::mv(tls_options)};
 }
 
 }  // namespace

@@ -21,14 +21,14 @@ static_assert(header_bytes + prefix_bytes + cipher::tag_bytes == sealed_overhead
 constexpr std::uint64_t messages_per_salt = std::uint64_t{1} << 32;
 constexpr std::string_view derivation_label = "troupe gossip, one life of one sender, 1";
 
-struct header {
+struct packet_header {
   content_type type = content_type::packet;
   key_id used_key;
   std::uint64_t instance = 0;
   message_id id;
 };
 
-void write_header(const header& fields, std::byte* output) {
+void write_header(const packet_header& fields, std::byte* output) {
   output[0] = magic_byte;
   output[1] = format_version;
   output[2] = static_cast<std::byte>(fields.type);
@@ -40,10 +40,10 @@ void write_header(const header& fields, std::byte* output) {
 }
 
 /// REQUIRES: `input` points to at least `header_bytes` bytes.
-std::optional<header> read_header(const std::byte* input) {
+std::optional<packet_header> read_header(const std::byte* input) {
   const auto type = std::to_integer<unsigned>(input[2]);
   if (input[1] != format_version || type < 1 || type > 4 || input[3] != std::byte{0}) return std::nullopt;
-  header fields;
+  packet_header fields;
   fields.type = static_cast<content_type>(type);
   fields.used_key = {load_le<std::uint32_t>(input + 4)};
   fields.instance = load_le<std::uint64_t>(input + 8);

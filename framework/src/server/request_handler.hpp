@@ -25,10 +25,12 @@ class request_handler {
     /// Receives each change of the instance's readiness.
     std::function<void(readiness_status)> on_readiness;
   };
+  // NOLINTBEGIN(performance-unnecessary-value-param): the overrides keep these arguments
   /// Starts the service's start hook. Called once, directly after construction.
   virtual void begin(start_options) {}
   /// Ends the service's background work and runs its stop hook, by `deadline`. Then releases `pending`.
   virtual void wind_down(time_point /*deadline*/, std::shared_ptr<void> /*pending*/) {}
+  // NOLINTEND(performance-unnecessary-value-param)
 
   /// Makes the service's actor run again after `delay`.
   virtual void wake_after(duration delay) = 0;

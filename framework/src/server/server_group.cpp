@@ -39,8 +39,10 @@ void server_group::start() {
 // --- Services ------------------------------------------------------------------------------------------
 
 std::vector<std::shared_ptr<hosted_service>> server_group::make_records(const service_spec& spec) const {
-  if (spec.config.runs_on != placement::per_loop)
-    return std::vector(actors_.size(), std::make_shared<hosted_service>(spec, actors_.size()));
+  if (spec.config.runs_on != placement::per_loop) {
+    std::vector shared_record(actors_.size(), std::make_shared<hosted_service>(spec, actors_.size()));
+    return shared_record;
+  }
   std::vector records{std::make_shared<hosted_service>(spec)};
   while (records.size() < actors_.size()) {
     records.push_back(std::make_shared<hosted_service>(spec));

@@ -96,7 +96,7 @@ TEST_CASE("a call with an affinity key waits at most connect_wait_timeout for it
   (void)fixture.core.begin(spec, fixture.now, fixture.out);
   fixture.link_up(1);
   CHECK(fixture.sent_count() == 0);
-  fixture.advance(options{}.connect_wait_timeout + 1ms);
+  fixture.advance(options::connect_wait_timeout + 1ms);
   REQUIRE(fixture.sent_count() == 1);
   CHECK(fixture.last<send_attempt>().to == node_number(1));
 }

@@ -197,7 +197,7 @@ TEST_CASE("a replica that never connects briefly delays only a new router's firs
   CHECK(cluster.error_rate() == 0);
   CHECK(cluster.calls().front().latency < 6ms);  // the first call waits only for one connection to be set up
   for (const call_record& call : cluster.calls())
-    CHECK(call.latency < (call.sent < 60ms ? options{}.connect_wait_timeout + 10ms : 1ms));
+    CHECK(call.latency < (call.sent < 60ms ? options::connect_wait_timeout + 10ms : 1ms));
 }
 
 // --- Each outlier detection rule is needed (decision 25) ----------------------------------------------

@@ -33,7 +33,7 @@ unsigned http_status_of(code error_code);
 /// end a request.
 struct request_failure {
   /// A failure in the gateway itself.
-  request_failure(error reason) : request_failure(http_status_of(reason.code), reason) {}
+  request_failure(const error& reason) : request_failure(http_status_of(reason.code), reason) {}
   /// Use this if HTTP has a more specific status, such as 413 or 415, than the one that the error code maps
   /// to.
   request_failure(unsigned status, error reason) : http_status(status) {

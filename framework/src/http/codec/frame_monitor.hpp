@@ -60,9 +60,9 @@ class frame_monitor {
 
   std::array<char, 9> frame_header_{};
   std::size_t frame_header_bytes_ = 0;  // how much of `frame_header_` has arrived
-  std::size_t missing_payload_bytes_;
-  bool ends_header_block_ = false;  // describes the current frame
-  bool is_dropped_ = false;         // describes the current frame
+  std::size_t missing_payload_bytes_;   // NOLINT(*-default-member-init): the value is a macro of nghttp2
+  bool ends_header_block_ = false;      // describes the current frame
+  bool is_dropped_ = false;             // describes the current frame
   std::size_t last_opened_stream_ = 0;
   time_point header_block_start_ = never;
 };

@@ -108,15 +108,15 @@ void call_manager::start(call_state& call, time_point now, actions& out) {
   if (call.has_owner) return send_to_owner(call, now, out);
   if (waits_for_affinity_peer(call, now, out)) {
     set_phase(call, phase::parked);
-    call.wake_at = call.started + settings_.connect_wait_timeout;
+    call.wake_at = call.started + options::connect_wait_timeout;
     return arm_timer(call);
   }
   const time_point until =
       !peers_.is_dialing()
           ? now
           : std::max(
-                connect_wait_deadline(call, service_of(call), peers_, settings_.connect_wait_timeout, now),
-                version_wait_deadline(call, service_of(call), peers_, settings_.connect_wait_timeout, now));
+                connect_wait_deadline(call, service_of(call), peers_, options::connect_wait_timeout, now),
+                version_wait_deadline(call, service_of(call), peers_, options::connect_wait_timeout, now));
   if (until > now) {
     set_phase(call, phase::parked);
     call.wake_at = until;
@@ -132,7 +132,7 @@ void call_manager::start(call_state& call, time_point now, actions& out) {
 }
 
 void call_manager::send_to_owner(call_state& call, time_point now, actions& out) {
-  const duration max_wait = settings_.connect_wait_timeout;
+  const duration max_wait = options::connect_wait_timeout;
   const auto route = route_to_owner(call, service_of(call), peers_, max_wait, random_, now, out);
   if (route.replica) return launch(call, *route.replica, now, out);
   park(call, now, out);
@@ -147,7 +147,7 @@ void call_manager::send_to_owner(call_state& call, time_point now, actions& out)
 // to only a subset of the replicas.
 bool call_manager::waits_for_affinity_peer(const call_state& call, time_point now, actions& out) {
   if (!call.spec.affinity || call.spec.pinned_node || !call.records.empty()) return false;
-  if (now >= call.started + settings_.connect_wait_timeout) return false;
+  if (now >= call.started + options::connect_wait_timeout) return false;
   service_state& service = service_of(call);
   if (!peers_.is_dialing() && !service.uses_subset) return false;
   const auto preferred = service.replicas.owner_of(*call.spec.affinity);

@@ -222,7 +222,7 @@ void call_manager::retry_unimplemented(call_state& call, std::size_t attempt, ti
   if (may_exist_elsewhere && try_untried_replica(call, now, out) == launched::yes) return;
   if (may_exist_elsewhere && peers_.is_dialing()) {
     set_phase(call, phase::parked);
-    call.wake_at = now + settings_.connect_wait_timeout;
+    call.wake_at = now + options::connect_wait_timeout;
     return arm_timer(call);
   }
   finish_call(call, {}, unimplemented_error(view_of(call, now), call.records[attempt]), now, out);

@@ -83,7 +83,10 @@ void find_isolation(const cluster_history& history, std::vector<problem>& proble
 }
 
 std::string format_time_left(std::int64_t seconds) {
-  const auto count = [seconds](std::int64_t unit) { return static_cast<double>(seconds / unit); };
+  const auto count = [seconds](std::int64_t unit) {
+    const std::int64_t whole_units = seconds / unit;
+    return static_cast<double>(whole_units);
+  };
   constexpr std::int64_t minute = 60, hour = 60 * minute, day = 24 * hour;
   if (seconds >= 2 * day) return pluralize(count(day), "day");
   return seconds >= 2 * hour ? pluralize(count(hour), "hour") : pluralize(count(minute), "minute");

@@ -259,11 +259,12 @@ inline std::unique_ptr<caf::actor_system> start_system(caf::actor_system_config&
   };
   return std::make_unique<caf::actor_system>(config, +install_pool, &pool);
 #else
-  config.module_factories.emplace_back([pool](caf::actor_system& system) -> caf::actor_system::module* {
-    auto* const coordinator = new caf::scheduler::coordinator<observed_policy>(system);
-    coordinator->data().observe_job = pool.observe_job;
-    return coordinator;
-  });
+  config.module_factories.emplace_back(
+      [pool = std::move(pool)](caf::actor_system& system) -> caf::actor_system::module* {
+        auto* const coordinator = new caf::scheduler::coordinator<observed_policy>(system);
+        coordinator->data().observe_job = pool.observe_job;
+        return coordinator;
+      });
   return std::make_unique<caf::actor_system>(config);
 #endif
 }
