@@ -21,9 +21,11 @@ make_root() {
   run_in_root true || { say "Cannot enter the chroot on this machine."; exit 77; }
 }
 
+# The directory also becomes the root of the mount namespace. Otherwise Linux would refuse to create user namespaces in
+# it, and the tests that run the documentation's commands would be skipped.
 run_in_root() {
-  unshare --pid --kill-child --mount-proc="$root/proc" \
-    sh -c 'mount -t devpts devpts "$0/dev/pts" && exec chroot "$0" "$@"' "$root" \
+  local enter='mount --rbind "$0" "$0"; cd "$0"; mount -t devpts devpts dev/pts; mount --move . /; exec chroot . "$@"'
+  unshare --pid --kill-child --mount-proc="$root/proc" sh -ec "$enter" "$root" \
     env -i HOME=/root PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive ${http_proxy:+"http_proxy=$http_proxy"} "$@"
 }
 
