@@ -3,10 +3,11 @@
 # Compiles Cap'n Proto schemas into <target>. For cart.capnp, it generates cart.capnp.h (the Cap'n Proto types) and
 # cart.troupe.hpp (service base classes and client stubs). Targets that link <target> can include these headers too.
 # <target> can be an executable or any kind of library, defined in any directory. With an INTERFACE library, all
-# dependent targets share one compiled copy.
+# dependent targets share one compiled copy, in the static library <target>_idl.
 #
 # All generated code of a target is compiled as one translation unit, because most of its compile time is spent on
-# headers. Put schemas into separate targets to compile them in parallel.
+# headers. Put schemas into separate targets to compile them in parallel. A program can contain each schema only once,
+# so give shared schemas a library of their own, and link it to the libraries that import them.
 #
 # IMPORT_DIRS are searched for `import "/..."`, after Troupe's own schemas and before the system's. Include a generated
 # header by the schema's path relative to its import directory, or otherwise to the current source directory, such as
@@ -31,8 +32,9 @@ set_property(GLOBAL PROPERTY TROUPE_IDL_DIR "${TROUPE_IDL_DIR}")
 
 # Sets <result> to <file> and all files that it imports or embeds, directly or indirectly. As in the schema compiler,
 # paths that start with "/" are searched in <import_dirs>, and other paths are relative to the importing file. Missing
-# files are skipped, because the schema compiler reports them.
-function(_troupe_idl_imports result file import_dirs)
+# files are skipped, because the schema compiler reports them. A relative import that leaves the directory <prefix> is
+# an error, because the schema compiler would abort without naming the import.
+function(_troupe_idl_imports result file prefix import_dirs)
   set(found)
   set(pending "${file}")
   while(pending)
@@ -42,14 +44,21 @@ function(_troupe_idl_imports result file import_dirs)
     endif()
     list(APPEND found "${current}")
     cmake_path(GET current PARENT_PATH directory)
-    file(STRINGS "${current}" lines REGEX "(import|embed)[ \t]*\"" ENCODING UTF-8)
-    string(REGEX MATCHALL "(import|embed)[ \t]*\"[^\"]+\"" imports "${lines}")
+    cmake_path(IS_PREFIX prefix "${current}" NORMALIZE is_in_prefix)
+    file(READ "${current}" text)
+    string(REGEX REPLACE "#[^\n]*" "" text "${text}")
+    string(REGEX MATCHALL "(import|embed)[ \t\r\n]*\"[^\"]+\"" imports "${text}")
     foreach(import IN LISTS imports)
       string(REGEX REPLACE "^.*\"([^\"]+)\"$" "\\1" name "${import}")
       if(name MATCHES "^/(.*)")
         list(TRANSFORM import_dirs APPEND "/${CMAKE_MATCH_1}" OUTPUT_VARIABLE candidates)
       else()
         set(candidates "${directory}/${name}")
+        cmake_path(IS_PREFIX prefix "${candidates}" NORMALIZE stays_in_prefix)
+        if(is_in_prefix AND NOT stays_in_prefix)
+          message(FATAL_ERROR "troupe_add_idl: ${current} imports \"${name}\", which is outside of ${prefix}; "
+            "pass a directory that contains both files as the first of IMPORT_DIRS")
+        endif()
       endif()
       foreach(candidate IN LISTS candidates)
         if(EXISTS "${candidate}")
@@ -97,6 +106,26 @@ function(_troupe_idl_add_unit target file)
   target_sources(${target} PRIVATE "${file}")
 endfunction()
 
+# Deletes the files in <out> that were generated for schemas that have since been moved or removed. The compiler could
+# otherwise find their headers instead of the current ones.
+function(_troupe_idl_remove_stale out)
+  file(GLOB_RECURSE stale "${out}/*.h" "${out}/*.c++" "${out}/*.troupe.?pp")
+  get_property(outputs GLOBAL PROPERTY "TROUPE_IDL_OUTPUTS ${out}")
+  list(REMOVE_ITEM stale ${outputs})
+  if(stale)
+    file(REMOVE ${stale})
+  endif()
+endfunction()
+
+# Fails if another schema of <target> has the same <what>, such as "file ID @0x...".
+function(_troupe_idl_require_unique target schema what remedy)
+  get_property(other GLOBAL PROPERTY "TROUPE_IDL ${target} ${what}")
+  if(other)
+    message(FATAL_ERROR "troupe_add_idl(${target}): ${other} and ${schema} both have the ${what}; ${remedy}")
+  endif()
+  set_property(GLOBAL PROPERTY "TROUPE_IDL ${target} ${what}" "${schema}")
+endfunction()
+
 function(troupe_add_idl target)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "IMPORT_DIRS")
   set(schemas ${arg_UNPARSED_ARGUMENTS})
@@ -121,7 +150,8 @@ function(troupe_add_idl target)
   endif()
   list(TRANSFORM import_dirs PREPEND "-I" OUTPUT_VARIABLE import_options)
 
-  # An INTERFACE library compiles nothing, so it gets a helper library.
+  # An INTERFACE library compiles nothing, so it gets a helper library. That library needs the headers of the
+  # schemas that <target> links.
   get_target_property(kind ${target} TYPE)
   set(compiled ${target})
   if(kind STREQUAL "INTERFACE_LIBRARY")
@@ -129,13 +159,16 @@ function(troupe_add_idl target)
     if(NOT TARGET ${compiled})
       add_library(${compiled} STATIC)
       set_target_properties(${compiled} PROPERTIES POSITION_INDEPENDENT_CODE ON)
-      target_link_libraries(${compiled} PUBLIC troupe::troupe)
+      target_link_libraries(${compiled} PUBLIC troupe::troupe PRIVATE ${target})
       target_link_libraries(${target} INTERFACE ${compiled})
     endif()
   endif()
 
   set(out "${CMAKE_CURRENT_BINARY_DIR}/${target}.idl")
   file(MAKE_DIRECTORY "${out}")
+  # GCC resolves symbolic links in its dependency files, and Ninja must recognize the generated headers there.
+  file(REAL_PATH "${out}" out)
+  cmake_language(EVAL CODE "cmake_language(DEFER CALL _troupe_idl_remove_stale [[${out}]])")
   # Disable linting of generated code. One harmless check remains, because clang-tidy requires at least one.
   file(CONFIGURE OUTPUT "${out}/.clang-tidy" CONTENT "Checks: '-*,llvm-twine-local'\n")
 
@@ -151,7 +184,6 @@ function(troupe_add_idl target)
   if(NOT known_schemas)
     _troupe_idl_add_unit(${compiled} "${out}/schemas.cpp")
   endif()
-  set(include_dirs "${out}")
   set(headers)
   foreach(schema IN LISTS schema_paths)
     if(schema IN_LIST known_schemas)
@@ -160,14 +192,24 @@ function(troupe_add_idl target)
     list(APPEND known_schemas "${schema}")
     _troupe_idl_prefix(prefix "${schema}" "${own_import_dirs}" "${schema_paths}")
     cmake_path(RELATIVE_PATH schema BASE_DIRECTORY "${prefix}" OUTPUT_VARIABLE name)
-    cmake_path(REMOVE_EXTENSION name LAST_ONLY OUTPUT_VARIABLE stem)
+    _troupe_idl_require_unique(${target} "${schema}" "path ${name}" "pass their common parent as IMPORT_DIRS")
+    file(STRINGS "${schema}" id REGEX "^@0x" LIMIT_COUNT 1)
+    if(id MATCHES "^@0x[0-9a-fA-F]+")
+      _troupe_idl_require_unique(${target} "${schema}" "file ID ${CMAKE_MATCH_0}" "create a new one with `capnp id`")
+    endif()
+    _troupe_idl_imports(dependencies "${schema}" "${prefix}" "${import_dirs}")
+    # The file name alone is searched last, so that it cannot hide the full path of another library's schema.
     cmake_path(GET name PARENT_PATH directory)
-    list(APPEND include_dirs "${out}/${directory}")
-    _troupe_idl_imports(dependencies "${schema}" "${import_dirs}")
+    if(directory)
+      target_compile_options(${compiled} PUBLIC "$<BUILD_INTERFACE:-idirafter${out}/${directory}>")
+    endif()
+    string(REGEX REPLACE "\\.capnp$" "" stem "${name}")
+    set(outputs "${out}/${name}.h" "${out}/${name}.c++" "${out}/${stem}.troupe.hpp" "${out}/${stem}.troupe.cpp")
+    set_property(GLOBAL APPEND PROPERTY "TROUPE_IDL_OUTPUTS ${out}" ${outputs})
     list(APPEND headers "${out}/${name}.h")
     # Run capnpc-troupe first, so that no files are written if it rejects the schema.
     add_custom_command(
-      OUTPUT "${out}/${name}.h" "${out}/${name}.c++" "${out}/${stem}.troupe.hpp" "${out}/${stem}.troupe.cpp"
+      OUTPUT ${outputs}
       COMMAND "${CMAKE_COMMAND}" -E env --unset=PWD  # make leaves PWD stale, which makes capnp print a warning.
         "${CAPNP_EXECUTABLE}" compile "-o$<TARGET_FILE:troupe::capnpc-troupe>:${out}"
         "-o${CAPNPC_CXX_EXECUTABLE}:${out}" "--src-prefix=${prefix}" ${import_options} "${schema}"
@@ -188,8 +230,5 @@ function(troupe_add_idl target)
   list(LENGTH known_schemas count)
   add_custom_target(${target}_generate_${count} DEPENDS ${headers})
   add_dependencies(${compiled} ${target}_generate_${count})
-
-  list(TRANSFORM include_dirs REPLACE "/$" "")
-  list(REMOVE_DUPLICATES include_dirs)
-  target_include_directories(${compiled} SYSTEM PUBLIC "$<BUILD_INTERFACE:${include_dirs}>")
+  target_include_directories(${compiled} SYSTEM PUBLIC "$<BUILD_INTERFACE:${out}>")
 endfunction()

@@ -66,7 +66,9 @@ if(clang AND NOT flags AND NOT clang STREQUAL compiler)
   build_and_use("release by clang" "${clang}" Release -Dcapnproto_first=ON)
 endif()
 
-step("${CMAKE_COMMAND}" -E env "CXX=${compiler}" "CXXFLAGS=${flags}" "${CMAKE_CURRENT_LIST_DIR}/new_project.sh")
+foreach(script new_project.sh schema_builds.sh)
+  step("${CMAKE_COMMAND}" -E env "CXX=${compiler}" "CXXFLAGS=${flags}" "${CMAKE_CURRENT_LIST_DIR}/${script}")
+endforeach()
 
 # Embed Troupe's sources in a project that defines targets with the same names. Installing that project must not
 # install any of Troupe's files.
