@@ -2,7 +2,7 @@
 #
 #   run_stage NAME MINUTES   runs a stage with a time limit, and keeps its output in build/ci/NAME.log
 #   report_stages            prints the duration and the outcome of each stage, and fails if any stage failed
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+CDPATH= cd "$(dirname "${BASH_SOURCE[0]}")/.."
 mkdir -p build/ci
 
 # `timeout` gives each stage its own process group, which receives no Ctrl+C and cannot ask for a password.

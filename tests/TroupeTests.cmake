@@ -4,6 +4,11 @@ foreach(label unit loops cluster docs style budget long package reported)
   add_custom_target(${label}_tests)
 endforeach()
 
+# The functions below pass on optional arguments even if they are empty.
+if(POLICY CMP0174)
+  cmake_policy(SET CMP0174 NEW)
+endif()
+
 # The options for all code that includes doctest. Its fast assertions do not catch exceptions, so an exception fails
 # the test case instead of the single assertion.
 add_library(troupe_doctest INTERFACE)

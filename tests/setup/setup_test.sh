@@ -27,8 +27,11 @@ publish() {
 }
 
 publish harmless
+publish foreign
 publish rival 'Conflicts: old'
 describe_package old 'Status: install ok installed' >var/lib/dpkg/status
+describe_package foreign 'Status: install ok installed' | sed '1i\\
+s/: all/: m68k/' >>var/lib/dpkg/status
 echo "deb [trusted=yes] copy:$sandbox/repository ./" >etc/apt/sources.list
 echo "Dir \"$sandbox\"; Dir::Bin::dpkg \"$sandbox/bin/logging-dpkg\";" >apt.conf
 printf '#!/bin/sh\necho "$@" >>%s/dpkg.log\n' "$sandbox" >bin/logging-dpkg
@@ -52,6 +55,17 @@ rival && system_is_unchanged || fail "a conflicting package was not unpacked, al
 
 (packages=(h++) && install_packages)
 system_is_unchanged || fail "an unknown name was used as a regular expression"
+
+[ "$(missing_packages old foreign)" = foreign ] || fail "a package of another architecture counted as installed"
+
+echo "deb [trusted=yes] copy:$sandbox/unreachable ./" >>etc/apt/sources.list
+! output=$(packages=(unknown) && install_packages 2>&1) && [[ $output == *"Check the network"* ]] ||
+  fail "a failed download of the package lists was not reported"
+
+printf '#!/bin/sh\necho >>%s/attempts; exit 130\n' "$sandbox" >bin/apt-get && chmod +x bin/apt-get
+! (packages=(harmless) && install_packages) && [ "$(wc -l <attempts)" = 1 ] ||
+  fail "Ctrl+C did not stop the installation"
+rm bin/apt-get
 
 packages=(old harmless)
 install_packages

@@ -10,7 +10,7 @@
 #
 # Set TROUPE_PACKAGES=skip to install nothing.
 
-troupe_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+troupe_root=$(CDPATH= cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 troupe_unpacked=$troupe_root/build/unpacked
 
 use_preset() { troupe_preset=$1 troupe_build=$troupe_root/build/$1; }
@@ -40,10 +40,11 @@ may_use_apt() { [ "${TROUPE_PACKAGES:-}" != skip ] && uses_apt; }
 
 # Prints those of the given packages that are not installed. Needs no network access.
 missing_packages() {
-  local installed name
-  installed=" $(dpkg-query -W -f '${Package}=${db:Status-Status} ' "$@" 2>/dev/null || true) "
+  local installed name native
+  native=$(dpkg --print-architecture)
+  installed=" $(dpkg-query -W -f '${Package}:${Architecture}=${db:Status-Status} ' "$@" 2>/dev/null || true) "
   for name; do
-    [[ $installed == *" $name=installed "* ]] || echo "$name"
+    [[ $installed == *" $name:"@(all|"$native")"=installed "* ]] || echo "$name"
   done
 }
 
@@ -53,20 +54,30 @@ exact_names=(-o APT::Cmd::Pattern-Only=true)
 is_available() { [[ $(LC_ALL=C apt-cache "${exact_names[@]}" policy "$1" 2>/dev/null) == *"Candidate: "[^\(]* ]]; }
 
 apt_as_root() {
-  local as_root=()
+  local as_root=() status=0
   if [ "$(id -u)" -ne 0 ]; then
-    command -v sudo >/dev/null || fail_to_install "This command needs root or sudo: apt-get $*"
+    { command -v sudo >/dev/null && sudo true; } || fail_to_install "This command needs root or sudo: apt-get $*"
     as_root=(sudo)
   fi
-  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get "${exact_names[@]}" -o DPkg::Lock::Timeout=120 "$@" >&2
+  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get "${exact_names[@]}" -o DPkg::Lock::Timeout=120 "$@" >&2 ||
+    status=$?
+  [ "$status" -lt 128 ] || exit "$status"  # After Ctrl+C, do not try again.
+  return "$status"
 }
 
 # With --no-remove, apt fails instead of removing an installed package that conflicts with a new one.
 apt_install() { apt_as_root install -y --no-remove --no-install-recommends "$@"; }
 
+# One broken source must not stop the installation, so a failure here counts only in `require_package_lists`.
 update_package_lists() {
   say "Updating the package lists, and trying again"
-  apt_as_root update || say "apt-get could not update all package lists; its messages are above."
+  has_package_lists=true
+  apt_as_root update --error-on=any || has_package_lists=false
+}
+
+require_package_lists() {
+  "$has_package_lists" ||
+    fail_to_install "Could not download the package lists to find $1. Check the network and apt's sources."
 }
 
 install_packages() {
@@ -86,8 +97,10 @@ install_packages() {
   for name in "${missing[@]}"; do
     if is_available "$name"; then available+=("$name"); else unavailable+=("$name"); fi
   done
-  [ ${#unavailable[@]} -eq 0 ] ||
+  if [ ${#unavailable[@]} -gt 0 ]; then
+    require_package_lists "${unavailable[*]}"
     say "Skipping packages that this system's apt sources lack (Debian 12 and 13 have them): ${unavailable[*]}"
+  fi
   [ ${#available[@]} -gt 0 ] || return 0
   apt_install "${available[@]}" ||
     fail_to_install "apt-get could not install ${available[*]}, and removed nothing; its messages are above."
@@ -115,10 +128,13 @@ unpack_package() {
 unpack_boost() {
   may_use_apt && ! compgen -G "$troupe_unpacked/libboost*-dev" >/dev/null || return 0
   local installed name
-  installed=$(sed -n 's/^#define BOOST_VERSION //p' /usr/include/boost/version.hpp 2>/dev/null) || installed=0
-  [ "$installed" -lt 108100 ] || return 0
+  # The compiler searches /usr/local first.
+  installed=$(cat /usr/{local/,}include/boost/version.hpp 2>/dev/null |
+    awk '/^#define BOOST_VERSION / && !n++ { print $3 }') || true
+  [ "${installed:-0}" -lt 108100 ] || return 0
   [ -n "$(oldest_suitable_boost)" ] || update_package_lists
   name=$(oldest_suitable_boost)
+  [ -n "$name" ] || require_package_lists Boost
   [ -n "$name" ] || fail_to_install "This system's apt sources lack Boost 1.81 or later (Debian 12 and 13 have it)."
   unpack_package "$name"
 }
@@ -128,6 +144,10 @@ oldest_suitable_boost() { apt-cache pkgnames libboost1. | sort -V | awk -F '[.-]
 first_and_last_core() { python3 -c 'import os; cores = os.sched_getaffinity(0); print(min(cores), max(cores))'; }
 
 configure() {
+  if ! mkdir -p "$troupe_root/build" 2>/dev/null || [ ! -w "$troupe_root/build" ]; then
+    say "Cannot write to $troupe_root/build. If root created it, run: sudo chown -R $(id -un) '$troupe_root'"
+    exit 1
+  fi
   command -v cmake >/dev/null || { say "cmake was not found. Install CMake 3.25 or later, and Ninja."; exit 1; }
   unpack_boost
   say "Configuring $troupe_build"

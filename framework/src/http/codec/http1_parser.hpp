@@ -4,6 +4,7 @@
 #pragma once
 
 #include <boost/beast/http/basic_parser.hpp>
+#include <boost/version.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -11,6 +12,11 @@
 
 #include "http/codec/buffered_exchange.hpp"
 #include "http/codec/rejection.hpp"
+
+static_assert(
+    BOOST_VERSION >= 108100,
+    "the HTTP parser of Boost before 1.81 has known holes, and such a version hides the one that CMake "
+    "found; check /usr/local/include and CPATH");
 
 namespace troupe::http {
 
