@@ -345,6 +345,8 @@ TEST_CASE("a slow call to a hedged method is hedged and the losing attempt is ca
   node second_replica(lab::options_of("two", {lab::address_of(first_replica)}));
   auto caller_options = lab::options_of("caller", {lab::address_of(first_replica)});
   caller_options.routing.min_stall_hedge_delay = 30s;  // prevents hedging on a stalled replica
+  // On a slow machine, 5% of the warm-up calls are hedged, which would use up the default budget.
+  caller_options.routing.retry.hedge_budget_ratio = .1;
   node caller(caller_options);
   lab::host_bench(first_replica, state);
   lab::host_bench(second_replica, state);
