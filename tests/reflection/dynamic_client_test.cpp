@@ -108,6 +108,8 @@ TEST_CASE("a slow dynamic call is hedged if its method allows hedging") {
   // Rules out hedging on a stalled replica, so that only the method's hedge annotation can cause a second
   // attempt.
   caller_options.routing.min_stall_hedge_delay = 30s;
+  // On a slow machine, 5% of the warm-up calls are hedged, which would use up the default budget.
+  caller_options.routing.retry.hedge_budget_ratio = .1;
   node caller(caller_options);
   lab::host_bench(first, handler_state);
   lab::host_bench(second, handler_state);
