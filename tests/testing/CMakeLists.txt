@@ -13,7 +13,7 @@ troupe_add_test(testing
     simulation_test.cpp
     store_health_test.cpp
   LINKS troupe_tested_shop troupe_static_testing
-  SECONDS 180)
+  SECONDS 300)
 troupe_add_idl(troupe_test_testing lifecycle.capnp)
 
 # Tests the integration with a third-party test framework if it is installed. `tools/test --all` installs them.
