@@ -352,8 +352,8 @@ struct MemberEvent {
 }
 
 struct ServiceInfo {
-  # The server-side statistics of one service. Counters are cumulative. `inFlight`, `limit`, `queueMicros` and
-  # `serviceMicros` have the same meaning as in `Load` of call.capnp.
+  # The server-side statistics of one service. Counters are cumulative. `limit` is `hosting.max_in_flight`.
+  # `queueMicros` and `serviceMicros` have the same meaning as in `Load` of call.capnp.
 
   name @0 :Text;
   interfaceId @1 :UInt64;
@@ -506,10 +506,10 @@ struct ScoreInputs {
   # The replica's cost as a multiple x of the median, after a correction that dampens tiny differences. The term `cost`
   # is x / (1 + x).
   load @6 :Float64;
-  # The estimated number of requests from all callers that are queued or running at the replica.
-  capacity @7 :Float64;
-  # The number of requests that the replica can serve at once. With u = (load + 1) / capacity, the term `load` is
-  # u / (1 + u).
+  # The estimated number of requests from all callers that are in flight at the replica.
+  medianLoad @7 :Float64;
+  # The median over the replicas at the same distance. With d = load - medianLoad, the term `load` is
+  # (1 + d / (2 + |d|)) / 2.
   distance @8 :Text;
   # One of "same node", "same zone", "same region" or "remote". Nodes without a zone are in the same zone.
 }

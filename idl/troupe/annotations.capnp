@@ -71,8 +71,13 @@ annotation hedgeOnStall @0x9c41e7d2b5a06f83 (interface, method) :Bool;
 # Controls stall hedging for `idempotent` and `readOnly` methods. If an attempt takes several times the method's 99th
 # percentile latency, the caller sends a second attempt to another replica. The default is true.
 #
-# Set it to false if a duplicate execution costs more than waiting, as for an expensive report or a long poll. Attempts
-# that are lost, or whose replica becomes unresponsive, are still retried.
+# Set it to false if a duplicate execution costs more than waiting, as for an expensive report. Attempts that are lost,
+# or whose replica becomes unresponsive, are still retried.
+
+annotation longPoll @0xd3a17c5e90b4f268 (interface, method) :Bool;
+# Declares that the method spends most of its time waiting for an event, and uses no scarce resource meanwhile. Its
+# calls then do not count toward a replica's load or latency, and are not hedged. The default is false: a call counts as
+# load while its handler awaits anything, because it may be waiting in a database's queue.
 
 enum Criticality {
   # The importance of a call for load shedding, from lowest to highest.

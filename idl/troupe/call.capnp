@@ -324,34 +324,31 @@ struct LoadResponse {
 }
 
 struct Load {
-  # A load report: the load of one service on the server at the time that the reply or load response was written.
+  # A load report: the load of one service on the server at the time that the reply or load response was written. It
+  # leaves out open streams, and calls of methods that are declared as long polls.
 
   inFlight @0 :UInt32;
   # The number of admitted requests that have not completed. In a reply, it includes the request being responded to.
+  connectionInFlight @7 :UInt32;
+  # The number of `inFlight` requests that arrived on this connection.
   workers @1 :UInt32;
-  # The number of requests that the service can execute in parallel.
-  limit @2 :UInt32;
-  # The concurrency limit. Critical requests may use all of it, normal requests 90%, and sheddable requests 70%.
-  queueMicros @3 :UInt32;
-  # The time that a request waits before its handler starts, averaged over about the last 10 requests.
-  serviceMicros @4 :UInt32;
-  # The time that a request occupies a worker, averaged over about the last 20 requests. It excludes time that the
-  # handler is suspended. Running handlers count with their time so far, so a slowdown or a hang is visible before
-  # they complete.
+  # The number of handlers that the service can execute in parallel.
   draining @5 :Bool;
   # True if the server is shutting down and new calls should go to other replicas.
   overloaded @6 :Bool;
   # True if the service is shedding load or is about to.
-  connectionInFlight @7 :UInt32;
-  # The number of `inFlight` requests that arrived on this connection.
-  serviceAgeMicros @8 :UInt32;
-  # The age of the measurements behind `serviceMicros`. It grows while the service is idle.
-  suspended @9 :UInt32;
-  # The number of `inFlight` requests whose handlers are suspended, for example on a timer or another call.
 
-  requestQueueMicros @10 :UInt32;
-  requestExecutionMicros @11 :UInt32;
-  requestSuspendedMicros @12 :UInt32;
+  queueMicros @3 :UInt32;
+  serviceMicros @4 :UInt32;
+  concurrency @2 :Float32;
+  # Averages over the service's recent requests: the time until the handler started, the time from then until the
+  # response, and the value of `inFlight` just after the request arrived. All are 0 before the first response.
+  serviceAgeMicros @8 :UInt32;
+  # The time since the last of those requests completed.
+
+  requestQueueMicros @9 :UInt32;
+  requestExecutionMicros @10 :UInt32;
+  requestSuspendedMicros @11 :UInt32;
   # These three fields give the time that this reply's request spent queued, executing and suspended. The client
   # subtracts their sum from the round-trip time to get the network latency. All are 0 if the request was not executed.
 }

@@ -6,6 +6,6 @@ troupe_add_test(admission
     rate_limiter_test.cpp
     request_queue_test.cpp
     sample_window_test.cpp
-    service_time_estimator_test.cpp
+    request_times_test.cpp
     stuck_detector_test.cpp
   LINKS troupe_admission)

@@ -26,10 +26,7 @@ struct node_fixture {
   explicit node_fixture(const options& config = {}) : service(make_ready_service(config)) {}
 
   admission_decision admit(const arriving_request& request = {}) {
-    return controller.admit(service, request, [this] {
-      ++estimator_reads;
-      return started;
-    });
+    return controller.admit(service, request);
   }
   std::optional<reject_reason> rejection_reason(const arriving_request& request = {}) {
     const auto decision = admit(request);
@@ -44,8 +41,6 @@ struct node_fixture {
   time_point now{1000s};
   admission_controller controller{1000, 7};
   service_admission service;
-  service_time_estimator::started_counts started;
-  int estimator_reads = 0;
 };
 
 }  // namespace
@@ -57,7 +52,7 @@ TEST_CASE("an admitted request is in flight until it is released and its outcome
   CHECK(node.controller.in_flight() == 3);
   CHECK(node.controller.request_bytes() == 600);
   for (const auto outcome : {request_outcome::succeeded, request_outcome::failed, request_outcome::expired})
-    node.controller.release(node.service, 200, outcome);
+    node.controller.release(node.service, {.bytes = 200, .concurrency = 1}, outcome);
   CHECK(node.service.in_flight() == 0);
   CHECK(node.controller.in_flight() == 0);
   CHECK(node.controller.request_bytes() == 0);
@@ -101,9 +96,9 @@ TEST_CASE("every load-related rejection is RESOURCE_EXHAUSTED and its message na
 TEST_CASE("the in-flight limit reserves capacity for more critical requests") {
   node_fixture node({.max_in_flight = 100});
   CHECK(node.admit_until_rejected({.criticality = criticality::sheddable}) == 70);
-  CHECK_FALSE(node.service.report({}, 0).has(load_flag::overloaded));
+  CHECK_FALSE(node.service.report(0, node.now).has(load_flag::overloaded));
   CHECK(node.admit_until_rejected({}) == 90);
-  CHECK(node.service.report({}, 0).has(load_flag::overloaded));
+  CHECK(node.service.report(0, node.now).has(load_flag::overloaded));
   CHECK(describe(node.admit().rejection).find("the limit for normal requests is 90") != std::string::npos);
   CHECK(node.admit_until_rejected({.criticality = criticality::critical}) == 100);
   CHECK(node.admit_until_rejected({.is_reentrant = true}) == 200);
@@ -117,8 +112,7 @@ TEST_CASE("the memory limit is shared by all services of a node") {
   node_fixture node;
   auto other_service = make_ready_service();
   const auto admit_other = [&](std::size_t bytes) {
-    return node.controller.admit(other_service, {.bytes = bytes},
-                                 [] { return service_time_estimator::started_counts{}; });
+    return node.controller.admit(other_service, {.bytes = bytes});
   };
   CHECK(node.admit({.bytes = 700}).action == action::admit);
   CHECK(admit_other(301).rejection.reason == reject_reason::memory_limit);
@@ -126,27 +120,21 @@ TEST_CASE("the memory limit is shared by all services of a node") {
   CHECK(node.controller.request_bytes() == 1000);
 }
 
-TEST_CASE("a request is redirected if the replica has a queue and has reached the redirect threshold") {
+TEST_CASE("a request is redirected if the replica has reached the redirect threshold") {
   node_fixture node;
   for (int i = 0; i < 4; ++i) CHECK(node.admit().action == action::admit);
-  CHECK(node.estimator_reads == 0);
   SUBCASE("the request is admitted below the threshold") {
     CHECK(node.admit({.redirect_threshold = 5}).action == action::admit);
   }
-  SUBCASE("the request is admitted if no request is queued") {
-    node.started = {4, 0};
-    CHECK(node.admit({.redirect_threshold = 4}).action == action::admit);
-  }
-  SUBCASE("the request is redirected if one request is queued") {
-    node.started = {3, 0};
+  SUBCASE("the request is redirected at the threshold") {
     CHECK(node.admit({.redirect_threshold = 4}).action == action::redirect);
     CHECK(node.service.in_flight() == 4);
     CHECK(node.service.counters().redirected == 1);
   }
-  SUBCASE("suspended requests do not count toward the threshold") {
-    node.started = {3, 1};
-    CHECK(node.admit({.redirect_threshold = 4}).action == action::admit);
-    CHECK(node.admit({.redirect_threshold = 4}).action == action::redirect);
+  SUBCASE("long polls do not count toward the threshold") {
+    CHECK(node.admit({.is_long_poll = true}).action == action::admit);
+    CHECK(node.admit({.redirect_threshold = 5}).action == action::admit);
+    CHECK(node.admit({.redirect_threshold = 5}).action == action::redirect);
   }
   SUBCASE("a redirect takes precedence over the in-flight limit") {
     node_fixture full_node({.max_in_flight = 1});
@@ -184,25 +172,26 @@ TEST_CASE("draining completes when no request is in flight or the drain deadline
   CHECK(node.controller.drain_deadline() == node.now + 5s);
   CHECK_FALSE(node.controller.is_drained(node.now));
   CHECK(node.controller.is_drained(node.now + 5s));
-  node.controller.release(node.service, 0, request_outcome::succeeded);
+  node.controller.release(node.service, {.concurrency = 1}, request_outcome::succeeded);
   CHECK(node.controller.is_drained(node.now));
 }
 
 TEST_CASE("the load report contains the service's load and the node's draining flag") {
   node_fixture node;
-  for (int i = 0; i < 3; ++i) CHECK(node.admit().action == action::admit);
-  const auto load = node.controller.report(node.service, {2ms, 30ms, 3s, 1}, 2);
+  for (int i = 0; i < 2; ++i) CHECK(node.admit().action == action::admit);
+  node.service.record_times(node.admit().ticket, {.queued = 2ms, .executing = 30ms}, false, node.now);
+  node.service.record_times(node.admit({.is_long_poll = true}).ticket, {.suspended = 1s}, false, node.now);
+  const auto load = node.controller.report(node.service, 2, node.now + 3s);
   CHECK(load.in_flight == 3);
-  CHECK(load.suspended == 1);
   CHECK(load.caller_in_flight == 2);
-  CHECK(load.limit == options{}.max_in_flight);
   CHECK(load.workers == 1);
-  CHECK(load.queue_delay == 2ms);
-  CHECK(load.service_time == 30ms);
-  CHECK(load.service_time_age == 3s);
+  CHECK(to_millis(load.recent.queue_delay) == doctest::Approx(2));
+  CHECK(to_millis(load.recent.service_time) == doctest::Approx(30));
+  CHECK(load.recent.concurrency == 3);
+  CHECK(load.recent.age == 3s);
   CHECK(load.flags == load_flag::none);
   CHECK(node.controller.empty_report().flags == load_flag::none);
   node.controller.drain(never);
-  CHECK(node.controller.report(node.service, {}, 0).flags == load_flag::draining);
+  CHECK(node.controller.report(node.service, 0, node.now).flags == load_flag::draining);
   CHECK(node.controller.empty_report().flags == load_flag::draining);
 }

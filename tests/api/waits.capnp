@@ -8,7 +8,7 @@ $Cxx.namespace("waits");
 interface Runner $Troupe.service("waits.Runner") $Troupe.timeout("30s") {
   run @0 () -> ();
   runInStream @1 () -> (items :Troupe.Stream(Text));
-  read @2 () -> () $Troupe.idempotency(readOnly) $Troupe.hedgeOnStall(false);
+  read @2 () -> () $Troupe.idempotency(readOnly) $Troupe.longPoll(true);
   write @3 () -> ();
   # `read` and `write` sleep for 1 s.
   count @4 () -> (items :Troupe.Stream(Text));

@@ -25,7 +25,7 @@ struct explain_fixture {
     }
   }
   void complete_call(replica_index i, outcome call_outcome) {
-    stats.on_attempt_start(i, 0, now);
+    stats.on_attempt_start({.replica = i, .group = 0}, now);
     stats.on_attempt_end(i, {.started = now, .outcome = call_outcome}, now);
   }
   void eject(replica_index i) {
@@ -63,11 +63,12 @@ TEST_CASE("the explanation lists each replica by name and omits removed replicas
 TEST_CASE("the explanation has the inputs from which each term follows") {
   explain_fixture fixture(3);
   fixture.complete_call(1, outcome::failure);
-  fixture.stats.on_attempt_start(1, 0, fixture.now);
+  fixture.stats.on_attempt_start({.replica = 1, .group = 0}, fixture.now);
   const auto entry = fixture.entry_for(1);
   const auto value_of = [&](score_term term) { return entry.terms[static_cast<std::size_t>(term)].value; };
-  const double utilization = (entry.inputs.load + 1) / entry.inputs.capacity;
-  CHECK(value_of(score_term::load) == doctest::Approx(utilization / (1 + utilization)));
+  CHECK(entry.inputs.load >= 1);
+  const double excess = entry.inputs.load - entry.inputs.median_load;
+  CHECK(value_of(score_term::load) == doctest::Approx((1 + excess / (2 + excess)) / 2));
   CHECK(value_of(score_term::cost) ==
         doctest::Approx(entry.inputs.relative_cost / (1 + entry.inputs.relative_cost)));
   CHECK(entry.inputs.success_rate < 1);
@@ -134,7 +135,7 @@ TEST_CASE("entries are sorted best first and each score is the weighted sum of i
 TEST_CASE("each entry has the replica's calls in flight and its share of recent picks") {
   explain_fixture fixture(3);
   CHECK(fixture.entry_for(0).share == 0);
-  for (int i = 0; i < 3; ++i) fixture.stats.on_attempt_start(1, 0, fixture.now);
+  for (int i = 0; i < 3; ++i) fixture.stats.on_attempt_start({.replica = 1, .group = 0}, fixture.now);
   for (const replica_index picked : {0u, 1u, 1u, 1u})
     fixture.shares.record_pick(picked, fixture.stats.seconds_at(fixture.now));
   CHECK(fixture.entry_for(1).in_flight == 3);

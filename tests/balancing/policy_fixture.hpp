@@ -25,8 +25,8 @@ inline std::map<replica_index, int> simulate_calls(replica_set_fixture& fixture,
     if (in_flight.size() == 4) {
       const pending_attempt oldest = in_flight.front();
       in_flight.pop_front();
-      const rpc::load_report load =
-          make_load_report(fixture.replicas.local_in_flight(oldest.picked.replica), 1, 1ms);
+      rpc::load_report load = make_load_report(fixture.replicas.local_in_flight(oldest.picked.replica));
+      load.caller_in_flight = load.in_flight;
       if (oldest.picked.replica != unresponsive)
         fixture.end_attempt(oldest.picked, oldest.started, outcome::success, &load);
     }

@@ -14,8 +14,7 @@ namespace {
 redirect_inputs default_inputs() {
   return {.expected_load = 1,
           .workers = 1,
-          .service_time = .02,
-          .network_latency = .0005,
+          .times = {.network = .0005, .service = .02, .per_request = .02},
           .cost = .02,
           .costs = {.02, 0, .004},
           .score = .5f,
@@ -52,8 +51,10 @@ TEST_CASE("a request is not redirected from a replica that has an idle worker") 
 
 TEST_CASE("the redirect threshold rises with the lead over the runner-up") {
   const auto threshold_for_runner_up = [](float runner_up) {
-    return threshold_with(
-        [&](auto& inputs) { inputs.service_time = inputs.cost = .002, inputs.runner_up_score = runner_up; });
+    return threshold_with([&](auto& inputs) {
+      inputs.times.service = inputs.times.per_request = inputs.cost = .002,
+      inputs.runner_up_score = runner_up;
+    });
   };
   auto previous = threshold_for_runner_up(.5f);
   for (const float runner_up : {.6f, .7f, .9f}) {
@@ -69,21 +70,19 @@ TEST_CASE("a runner-up with a better score gives the same redirect threshold as 
 }
 
 TEST_CASE("the redirect threshold rises with network latency and with redirect_cost") {
-  CHECK(threshold_with([](auto& inputs) { inputs.network_latency = .2; }) >
+  CHECK(threshold_with([](auto& inputs) { inputs.times.network = .2; }) >
         threshold_for(default_inputs()) + 10);
-  CHECK(threshold_with([](auto& inputs) { inputs.network_latency = -.2; }) <=
-        threshold_for(default_inputs()));
   options costly_redirects;
   costly_redirects.redirect_cost = 1s;
   CHECK(threshold_for(default_inputs(), costly_redirects) > threshold_for(default_inputs()) + 40);
 }
 
 TEST_CASE("the redirect threshold rises for shorter requests up to a fixed cap") {
-  CHECK(threshold_with([](auto& inputs) { inputs.service_time = 5e-6; }) > 100);
-  CHECK(threshold_with([](auto& inputs) { inputs.service_time = 0; }) > 100'000);
+  CHECK(threshold_with([](auto& inputs) { inputs.times.service = inputs.times.per_request = 5e-6; }) > 100);
+  CHECK(threshold_with([](auto& inputs) { inputs.times.service = inputs.times.per_request = 0; }) > 100'000);
   const auto capped = threshold_with([](auto& inputs) {
-    inputs.service_time = 0;
-    inputs.network_latency = 1e6;
+    inputs.times.service = inputs.times.per_request = 0;
+    inputs.times.network = 1e6;
   });
   CHECK(capped == 1'000'000'000);
 }

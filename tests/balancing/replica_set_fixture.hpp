@@ -55,7 +55,7 @@ class replica_set_fixture {
                    const rpc::load_report* load = nullptr) {
     attempt_result attempt;
     attempt.started = started;
-    attempt.depth = picked.depth;
+    attempt.is_long_poll = picked.is_long_poll;
     attempt.outcome = call_outcome;
     attempt.load = load;
     replicas.on_attempt_end(picked.replica, picked.generation, attempt, now);
@@ -109,14 +109,13 @@ inline pick_args args_with_key(std::uint64_t key) {
   return args;
 }
 
+/// Returns the report in a response to this router's only call, from a replica that is usually idle.
 inline rpc::load_report make_load_report(std::uint32_t in_flight, std::uint32_t workers = 1,
                                          duration service_time = 1ms) {
-  rpc::load_report load;
-  load.in_flight = in_flight;
-  load.workers = workers;
-  load.limit = workers * 100;
-  load.service_time = service_time;
-  return load;
+  return {.in_flight = in_flight,
+          .caller_in_flight = 1,
+          .workers = workers,
+          .recent = {.service_time = service_time, .concurrency = 1}};
 }
 
 }  // namespace troupe::balancing::test

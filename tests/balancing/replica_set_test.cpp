@@ -27,7 +27,6 @@ TEST_CASE("invalid balancing options are rejected") {
   CHECK(is_rejected([](options& config) { config.outlier_detection.success_rate_stdev_factor = 0; }));
   CHECK(is_rejected([](options& config) { config.outlier_detection.max_ejection_time = 1ms; }));
   CHECK(is_rejected([](options& config) { config.outlier_detection.jitter = 1; }));
-  CHECK(is_rejected([](options& config) { config.latency_decay = 0s; }));
   CHECK(is_rejected([](options& config) { config.success_prior = 0; }));
   CHECK(is_rejected([](options& config) { config.score_tolerance = 1; }));
   CHECK(is_rejected([](options& config) { config.redirect_cost = -1ms; }));
@@ -329,14 +328,14 @@ TEST_CASE("overdue calls raise the replica's cost while they are still in flight
   fixture.end_attempt(stuck, fixture.now - 101ms);
 }
 
-TEST_CASE("a new replica gets the next call and then a fair share") {
+TEST_CASE("a new replica gets the next call, and then a quarter of another replica's load") {
   replica_set_fixture fixture(3);
   fixture.warm_up();
   const replica_index new_replica = fixture.add_replica();
   CHECK(fixture.begin_attempt().replica == new_replica);
-  for (int i = 1; i < 20; ++i) (void)fixture.begin_attempt();
-  CHECK(fixture.replicas.local_in_flight(new_replica) >= 4);
-  CHECK(fixture.replicas.local_in_flight(new_replica) <= 6);
+  for (int i = 1; i < 26; ++i) (void)fixture.begin_attempt();
+  CHECK(fixture.replicas.local_in_flight(new_replica) >= 2);
+  CHECK(fixture.replicas.local_in_flight(new_replica) <= 3);
 }
 
 TEST_CASE("a new router does not assume that only the first replica to report has many workers") {

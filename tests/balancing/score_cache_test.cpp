@@ -40,7 +40,7 @@ struct score_cache_fixture {
   }
   void eject(replica_index i) {
     for (int n = 0; n < 5; ++n) {
-      stats.on_attempt_start(i, 0, now);
+      stats.on_attempt_start({.replica = i}, now);
       stats.on_attempt_end(i, {.started = now, .outcome = outcome::failure}, now);
     }
   }
@@ -145,7 +145,7 @@ TEST_CASE("a refresh recomputes invalidated scores and keeps all others") {
   score_cache_fixture fixture(3);
   fixture.rebuild();
   const auto before = fixture.score(0);
-  for (replica_index i = 0; i < 3; ++i) fixture.stats.on_attempt_start(i, 0, fixture.now);
+  for (replica_index i = 0; i < 3; ++i) fixture.stats.on_attempt_start({.replica = i}, fixture.now);
   fixture.cache.invalidate(1);
   fixture.cache.invalidate(1);
   fixture.cache.refresh(fixture.estimates());
@@ -168,7 +168,7 @@ TEST_CASE("all scores are recomputed in rotation within the maximum score age") 
   score_cache_fixture fixture(100);
   fixture.rebuild();
   const auto before = fixture.score(0);
-  for (replica_index i = 0; i < 100; ++i) fixture.stats.on_attempt_start(i, 0, fixture.now);
+  for (replica_index i = 0; i < 100; ++i) fixture.stats.on_attempt_start({.replica = i}, fixture.now);
   const auto count_stale_scores = [&] {
     std::size_t count = 0;
     for (const auto i : fixture.cache.eligible()) count += fixture.score(i) == before ? 1 : 0;

@@ -17,7 +17,6 @@ troupe_add_test(base
     escape_test.cpp
     random_source_test.cpp
     result_test.cpp
-    running_median_test.cpp
     time_test.cpp
     url_test.cpp
   LINKS troupe_base)

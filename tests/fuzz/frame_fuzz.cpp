@@ -137,9 +137,9 @@ void check_request(const wire::message& message) {
 }
 
 void consume(const rpc::load_report& load) {
-  expect(load.queue_delay >= 0s && load.service_time >= 0s && load.service_time_age >= 0s,
+  expect(load.recent.queue_delay >= 0s && load.recent.service_time >= 0s && load.recent.age >= 0s,
          "the durations in a load report are not negative");
-  consume(std::uint64_t{load.in_flight} + load.caller_in_flight + load.workers + load.limit);
+  consume(std::uint64_t{load.in_flight} + load.caller_in_flight + load.workers);
 }
 
 void check_reply(const wire::message& message) {

@@ -93,7 +93,7 @@ class fake_replica {
 
   void respond(raw_peer& peer, const wire::message& message) {
     using kind = wire::frame_kind;
-    const rpc::load_report load{.in_flight = 1, .workers = 1, .limit = 1024, .service_time = 1ms};
+    const rpc::load_report load{.in_flight = 1, .workers = 1, .recent = {.service_time = 1ms}};
     switch (message.kind()) {
       case kind::hello:
         return peer.send_control(welcome_);

@@ -41,7 +41,7 @@ TEST_CASE("every trait has a unique name and annotation ID") {
     names.insert(entry.name);
     ids.insert(entry.annotation);
   }
-  CHECK(names == std::set<std::string_view>{"idempotency", "hedge", "hedgeOnStall", "criticality",
+  CHECK(names == std::set<std::string_view>{"idempotency", "hedge", "hedgeOnStall", "longPoll", "criticality",
                                             "onCallCycle", "timeout", "streamIdleTimeout"});
   CHECK(ids.size() == names.size());
 }
@@ -51,6 +51,7 @@ TEST_CASE("an annotation's value is parsed into its trait") {
   CHECK(parse_trait("hedge", true).hedge == hedging::on);
   CHECK(parse_trait("hedge", false).hedge == hedging::off);
   CHECK(parse_trait("hedgeOnStall", false).hedge_on_stall == stall_hedging::off);
+  CHECK(parse_trait("longPoll", true).is_long_poll);
   CHECK(parse_trait("criticality", std::int64_t{0}).criticality == criticality::sheddable);
   CHECK(parse_trait("onCallCycle", std::int64_t{2}).on_call_cycle == call_cycle::reject);
   CHECK(parse_trait("timeout", std::string_view("250ms")).timeout == 250ms);

@@ -33,3 +33,7 @@ TEST_CASE("hedging is rejected if stall hedging is disabled") {
   REQUIRE_FALSE(validate(declared));
   CHECK(validate(declared).error().message.find("$Troupe.hedgeOnStall(false)") != std::string::npos);
 }
+
+TEST_CASE("hedging is rejected on a long poll") {
+  CHECK_FALSE(validate({.idempotency = idempotency::read_only, .hedge = hedging::on, .is_long_poll = true}));
+}

@@ -39,9 +39,9 @@ TEST_CASE("a session cancels one attempt on request and all attempts when its co
 TEST_CASE("a session counts its requests in flight per service") {
   const hosted_service cart({.name = "shop.Cart"}), stock({.name = "shop.Stock"});
   client_session session;
-  ++session.in_flight_of(&cart);
-  ++session.in_flight_of(&stock);
-  ++session.in_flight_of(&cart);
-  CHECK(session.in_flight_of(&cart) == 2);
-  CHECK(session.in_flight_of(&stock) == 1);
+  ++session.load_of(&cart);
+  ++session.load_of(&stock);
+  ++session.load_of(&cart);
+  CHECK(session.load_of(&cart) == 2);
+  CHECK(session.load_of(&stock) == 1);
 }

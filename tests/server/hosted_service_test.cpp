@@ -17,15 +17,10 @@ TEST_CASE("a service report contains the counters and timings and the number of 
   service.admission.lifecycle().on_launch(now);
   service.admission.lifecycle().on_ready();
   admission::admission_controller controller(1000, 1);
-  for (int i = 0; i < 3; ++i)
-    (void)controller.admit(service.admission, {},
-                           [] { return admission::service_time_estimator::started_counts{}; });
-  controller.release(service.admission, 0, admission::request_outcome::failed);
+  for (int i = 0; i < 3; ++i) (void)controller.admit(service.admission, {});
+  controller.release(service.admission, {.concurrency = 1}, admission::request_outcome::failed);
   service.admission.count_rejection({admission::reject_reason::in_flight_limit});
-  for (int i = 0; i < 200; ++i) {
-    service.shared_state.estimator.on_start(2ms, now);
-    service.shared_state.estimator.on_complete(30ms, now += 30ms);
-  }
+  service.admission.record_times({.concurrency = 1}, {.queued = 2ms, .executing = 30ms}, false, now);
   const auto report = make_report(service, now);
   CHECK(report.name == "shop.Cart");
   CHECK(report.interface_id == 7);
@@ -51,7 +46,7 @@ TEST_CASE("a service is found by its exact name") {
 
 TEST_CASE("the running instance with the fewest requests in flight gets the next request") {
   hosted_service service({.name = "shop.Cart", .config = {.instances = 3}});
-  CHECK(service.admission.report({}, 0).workers == 3);
+  CHECK(service.admission.report(0, {}).workers == 3);
   CHECK(&service.least_loaded_instance() == &service.instances[0]);  // No instance is running yet.
   for (auto i : {1, 2})
     service.instances[static_cast<std::size_t>(i)].actor = std::make_shared<runtime::pinned_actor>();

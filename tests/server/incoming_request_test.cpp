@@ -33,7 +33,7 @@ struct admitted_request_fixture {
   incoming_request& last() { return *returned.back(); }
 
   time_point now{1000s};
-  service_shared_state shared_state{1};
+  service_shared_state shared_state;
   std::shared_ptr<outbox> responses = std::make_shared<outbox>();
   std::vector<std::unique_ptr<incoming_request>> returned;
 };
@@ -73,10 +73,10 @@ TEST_CASE("an admitted request returns to the server with its outcome wherever i
     SUBCASE("the service has crashed") {}
     auto request = fixture.admit();
     CHECK(request->try_start(nullptr, fixture.now + 1ms));
-    CHECK(fixture.shared_state.estimator.in_progress().total == 1);
+    CHECK(fixture.shared_state.started.load() == 1);
     request.reset();
     REQUIRE(fixture.returned.size() == 1);
-    CHECK(fixture.shared_state.estimator.in_progress().total == 0);
+    CHECK(fixture.shared_state.started.load() == 0);
     CHECK(fixture.last().admission_outcome() == request_outcome::failed);
     CHECK_FALSE(fixture.last().was_completed());
     // A request that a shutdown interrupted is `abandoned`, so it may be retried on another replica. A
@@ -109,7 +109,7 @@ TEST_CASE("an admitted request returns to the server with its outcome wherever i
   SUBCASE("its deadline passes before execution") {
     auto request = fixture.admit();
     CHECK_FALSE(request->try_start(nullptr, fixture.now + 3s));
-    CHECK(fixture.shared_state.estimator.in_progress().total == 0);
+    CHECK(fixture.shared_state.started.load() == 0);
     request.reset();
     CHECK(fixture.last().admission_outcome() == request_outcome::expired);
     CHECK(failure_of(fixture.last()).code == code::deadline_exceeded);
@@ -122,14 +122,12 @@ TEST_CASE("the time that a request is suspended is counted separately from its e
   auto request = fixture.admit();
   CHECK(request->try_start(nullptr, fixture.now + 2ms));
   request->suspend(fixture.now + 5ms);
-  CHECK(fixture.shared_state.estimator.in_progress().total == 1);
-  CHECK(fixture.shared_state.estimator.in_progress().suspended == 1);
-  fixture.shared_state.estimator.on_resume(fixture.now + 90ms);
+  CHECK(fixture.shared_state.started.load() == 1);
   request->complete(fixture.now + 90ms, fixture.now + 91ms);
   request.reset();
   CHECK(fixture.last().timings().executing == 4ms);
   CHECK(fixture.last().timings().suspended == 85ms);
-  CHECK(fixture.shared_state.estimator.in_progress().total == 0);
+  CHECK(fixture.shared_state.started.load() == 0);
 }
 
 TEST_CASE("a cancelled request is not executed and counts as timed out if it is near its deadline") {

@@ -105,7 +105,7 @@ TEST_CASE("a queued request counts as in flight and its response carries a load 
   fixture.send({.attempt = 3});
   fixture.send({.attempt = 4});
   CHECK(fixture.dispatcher.in_flight() == 2);
-  CHECK(fixture.local.in_flight_of(&fixture.echo) == 2);
+  CHECK(fixture.local.load_of(&fixture.echo) == 2);
   auto requests = fixture.take_queued();
   REQUIRE(requests.size() == 2);
   CHECK(requests[0]->caller_name() == "shop-1");
@@ -119,8 +119,26 @@ TEST_CASE("a queued request counts as in flight and its response carries a load 
   CHECK(fixture.last_reply().getLoad().getInFlight() == 2);  // Includes the completed request.
   CHECK(fixture.last_reply().getLoad().getConnectionInFlight() == 2);
   CHECK(fixture.dispatcher.in_flight() == 1);
-  CHECK(fixture.local.in_flight_of(&fixture.echo) == 1);
+  CHECK(fixture.local.load_of(&fixture.echo) == 1);
   CHECK(fixture.echo.admission.counters().requests == 2);
+}
+
+TEST_CASE("a long poll is in flight, but load reports leave it out") {
+  dispatcher_fixture fixture;
+  fixture.echo.spec.authorizer = {std::make_shared<const security::authorization_policy>(),
+                                  "test.Echo",
+                                  {{.name = "echo", .is_long_poll = true}}};
+  fixture.send({.attempt = 3});
+  fixture.send({.attempt = 4});
+  CHECK(fixture.dispatcher.in_flight() == 2);
+  auto requests = fixture.take_queued();
+  CHECK(requests.at(0)->try_start(nullptr, runtime::now()));
+  requests[0]->complete(requests[0]->execution_start(), runtime::now() + 1s);
+  requests[0].reset();
+  const auto load = fixture.last_reply().getLoad();
+  CHECK(load.getInFlight() == 0);
+  CHECK(load.getConnectionInFlight() == 0);
+  CHECK(load.getServiceMicros() == 0);
 }
 
 TEST_CASE("a request that is not admitted gets an immediate response with a load report") {
@@ -201,7 +219,7 @@ TEST_CASE("a handler that overruns its deadline releases its in-flight slot and 
   requests.clear();
   CHECK(make_report(fixture.echo, runtime::now()).overdue == 0);
   CHECK(make_report(fixture.echo, runtime::now()).in_flight == 1);
-  CHECK(fixture.local.in_flight_of(&fixture.echo) == 1);
+  CHECK(fixture.local.load_of(&fixture.echo) == 1);
 }
 
 TEST_CASE("a request that the queue rejects is released and counted by reason") {

@@ -40,7 +40,7 @@ class host_actor final : public runtime::pinned_actor {
 struct idle_handler final : request_handler {
   void wake_after(duration) override {}
   time_point start(request_ptr) override { return runtime::now(); }
-  bool reap(time_point, time_point) override { return false; }
+  void reap(time_point, time_point) override {}
   void caught() override { throw; }
 };
 

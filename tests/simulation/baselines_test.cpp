@@ -27,7 +27,7 @@ rpc::load_report make_load_report(std::uint32_t in_flight, duration service_time
   rpc::load_report load;
   load.in_flight = in_flight;
   load.workers = workers;
-  load.service_time = service_time;
+  load.recent.service_time = service_time;
   return load;
 }
 

@@ -18,7 +18,7 @@
 
 #include <troupe/base/random.hpp>
 
-#include "admission/service_time_estimator.hpp"
+#include "admission/request_times.hpp"
 #include "router/core/router_core.hpp"
 
 namespace {
@@ -39,10 +39,11 @@ struct replica {
     attempt_id attempt;
     duration work;
     time_point arrived, deadline;
+    std::uint32_t concurrency;
   };
   std::deque<job> queue;
   std::uint32_t busy = 0;
-  admission::service_time_estimator estimator;
+  admission::request_times times;
   std::vector<std::function<void()>> deferred_until_thaw;
 };
 
@@ -195,8 +196,8 @@ class routing_simulation {
       failing_[attempt] = true;
       return send_response(index, attempt, code::internal);
     }
-    server.queue.push_back(
-        {attempt, from_seconds(random_.exponential(to_seconds(mean_work_))), now, deadline});
+    server.queue.push_back({attempt, from_seconds(random_.exponential(to_seconds(mean_work_))), now, deadline,
+                            make_load_report(index).in_flight + 1});
     serve(index);
   }
 
@@ -208,7 +209,6 @@ class routing_simulation {
       // Like a real node, skip requests that were cancelled or have expired.
       if (cancelled_.erase(job.attempt) > 0 || job.deadline <= now) continue;
       ++server.busy;
-      server.estimator.on_start(now - job.arrived, now);
       schedule_after(from_seconds(to_seconds(job.work) / server.speed),
                      [this, index, job, started_at = now] { complete(index, job, started_at); });
     }
@@ -221,9 +221,9 @@ class routing_simulation {
           [this, index, job, started_at] { complete(index, job, started_at); });
       return;
     }
-    server.estimator.on_finish(now - started_at, now);
-    send_response(index, job.attempt, code::ok,
-                  {.queued = started_at - job.arrived, .executing = now - started_at});
+    const rpc::time_spent spent{.queued = started_at - job.arrived, .executing = now - started_at};
+    server.times.record(spent, job.concurrency, false, now);
+    send_response(index, job.attempt, code::ok, spent);
     --server.busy;
     serve(index);
   }
@@ -234,10 +234,7 @@ class routing_simulation {
     load.in_flight = server.busy + static_cast<std::uint32_t>(server.queue.size());
     if (server.sinkhole) load.in_flight = 1;
     load.workers = server.workers;
-    load.limit = server.workers * 50;
-    load.service_time = server.estimator.service_time(now);
-    load.service_time_age = server.estimator.service_age(now);
-    load.queue_delay = server.estimator.queue_delay(now);
+    load.recent = server.times.averages(now);
     return load;
   }
 

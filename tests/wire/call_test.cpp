@@ -179,14 +179,12 @@ TEST_CASE("out-of-range values in a received request are brought into range") {
 // --- Replies -------------------------------------------------------------------------------------------
 
 TEST_CASE("the results and the load report of a reply survive a round trip") {
-  const rpc::load_report load{.in_flight = 3,
-                              .caller_in_flight = 2,
-                              .workers = 1,
-                              .limit = ~std::uint32_t{0},
-                              .queue_delay = 2ms,
-                              .service_time = 30ms,
-                              .service_time_age = 1h,
-                              .flags = rpc::load_flag::overloaded_and_draining};
+  const rpc::load_report load{
+      .in_flight = 3,
+      .caller_in_flight = 2,
+      .workers = 1,
+      .recent = {.queue_delay = 2ms, .service_time = 30ms, .concurrency = 2.5, .age = 1h},
+      .flags = rpc::load_flag::overloaded_and_draining};
   reply_envelope envelope;
   envelope.set_attempt_id({9});
   envelope.results().initAs<idl::Hello>().setName("results");
@@ -200,10 +198,10 @@ TEST_CASE("the results and the load report of a reply survive a round trip") {
   CHECK(reply->load.in_flight == load.in_flight);
   CHECK(reply->load.caller_in_flight == load.caller_in_flight);
   CHECK(reply->load.workers == load.workers);
-  CHECK(reply->load.limit == load.limit);
-  CHECK(reply->load.queue_delay == load.queue_delay);
-  CHECK(reply->load.service_time == load.service_time);
-  CHECK(reply->load.service_time_age == load.service_time_age);
+  CHECK(reply->load.recent.concurrency == load.recent.concurrency);
+  CHECK(reply->load.recent.queue_delay == load.recent.queue_delay);
+  CHECK(reply->load.recent.service_time == load.recent.service_time);
+  CHECK(reply->load.recent.age == load.recent.age);
   CHECK(reply->load.flags == load.flags);
   CHECK(reply->results.getAs<idl::Hello>().getName() == "results");
 }
@@ -218,12 +216,12 @@ TEST_CASE("each load flag is encoded independently") {
 
 TEST_CASE("durations in a load report are clamped to the range of the wire format") {
   reply_envelope envelope;
-  envelope.set_load({.queue_delay = -5s, .service_time = 1000h, .service_time_age = duration::max()});
+  envelope.set_load({.recent = {.queue_delay = -5s, .service_time = 1000h, .age = duration::max()}});
   const auto reply = read_reply(*round_trip(envelope.message()));
   REQUIRE(reply);
-  CHECK(reply->load.queue_delay == 0s);
-  CHECK(reply->load.service_time == std::chrono::microseconds(UINT32_MAX));
-  CHECK(reply->load.service_time_age == std::chrono::microseconds(UINT32_MAX));
+  CHECK(reply->load.recent.queue_delay == 0s);
+  CHECK(reply->load.recent.service_time == std::chrono::microseconds(UINT32_MAX));
+  CHECK(reply->load.recent.age == std::chrono::microseconds(UINT32_MAX));
 }
 
 TEST_CASE("a failure replaces the results and survives a round trip") {
@@ -341,7 +339,7 @@ TEST_CASE("a typical reply is built without allocating") {
   reply_envelope envelope;
   envelope.set_attempt_id({9});
   envelope.results().initAs<idl::Hello>().setName("an ordinary result of some length");
-  envelope.set_load({.in_flight = 3, .service_time = 30ms});
+  envelope.set_load({.in_flight = 3, .recent = {.service_time = 30ms}});
   const auto after = allocations;
   CHECK(after == before);
   CHECK(uses_inline_storage(envelope));

@@ -36,13 +36,13 @@ TEST_CASE("a load query names a service and its response carries the load report
   const auto query = round_trip_frame(load_query{"shop.Cart"});
   REQUIRE(query->kind() == frame_kind::load_query);
   CHECK(read_load_query(*query)->service == "shop.Cart");
-  const auto response = round_trip_frame(load_response{"shop.Cart", {.in_flight = 3, .limit = 7}});
+  const auto response = round_trip_frame(load_response{"shop.Cart", {.in_flight = 3, .workers = 7}});
   REQUIRE(response->kind() == frame_kind::load_response);
   const auto decoded = read_load_response(*response);
   REQUIRE(decoded);
   CHECK(decoded->service == "shop.Cart");
   CHECK(decoded->load.in_flight == 3);
-  CHECK(decoded->load.limit == 7);
+  CHECK(decoded->load.workers == 7);
 }
 
 TEST_CASE("a string pointer that points outside its frame is an error") {

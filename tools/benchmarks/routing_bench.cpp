@@ -57,12 +57,11 @@ class replica_fixture {
   void end_attempt(const balancing::picked_replica& picked, time_point started) {
     rpc::load_report load;
     load.in_flight = 1;
-    load.workers = load.limit = 4;
-    load.service_time = service_time;
+    load.workers = 4;
+    load.recent.service_time = service_time;
     balancing::attempt_result attempt;
     attempt.group = picked.group;
     attempt.started = started;
-    attempt.depth = picked.depth;
     attempt.load = &load;
     replicas_.on_attempt_end(picked.replica, picked.generation, attempt, now_);
   }
@@ -160,8 +159,8 @@ void call(benchmark::State& state) {
   }
   rpc::load_report load;
   load.in_flight = 1;
-  load.workers = load.limit = 4;
-  load.service_time = 50us;
+  load.workers = 4;
+  load.recent.service_time = 50us;
   std::vector<attempt_id> in_flight(static_cast<std::size_t>(state.range(1)));
   std::size_t next = 0;
   const auto step = [&] {

@@ -36,7 +36,7 @@ void write_inputs(admin::ScoreInputs::Builder builder, const balancing::term_inp
   builder.setMedianCostMicros(micros(inputs.median_cost));
   builder.setRelativeCost(inputs.relative_cost);
   builder.setLoad(inputs.load);
-  builder.setCapacity(inputs.capacity);
+  builder.setMedianLoad(inputs.median_load);
   constexpr std::array distances{"same node", "same zone", "same region", "remote"};
   builder.setDistance(distances.at(static_cast<std::size_t>(inputs.distance)));
 }

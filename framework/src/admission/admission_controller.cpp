@@ -14,8 +14,12 @@ std::optional<reject_reason> admission_controller::unavailable_reason(
              : reject_reason::restarting;
 }
 
-admission_decision admission_controller::admit_within_limits(service_admission& service,
-                                                             const arriving_request& request) {
+admission_decision admission_controller::admit(service_admission& service, const arriving_request& request) {
+  if (const auto reason = unavailable_reason(service)) return reject({.reason = *reason});
+  if (request.redirect_threshold > 0 && service.load() >= request.redirect_threshold) {
+    ++service.counters_.redirected;
+    return {.action = admission_decision::kind::redirect};
+  }
   // A reentrant request (A -> B -> A) gets twice the limit, because rejecting it would also fail the already
   // admitted request that is waiting for it.
   const auto limit =
@@ -35,27 +39,30 @@ admission_decision admission_controller::admit_within_limits(service_admission& 
                      .allowed_rate = limiter->per_second(),
                      .retry_after = wait});
 
-  ++service.in_flight_;
+  const ticket admitted{.bytes = request.bytes, .concurrency = request.is_long_poll ? 0 : service.load() + 1};
+  service.resume(admitted);
   ++service.counters_.requests;
   ++in_flight_;
   request_bytes_ += request.bytes;
-  if (effect == injected_fault::effect::fail) return {.injects_failure = true};
-  return {.injected_delay = service.fault().delay};
+  if (effect == injected_fault::effect::fail) return {.ticket = admitted, .injects_failure = true};
+  return {.ticket = admitted, .injected_delay = service.fault().delay};
 }
 
-void admission_controller::release(service_admission& service, std::size_t bytes, request_outcome outcome,
-                                   bool was_overdue) {
-  --(was_overdue ? service.overdue_ : service.in_flight_);
+void admission_controller::release(service_admission& service, const ticket& admitted,
+                                   request_outcome outcome) {
+  if (admitted.is_overdue)
+    --service.overdue_;
+  else
+    service.defer(admitted);
   service.counters_.failed += outcome == request_outcome::failed;
   service.counters_.expired += outcome == request_outcome::expired;
   --in_flight_;
-  request_bytes_ -= bytes;
+  request_bytes_ -= admitted.bytes;
 }
 
 rpc::load_report admission_controller::report(const service_admission& service,
-                                              const service_time_estimator::snapshot& times,
-                                              std::uint32_t caller_in_flight) const {
-  auto load = service.report(times, caller_in_flight);
+                                              std::uint32_t caller_in_flight, time_point now) const {
+  auto load = service.report(caller_in_flight, now);
   if (draining_) load.flags = load.flags | rpc::load_flag::draining;
   return load;
 }

@@ -2,9 +2,9 @@
 // admit it, reject it, or return it so that the caller picks another replica. It uses only the service's
 // state and the configured limits. An admitted request then waits in a `request_queue`.
 //
-//   const auto decision = controller.admit(service, request, [&] { return estimator.started_requests(); });
+//   const auto decision = controller.admit(service, request);
 //   ...
-//   controller.release(service, request.bytes, request_outcome::succeeded);  // if it was admitted
+//   controller.release(service, decision.ticket, request_outcome::succeeded);  // if it was admitted
 //
 // The controller does no I/O and is not thread-safe.
 #pragma once
@@ -13,7 +13,6 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
-#include <utility>
 
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
@@ -29,7 +28,8 @@ struct arriving_request {
   /// True if an already admitted request of the same service is waiting for this request, as in the call
   /// chain A -> B -> A.
   bool is_reentrant = false;
-  /// If the service already has this many requests queued or running, this request is redirected: returned
+  bool is_long_poll = false;
+  /// If the service already has this many requests in flight, this request is redirected: returned
   /// unexecuted, so that the caller can try a less loaded replica. 0 disables redirects.
   std::uint32_t redirect_threshold = 0;
   std::size_t bytes = 0;
@@ -49,29 +49,15 @@ class admission_controller {
       : max_request_bytes_(max_request_bytes), random_(seed) {}
 
   /// Decides whether to admit `request`, reject it, or return it unexecuted so that the caller tries a less
-  /// loaded replica (a redirect). `get_started()` must return the service's counts of started requests
-  /// (`service_time_estimator::started_counts`). That callback may take a lock, so it is called only if a
-  /// redirect is possible.
-  template <class GetStarted>
-  admission_decision admit(service_admission& service, const arriving_request& request,
-                           GetStarted&& get_started) {
-    if (const auto reason = unavailable_reason(service)) return reject({.reason = *reason});
-    if (request.redirect_threshold > 0 && service.in_flight() >= request.redirect_threshold &&
-        service.should_redirect(request.redirect_threshold, std::forward<GetStarted>(get_started)())) {
-      ++service.counters_.redirected;
-      return {.action = admission_decision::kind::redirect};
-    }
-    return admit_within_limits(service, request);
-  }
+  /// loaded replica (a redirect).
+  admission_decision admit(service_admission& service, const arriving_request& request);
   /// Stops counting a finished request and its bytes against the limits. Call it exactly once for each
-  /// admitted request. `was_overdue` must be true if `service_admission::mark_overdue` returned true for the
-  /// request.
-  void release(service_admission& service, std::size_t bytes, request_outcome outcome,
-               bool was_overdue = false);
+  /// admitted request.
+  void release(service_admission& service, const ticket& admitted, request_outcome outcome);
 
   /// Returns the service's load report, including the node's draining flag.
-  rpc::load_report report(const service_admission& service, const service_time_estimator::snapshot& times,
-                          std::uint32_t caller_in_flight) const;
+  rpc::load_report report(const service_admission& service, std::uint32_t caller_in_flight,
+                          time_point now) const;
   /// Returns the load report for a service that this node does not host.
   rpc::load_report empty_report() const;
 
@@ -92,7 +78,6 @@ class admission_controller {
 
  private:
   std::optional<reject_reason> unavailable_reason(const service_admission& service) const;
-  admission_decision admit_within_limits(service_admission& service, const arriving_request& request);
   static admission_decision reject(const rejection& rejected) {
     return {.action = admission_decision::kind::reject, .rejection = rejected};
   }

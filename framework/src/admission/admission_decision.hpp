@@ -78,6 +78,16 @@ struct rejection {
 /// Returns the error message for the caller: the reason, the measurements and the remedy.
 std::string describe(const rejection& rejected);
 
+/// What admission control has counted for one admitted request.
+struct ticket {
+  std::size_t bytes = 0;
+  /// The service's load when the request arrived, including the request. 0 for a long poll.
+  std::uint32_t concurrency = 0;
+  bool is_overdue = false;  // see `service_admission::mark_overdue`
+
+  bool is_load() const { return concurrency > 0; }
+};
+
 struct admission_decision {
   enum class kind : std::uint8_t {
     admit,     // counts as in flight until `admission_controller::release`
@@ -86,6 +96,7 @@ struct admission_decision {
   };
   kind action = kind::admit;
   admission::rejection rejection{};  // valid only if `action` is `reject`
+  admission::ticket ticket{};        // valid only if `action` is `admit`
 
   // The effects of an injected fault on an admitted request.
   bool injects_failure = false;

@@ -1,6 +1,5 @@
 #include "admission/service_admission.hpp"
 
-#include <algorithm>
 #include <array>
 
 namespace troupe::admission {
@@ -12,16 +11,11 @@ std::uint32_t service_admission::limit(rpc::criticality criticality) const {
   return static_cast<std::uint32_t>((hundredths + 99) / 100);
 }
 
-bool service_admission::should_redirect(std::uint32_t threshold,
-                                        const service_time_estimator::started_counts& started) const {
-  return in_flight_ + overdue_ > started.total &&
-         in_flight_ - suspended_in_flight(started.suspended) >= threshold;
-}
-
-bool service_admission::mark_overdue() {
+bool service_admission::mark_overdue(ticket& admitted) {
   if (overdue_ >= options_.max_in_flight) return false;
-  --in_flight_;
+  defer(admitted);
   ++overdue_;
+  admitted.is_overdue = true;
   return true;
 }
 
@@ -31,21 +25,12 @@ void service_admission::count_rejection(const rejection& rejected) {
   reason_counters.latest = rejected;
 }
 
-std::uint32_t service_admission::suspended_in_flight(std::uint32_t suspended) const {
-  return std::min(suspended - std::min(overdue_, suspended), in_flight_);
-}
-
-rpc::load_report service_admission::report(const service_time_estimator::snapshot& times,
-                                           std::uint32_t caller_in_flight) const {
+rpc::load_report service_admission::report(std::uint32_t caller_in_flight, time_point now) const {
   const bool is_full = in_flight_ >= limit(rpc::criticality::normal);
-  return {.in_flight = in_flight_,
-          .suspended = suspended_in_flight(times.suspended),
+  return {.in_flight = load_,
           .caller_in_flight = caller_in_flight,
           .workers = options_.workers,
-          .limit = options_.max_in_flight,
-          .queue_delay = times.queue_delay,
-          .service_time = times.service_time,
-          .service_time_age = times.service_age,
+          .recent = times_.averages(now),
           .flags = is_full ? rpc::load_flag::overloaded : rpc::load_flag::none};
 }
 

@@ -14,8 +14,8 @@
 #include "admission/admission_decision.hpp"
 #include "admission/injected_fault.hpp"
 #include "admission/rate_limiter.hpp"
+#include "admission/request_times.hpp"
 #include "admission/service_lifecycle.hpp"
-#include "admission/service_time_estimator.hpp"
 
 namespace troupe::admission {
 
@@ -31,6 +31,8 @@ class service_admission {
   void share_rate_limit_with(const service_admission& other) { rate_limiter_ = other.rate_limiter_; }
 
   std::uint32_t in_flight() const { return in_flight_; }
+  /// Returns the number of requests in flight that are not long polls.
+  std::uint32_t load() const { return load_; }
   /// Returns the number of requests that are still executing long after their deadline. They do not count as
   /// in flight.
   std::uint32_t overdue() const { return overdue_; }
@@ -39,23 +41,22 @@ class service_admission {
   /// shedding, normal requests may use 90% of `max_in_flight` and sheddable ones 70%, which reserves capacity
   /// for more critical requests.
   std::uint32_t limit(rpc::criticality criticality) const;
-  /// Returns true if a new request should be returned unexecuted, so that its caller can try a less loaded
-  /// replica. That is the case if at least `threshold` requests are queued or running here and at least one
-  /// has not started yet. Requests whose handler is suspended in an await do not count.
-  bool should_redirect(std::uint32_t threshold, const service_time_estimator::started_counts& started) const;
 
   /// `defer` removes an admitted request from the in-flight count while the server actor postpones passing it
   /// to the service. `resume` counts the request again.
-  void defer() { --in_flight_; }
-  void resume() { ++in_flight_; }
+  void defer(const ticket& admitted) { --in_flight_, load_ -= admitted.is_load(); }
+  void resume(const ticket& admitted) { ++in_flight_, load_ += admitted.is_load(); }
   /// Moves one request from the in-flight count to the overdue count, because it is still executing long
   /// after its deadline. Returns false and does nothing if `max_in_flight` requests are already overdue.
-  bool mark_overdue();
+  bool mark_overdue(ticket& admitted);
 
+  /// Adds a request whose handler has finished or opened a stream to the averages in the load report.
+  void record_times(const ticket& admitted, const rpc::time_spent& spent, bool failed, time_point now) {
+    if (admitted.is_load()) times_.record(spent, admitted.concurrency, failed, now);
+  }
   /// Builds the report of this service's load that is sent to a caller. `caller_in_flight` is the number of
   /// that caller's own requests in flight here.
-  rpc::load_report report(const service_time_estimator::snapshot& times,
-                          std::uint32_t caller_in_flight) const;
+  rpc::load_report report(std::uint32_t caller_in_flight, time_point now) const;
   const admission_counters& counters() const { return counters_; }
   /// Adds a rejection to the counters. Call it once for each request that admission control or the request
   /// queue rejects.
@@ -71,18 +72,15 @@ class service_admission {
  private:
   friend class admission_controller;
 
-  /// Returns how many of the requests that count as in flight are suspended in an await. The argument
-  /// `suspended` also includes overdue requests (still executing long after their deadline). These are
-  /// subtracted, on the assumption that all of them are suspended.
-  std::uint32_t suspended_in_flight(std::uint32_t suspended) const;
-
   options options_;
   service_lifecycle lifecycle_;
   ready_state readiness_ = ready_state::ready;
   injected_fault fault_;
   std::shared_ptr<rate_limiter> rate_limiter_;  // null if the service has no rate limit
   std::uint32_t in_flight_ = 0;
+  std::uint32_t load_ = 0;
   std::uint32_t overdue_ = 0;
+  request_times times_;
   admission_counters counters_;
 };
 

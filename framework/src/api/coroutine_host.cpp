@@ -118,10 +118,10 @@ void coroutine_host::on_handler_done(void* record) {
 
 // --- Request completion --------------------------------------------------------------------------------
 
-bool coroutine_host::reap(time_point began, time_point now) {
+void coroutine_host::reap(time_point began, time_point now) {
   background_.reap();
   // A restart does not wait for the interceptors of the request that asked for it.
-  if (finished_.empty() && !pending_restart_) return false;
+  if (finished_.empty() && !pending_restart_) return;
   for (const auto record : finished_) {
     if (const auto exception = record->body.failure()) fail_with_exception(record->ctx, exception);
     internal::context_access::request(record->ctx).complete(std::exchange(began, now), now);
@@ -129,7 +129,6 @@ bool coroutine_host::reap(time_point began, time_point now) {
   }
   finished_.clear();
   if (pending_restart_) std::rethrow_exception(pending_restart_);
-  return true;
 }
 
 }  // namespace troupe

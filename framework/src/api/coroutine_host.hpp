@@ -37,7 +37,7 @@ class coroutine_host final : public server::request_handler,
     channel_->run_after(delay, runtime::run_queue::current(), [] {});
   }
   time_point start(server::request_ptr request) override;
-  bool reap(time_point began, time_point now) override;
+  void reap(time_point began, time_point now) override;
   void caught() override;
   void begin(start_options options) override { hooks_.start(std::move(options)); }
   void wind_down(time_point deadline, std::shared_ptr<void> pending) override {

@@ -27,7 +27,7 @@ enum class outcome : std::uint8_t {
 struct attempt_result {
   std::uint32_t group = 0;  // the method's statistics group, from `replica_set::group_of`
   time_point started{};
-  double depth = 1;  // the replica's expected requests per worker, as estimated when it was picked
+  bool is_long_poll = false;
   balancing::outcome outcome = balancing::outcome::success;
   const rpc::load_report* load = nullptr;
   std::optional<std::uint64_t> key;  // the call's affinity key

@@ -14,141 +14,94 @@
 #include "balancing/stats/outcome_counts.hpp"
 #include "balancing/stats/pick_baseline.hpp"
 #include "balancing/stats/replica_stats.hpp"
-#include "balancing/stats/suspend_time_estimator.hpp"
 
 namespace troupe::balancing {
 
-/// Estimates how many requests from other callers are queued or running at the replica. As the replica's last
-/// report ages, the estimate decays from the reported value toward the median of all replicas.
+/// Estimates how many requests from other callers are in flight at the replica. As the replica's last report
+/// ages, the estimate decays from the reported value toward the median of all replicas.
 inline double expected_other_load(const replica_stats& stats, const pick_baseline& baseline) {
   if (stats.reported_at < 0) return baseline.median_other_load;
-  const double decay = baseline.report_freshness *
-                       std::exp(-(baseline.now_seconds - stats.reported_at) * baseline.report_decay_rate);
-  return stats.other_load * decay + baseline.median_other_load * (1 - decay);
+  const double weight = baseline.report_freshness *
+                        decay_after(baseline.now_seconds - stats.reported_at, baseline.report_decay_time);
+  return std::lerp(baseline.median_other_load, stats.other_load, weight);
 }
 
-/// Returns the number of this router's requests that are queued or running at the replica: its calls in
-/// flight that are not suspended, minus the mean number that are still on the network.
-inline double expected_local_load(const replica_stats& stats, const pick_baseline& baseline) {
-  return std::max(0., stats.local_active() - baseline.mean_in_transit);
-}
-
-/// Returns the number of requests that are queued or running at the replica (R_i in score.hpp). Each of this
-/// router's calls counts as more than one, because other routers tend to pick the same replica at the same
-/// time.
+/// Returns the number of requests in flight at the replica (R in score.hpp). Each of this router's calls
+/// counts as more than one, because other routers tend to pick the same replica at the same time.
 inline double expected_load(const replica_stats& stats, const pick_baseline& baseline) {
-  return expected_local_load(stats, baseline) * baseline.local_call_weight +
-         expected_other_load(stats, baseline);
+  return stats.local_load() * baseline.local_call_weight + expected_other_load(stats, baseline);
 }
 
-/// Returns the replica's number of requests per worker if it were sent one more, but at least 1. That
-/// request's expected latency is this number times the service time.
-inline double expected_depth(const replica_stats& stats, const pick_baseline& baseline) {
-  return std::max(1., (expected_load(stats, baseline) + 1) / stats.workers);
+/// Returns the share of its capacity that the replica is assumed to have during slow start, in (0, 1].
+inline double slow_start_share(const replica_stats& stats, double now_seconds, const options& settings) {
+  constexpr double initial_share = .25;
+  if (settings.slow_start_window <= 0s) return 1;
+  if (!stats.was_tried) return initial_share;
+  const double progress = (now_seconds - stats.slow_start_at) / to_seconds(settings.slow_start_window);
+  return std::min(1., initial_share + (1 - initial_share) * progress);
 }
 
-/// Returns how much the replica's last known service time still counts, from 1 (fully) down to 0 (the median
-/// of all replicas is used instead). This weight decays while the replica sends no load reports, so that a
-/// slow replica that has recovered gets traffic again.
-inline double service_time_decay(const replica_stats& stats, double decay_time, double now_seconds) {
-  // Decay faster than exponentially as the measurement gets old. At low load, a replica that was slow gets no
-  // calls until the weight of that measurement is almost 0.
-  const double age = std::max(now_seconds - stats.service_time_at, 0.) / decay_time;
-  return std::exp(-age * (1 + age / 4));
+/// Returns `expected_load`, scaled up as far as the replica's assumed capacity is reduced. An idle replica
+/// thus gets its full share of the calls during slow start, but not if it has been rejecting them.
+inline double effective_load(const replica_stats& stats, const pick_baseline& baseline,
+                             const options& settings) {
+  const double load =
+      expected_load(stats, baseline) / slow_start_share(stats, baseline.now_seconds, settings);
+  return (load + 1) / (1 - stats.capacity_cut(baseline.now_seconds)) - 1;
 }
 
-/// Returns the replica's expected service time for an average request, in seconds. The result lies between
-/// the replica's own measurement and the median of all replicas. It is closer to the median if the
-/// measurement is old, or if such measurements have predicted later requests poorly.
-inline double expected_service_time(const replica_stats& stats, const pick_baseline& baseline,
-                                    double now_seconds) {
-  if (stats.service_time <= 0) return baseline.median_service_time;
-  return baseline.median_service_time + (stats.service_time - baseline.median_service_time) *
-                                            service_time_decay(stats, baseline.decay_time, now_seconds) *
-                                            baseline.predictability;
+/// Returns one of a replica's times, given its `own` measurement (0 if unknown) and the `weight` that this
+/// still has. A time above the `median` decays toward it, so that a slow replica is tried again.
+inline double expected_time(double own, double weight, double median) {
+  return own > 0 && own < median ? own : median + (own - median) * weight;
 }
 
-/// Estimates the network latency to the replica, in seconds: the part of a round trip that is neither
-/// queueing nor service time. The estimate may be negative. As it ages, it decays toward `fleet_latency`, the
-/// mean of all replicas. It decays faster if it is based on few samples, because the first responses of a
-/// process are unusually slow (new connections, cold code).
-inline double expected_network_latency(const replica_stats& stats, double fleet_latency, double now_seconds,
-                                       double decay_time) {
-  /// An estimate from fewer samples than this decays proportionally faster.
-  constexpr double reliable_sample_count = 10;
-  if (stats.is_unmeasured()) return fleet_latency;
-  const double effective_decay_time = decay_time * std::clamp(stats.samples / reliable_sample_count, .1, 1.);
-  const double decay = decay_after(now_seconds - stats.last_response_at, effective_decay_time);
-  return stats.network_latency * decay + fleet_latency * (1 - decay);
+/// Returns `median` if `time` differs from it by no more than the error of an average over a few dozen
+/// requests. All callers see the same error, and would send too many calls to whichever replica it favors.
+inline double without_noise(double time, double median) {
+  constexpr double noise_factor = 1.25;
+  return time < median * noise_factor && median < time * noise_factor ? median : time;
 }
 
-/// Returns how many seconds a handler is expected to spend suspended in `co_await`, at a replica whose
-/// handlers have been suspended unusually long. Without new samples, the result decays toward the median of
-/// all replicas. If the latest samples look normal, the median is returned at once, because the replica would
-/// otherwise get too few calls to prove its recovery.
-inline double expected_suspend_time(const suspend_time_estimator& estimator, const pick_baseline& baseline) {
-  if (estimator.seems_recovered(baseline.median_suspend_time)) return baseline.median_suspend_time;
-  const double decay = decay_after(baseline.now_seconds - estimator.sampled_at, baseline.decay_time);
-  return baseline.median_suspend_time +
-         std::max(std::min(estimator.median.value(), estimator.last) - baseline.median_suspend_time, 0.) *
-             decay;
+/// Returns `expected_time` for each of the replica's times.
+inline replica_times expected_times(const replica_stats& stats, const pick_baseline& baseline) {
+  const replica_times& median = baseline.median_times;
+  const double reported = stats.reported_times_weight(baseline.now_seconds, baseline.min_lifetime);
+  const double network = stats.network_weight(baseline.now_seconds, baseline.min_lifetime);
+  return {.network = expected_time(stats.times.network, network, median.network),
+          .service = expected_time(stats.times.service, reported, median.service),
+          .per_request = expected_time(stats.times.per_request, reported, median.per_request)};
 }
 
-/// Returns the expected queueing time behind `queued` requests per worker, at a replica whose recent requests
-/// took `service_time` each.
-///
-/// Only the first four queued requests are assumed to take `service_time`, and the rest the median of all
-/// replicas. The replica may look fast only because its recent requests were cheap, and a long queue would
-/// multiply that error.
-inline double expected_queue_time(double service_time, double queued, const pick_baseline& baseline) {
-  constexpr double max_queued_at_own_speed = 4;  // queued requests per worker that cost `service_time` each
-  return service_time * std::min(queued, max_queued_at_own_speed) +
-         baseline.median_service_time * std::max(queued - max_queued_at_own_speed, 0.);
-}
-
-/// Returns the expected latency of a request that does not fail (L_i in score.hpp): network latency + queue
-/// time + service time + `suspend_time`, the time that the handler spends awaiting. If the replica stops
-/// responding to this router's calls, the estimate grows with the time since its last response.
-inline double expected_latency(const replica_stats& stats, double suspend_time,
-                               const pick_baseline& baseline) {
+/// Returns the expected latency of a request that does not fail (L in score.hpp), if it finds `load` requests
+/// at the replica. If the replica has stopped responding to this router, the estimate grows with its silence.
+inline double expected_latency(const replica_stats& stats, double load, const pick_baseline& baseline) {
   constexpr double overdue_factor = 2;  // responses are overdue after this many expected latencies
-  const double network_latency = std::max(
-      expected_network_latency(stats, baseline.network_latency, baseline.now_seconds, baseline.decay_time),
-      0.);
-  const double service_time = expected_service_time(stats, baseline, baseline.now_seconds);
-  const double latency = network_latency +
-                         expected_queue_time(service_time, expected_depth(stats, baseline) - 1, baseline) +
-                         service_time * baseline.group_weight + suspend_time;
-  if (stats.local_active() <= 0) return latency;
-  return latency + std::max(0., baseline.now_seconds - stats.quiet_since - overdue_factor * latency);
+  // A replica may look fast only because its last requests were cheap, and a burst would multiply that error.
+  // Its own speed therefore applies up to this multiple of its average load, and to less as it gets stale.
+  constexpr double max_extrapolation = 4;
+  const replica_times& median = baseline.median_times;
+  const double weight = stats.reported_times_weight(baseline.now_seconds, baseline.min_lifetime);
+  const double network_weight = stats.network_weight(baseline.now_seconds, baseline.min_lifetime);
+  const double workers = stats.workers;
+  const double requests = std::max(load + 1, workers);
+  const double at_own_speed = std::clamp(max_extrapolation * stats.concurrency * weight, workers, requests);
+  const double per_request =
+      without_noise(expected_time(stats.times.per_request, weight, median.per_request), median.per_request);
+  const double latency = expected_time(stats.times.network, network_weight, median.network) +
+                         per_request * at_own_speed + median.per_request * (requests - at_own_speed);
+  if (!stats.is_silent()) return latency;
+  return latency + std::max(0., baseline.now_seconds - stats.silent_since - overdue_factor * latency);
 }
 
-/// Returns the expected time until a call succeeds, in seconds, including failed attempts. It is C_i in
-/// score.hpp: (latency + failure rate * failure penalty) / max(success rate, .02).
-inline double expected_cost(const replica_stats& stats, double suspend_time, const outcome_counts& counts,
-                            const pick_baseline& baseline, const options& settings) {
+/// Returns the expected time until a call succeeds, including failed attempts (C in score.hpp).
+inline double expected_cost(double latency, const outcome_counts& counts, const pick_baseline& baseline,
+                            const options& settings) {
   constexpr double min_success_rate = .02;  // caps the cost at that of 50 attempts
   const double success_rate = counts.success_rate(baseline, settings);
-  // Errors usually return quickly, which makes a broken replica look fast. To offset this, take the amount by
-  // which its error rate exceeds the lowest of any replica, and assume that this share of calls takes as long
-  // as a success.
-  const double extra_errors = std::max(counts.error_share() - baseline.min_error_share, 0.);
-  const double latency = std::max(expected_latency(stats, suspend_time, baseline),
-                                  extra_errors * baseline.success_latency + suspend_time);
+  constexpr double error_factor = 2;  // an error counts as this many times the latency of a success
+  latency = std::max(latency, error_factor * counts.extra_error_share(baseline) * baseline.success_latency);
   return (latency + (1 - success_rate) * baseline.failure_penalty) / std::max(success_rate, min_success_rate);
-}
-
-/// Returns the number of requests that the replica can serve at once (K_i in score.hpp). The result is
-/// reduced during slow start and after the replica has rejected a request because of overload.
-inline double expected_capacity(const replica_stats& stats, double now_seconds, const options& settings) {
-  constexpr double initial_share = .25;
-  double share = 1;
-  if (stats.slow_start_at >= 0 && settings.slow_start_window > 0s) {
-    const double progress = (now_seconds - stats.slow_start_at) / to_seconds(settings.slow_start_window);
-    share = std::min(1., initial_share + (1 - initial_share) * progress);
-  }
-  if (stats.overload_cut > 0) share *= 1 - stats.capacity_cut(now_seconds);
-  return std::min(stats.workers, stats.limit) * share;
 }
 
 }  // namespace troupe::balancing

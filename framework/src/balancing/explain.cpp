@@ -31,7 +31,7 @@ term_inputs term_inputs_of(const replica_estimates& estimates, replica_index i) 
           .median_cost = inputs.costs.median,
           .relative_cost = inputs.costs.relative(inputs.cost),
           .load = inputs.load,
-          .capacity = inputs.capacity,
+          .median_load = inputs.median_load,
           .distance = inputs.distance};
 }
 

@@ -15,7 +15,7 @@ constexpr std::array weight_option_table = {
                               "fast, reliable replicas."),
     option_of<&weights::load>(
         "load", at_least(0),
-        "Score weight of a replica's load relative to its capacity. Raising it spreads load more evenly."),
+        "Score weight of a replica's requests in flight. Raising it spreads load more evenly."),
     option_of<&weights::zone>("zone", at_least(0),
                               "Score weight of the distance to a replica. Raising it keeps more calls on the "
                               "same node or in the same zone."),
@@ -69,7 +69,6 @@ constexpr std::array balancing_option_table = {
 
 constexpr std::array balancing_internal_table = {
     internal_option<&options::cost_floor>("cost_floor", at_least(0s)),
-    internal_option<&options::latency_decay>("latency_decay", above(0s)),
     internal_option<&options::success_prior>("success_prior", above(0).with_unit("outcomes")),
     internal_option<&options::probes_per_call>("probes_per_call", between(0, 3)),
     internal_option<&options::redirect_cost>("redirect_cost", at_least(0s)),

@@ -11,15 +11,16 @@
 #include <troupe/balancing/options.hpp>
 #include <troupe/balancing/score.hpp>
 
+#include "balancing/stats/replica_stats.hpp"
+
 namespace troupe::balancing {
 
 /// The estimates for the replica that was picked. Times are in seconds.
 struct redirect_inputs {
-  double expected_load = 1;    // requests at the replica, including this one
-  double workers = 1;          // requests that the replica can run in parallel; at least 1
-  double service_time = 0;     // mean worker time per request
-  double network_latency = 0;  // may be negative
-  double cost = 0;             // expected time until a call succeeds (C_i in score.hpp)
+  double expected_load = 1;  // requests at the replica, including this one
+  double workers = 1;        // handlers that the replica can execute in parallel; at least 1
+  replica_times times;
+  double cost = 0;  // expected time until a call succeeds (C in score.hpp)
   cost_scale costs;
   float score = 0;
   float runner_up_score = 0;  // the best (lowest) score among the replicas that were not picked

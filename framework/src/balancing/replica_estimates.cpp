@@ -20,46 +20,49 @@ double replica_estimates::load(replica_index i) const {
   return expected_load(stats_->for_replica(i), baseline());
 }
 
+double replica_estimates::scored_load(replica_index i) const {
+  return std::max(effective_load(stats_->for_replica(i), baseline(), *settings_),
+                  method_->counts(i).extra_error_share(baseline()) * baseline().max_load);
+}
+
 double replica_estimates::capacity(replica_index i) const {
-  return expected_capacity(stats_->for_replica(i), baseline().now_seconds, *settings_);
+  const replica_stats& stats = stats_->for_replica(i);
+  const double now = baseline().now_seconds;
+  return stats.workers * slow_start_share(stats, now, *settings_) * (1 - stats.capacity_cut(now));
 }
 
 double replica_estimates::utilization(replica_index i) const { return (load(i) + 1) / capacity(i); }
 
 double replica_estimates::latency(replica_index i) const {
-  return expected_latency(stats_->for_replica(i), method_->suspend_time(i), baseline());
+  return expected_latency(stats_->for_replica(i), load(i), baseline());
 }
 
-double replica_estimates::cost(replica_index i) const {
-  if (!stats_->for_replica(i).was_tried) return baseline().p75_cost;
-  const double expected = expected_cost(stats_->for_replica(i), method_->suspend_time(i), method_->counts(i),
-                                        baseline(), *settings_);
-  return is_unmeasured(i) ? std::max(expected, baseline().p75_cost) : expected;
+double replica_estimates::cost(replica_index i) const { return cost_at(i, scored_load(i)); }
+
+double replica_estimates::cost_at(replica_index i, double load) const {
+  const replica_stats& stats = stats_->for_replica(i);
+  if (!stats.was_tried) return baseline().p75_cost;
+  const double expected =
+      expected_cost(expected_latency(stats, load, baseline()), method_->counts(i), baseline(), *settings_);
+  return stats.has_responded ? expected : std::max(expected, baseline().p75_cost);
 }
 
 cost_scale replica_estimates::costs() const {
-  return {baseline().median_cost, baseline().base_network_latency, to_seconds(settings_->cost_floor)};
+  return {baseline().median_cost, baseline().median_times.network, to_seconds(settings_->cost_floor)};
 }
 
 double replica_estimates::relative_service_time(replica_index i) const {
-  return expected_service_time(stats_->for_replica(i), baseline(), baseline().now_seconds) /
-         baseline().median_service_time;
+  return expected_times(stats_->for_replica(i), baseline()).service / baseline().median_times.service;
 }
 
 double replica_estimates::success_rate(replica_index i) const {
   return method_->counts(i).success_rate(baseline(), *settings_);
 }
 
-double replica_estimates::depth(replica_index i) const {
-  return expected_depth(stats_->for_replica(i), baseline());
-}
-
-bool replica_estimates::is_unmeasured(replica_index i) const {
-  return stats_->for_replica(i).is_unmeasured();
-}
+bool replica_estimates::is_unmeasured(replica_index i) const { return !stats_->for_replica(i).has_responded; }
 
 bool replica_estimates::is_awaiting_first_response(replica_index i) const {
-  return is_unmeasured(i) && stats_->for_replica(i).local_active() >= 1;
+  return is_unmeasured(i) && stats_->for_replica(i).is_silent();
 }
 
 bool replica_estimates::is_deprioritized(replica_index i) const {
@@ -78,11 +81,12 @@ bool replica_estimates::is_ejected(replica_index i) const {
 term_values replica_estimates::terms(replica_index i) const { return terms_of(inputs(i)); }
 
 score_inputs replica_estimates::inputs(replica_index i) const {
+  const double requests = scored_load(i);
   return {.ejected = is_ejected(i),
-          .cost = cost(i),
+          .cost = cost_at(i, requests),
           .costs = costs(),
-          .load = load(i),
-          .capacity = capacity(i),
+          .load = requests,
+          .median_load = baseline().median_load[static_cast<std::size_t>(table_->distance_to(i))],
           .distance = table_->distance_to(i),
           .suspected = table_->has_flag(i, health_flag::suspected),
           .degraded = table_->has_flag(i, health_flag::degraded)};

@@ -6,6 +6,7 @@
 #include <troupe/balancing/candidates.hpp>
 #include <troupe/balancing/policy.hpp>
 
+#include "balancing/cost_model.hpp"
 #include "balancing/explain.hpp"
 #include "balancing/redirect_threshold.hpp"
 #include "balancing/stats/pick_baseline.hpp"
@@ -20,6 +21,7 @@ replica_set::replica_set(const options& settings, std::uint64_t salt, time_point
 replica_index replica_set::add(replica_info attributes) {
   const replica_index i = table_.add(std::move(attributes));
   stats_.add(i);
+  stats_.set_distance(i, table_.distance_to(i));
   probing_.reset(i);
   shares_.reset(i);
   narrowed_.reserve(table_.size());
@@ -29,6 +31,7 @@ replica_index replica_set::add(replica_info attributes) {
 
 void replica_set::update_info(replica_index replica, replica_info attributes) {
   table_.update_info(replica, std::move(attributes));
+  stats_.set_distance(replica, table_.distance_to(replica));
   invalidate_score(replica);
 }
 
@@ -58,7 +61,7 @@ void replica_set::invalidate_candidates() {
 // --- Attempt events ---
 
 void replica_set::on_attempt_start(const picked_replica& picked, time_point now) {
-  stats_.on_attempt_start(picked.replica, picked.group, now);
+  stats_.on_attempt_start(picked, now);
   shares_.record_pick(picked.replica, stats_.seconds_at(now));
   invalidate_score(picked.replica);
 }
@@ -92,7 +95,7 @@ void replica_set::on_probe_response(replica_index replica, std::uint32_t generat
                                     const rpc::load_report& load, time_point now) {
   if (table_.generation_of(replica) != generation || !probing_.finish_probe(replica)) return;
   if (load.has(rpc::load_flag::draining)) set_flag(replica, health_flag::draining, true);
-  stats_.on_probe_response(replica, load, now);
+  stats_.on_load_report(replica, load, now);
   invalidate_score(replica);
 }
 
@@ -147,10 +150,10 @@ picked_replica replica_set::apply_policy(policy& pick_policy, const candidates& 
   picked.generation = table_.generation_of(choice.replica);
   picked.group = args.group;
   picked.score = replicas.score(choice.replica);
-  picked.depth = replicas.depth(choice.replica);
+  picked.is_long_poll = args.is_long_poll;
   picked.candidates = replicas.size();
   picked.runner_up_score = choice.runner_up_score;
-  picked.redirect_threshold = redirect_threshold_for(replicas, choice);
+  picked.redirect_threshold = args.is_long_poll ? 0 : redirect_threshold_for(replicas, choice);
   const bool was_tried = std::find(args.tried.begin(), args.tried.end(), choice.replica) != args.tried.end();
   picked.history =
       was_tried ? picked_replica::attempt_history::tried : picked_replica::attempt_history::untried;
@@ -168,11 +171,9 @@ std::uint32_t replica_set::redirect_threshold_for(const candidates& replicas,
   const replica_stats& stats = stats_.for_replica(picked.replica);
   const pick_baseline& baseline = replicas.baseline();
   const redirect_inputs inputs{
-      .expected_load = expected_local_load(stats, baseline) + expected_other_load(stats, baseline) + 1,
+      .expected_load = stats.local_load() + expected_other_load(stats, baseline) + 1,
       .workers = static_cast<double>(stats.workers),
-      .service_time = expected_service_time(stats, baseline, baseline.now_seconds),
-      .network_latency = expected_network_latency(stats, baseline.network_latency, baseline.now_seconds,
-                                                  baseline.decay_time),
+      .times = expected_times(stats, baseline),
       .cost = replicas.cost(picked.replica),
       .costs = replicas.costs(),
       .score = replicas.cached_score(picked.replica),
@@ -208,12 +209,7 @@ bool replica_set::is_keeping_up(replica_index replica, std::uint32_t group, dura
 
 duration replica_set::queue_time(replica_index replica, std::uint32_t group) const {
   const replica_estimates view = estimates(group);
-  return from_seconds((view.depth(replica) - 1) * view.baseline().median_service_time);
-}
-
-double replica_set::hot_fraction(std::uint32_t group) const {
-  const method_stats* method = stats_.find_group(group);
-  return method != nullptr ? method->baseline().hot_fraction : 0;
+  return from_seconds(view.load(replica) * view.baseline().median_times.per_request);
 }
 
 std::vector<double> replica_set::pick_probabilities(policy& pick_policy, const pick_args& args,

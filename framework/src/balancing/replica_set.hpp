@@ -133,12 +133,9 @@ class replica_set {
   /// Returns true if the replica is still responding promptly: it has sent a load report within the last
   /// `window`, and its expected latency is at most `window`.
   bool is_keeping_up(replica_index replica, std::uint32_t group, duration window, time_point now) const;
-  /// Returns how long a request would be queued at `replica` if its requests took the median service time, or
-  /// 0 if a worker is free. `group` selects the RPC method whose statistics are used. REQUIRES: `pick` has
-  /// been called for `group`.
+  /// Returns how long a typical replica would need for the requests that are in flight at `replica`. `group`
+  /// selects the RPC method whose statistics are used. REQUIRES: `pick` has been called for `group`.
   duration queue_time(replica_index replica, std::uint32_t group) const;
-  /// Returns the fraction of replicas that have more than one request waiting per worker, in [0, 1].
-  double hot_fraction(std::uint32_t group) const;
   /// Returns the total number of replica ejections, summed over all methods.
   std::uint64_t ejection_count() const { return stats_.ejection_count(); }
   /// Returns the reason why the replica is ejected for any method or is unresponsive, or an empty string if

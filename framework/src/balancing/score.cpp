@@ -1,3 +1,5 @@
+#include <cmath>
+
 #include <troupe/balancing/score.hpp>
 
 namespace troupe::balancing {
@@ -60,11 +62,11 @@ double weight_of(const weights& weight, score_term term) {
 
 term_values terms_of(const score_inputs& inputs) {
   const double x = inputs.costs.relative(inputs.cost);
-  const double u = (inputs.load + 1) / inputs.capacity;
+  const double excess = inputs.load - inputs.median_load;
   term_values terms{};
   terms[index_of(score_term::ejected)] = inputs.ejected ? 1 : 0;
   terms[index_of(score_term::cost)] = x / (1 + x);
-  terms[index_of(score_term::load)] = u / (1 + u);
+  terms[index_of(score_term::load)] = (1 + excess / (2 + std::abs(excess))) / 2;
   terms[index_of(score_term::zone)] = zone_value(inputs.distance);
   terms[index_of(score_term::suspected)] = inputs.suspected ? 1 : inputs.degraded ? .5 : 0;
   return terms;

@@ -98,6 +98,26 @@ constexpr declared_trait stall_hedge_trait = {
         },
 };
 
+// --- longPoll ------------------------------------------------------------------------------------------
+
+result<void> read_long_poll(const annotation_value& value, method_traits& traits) {
+  const auto* const enabled = std::get_if<bool>(&value);
+  if (enabled == nullptr) return wrong_type_error();
+  traits.is_long_poll = *enabled;
+  return {};
+}
+
+std::string long_poll_text(const method_traits& traits) { return traits.is_long_poll ? "true" : "false"; }
+
+constexpr declared_trait long_poll_trait = {
+    .name = "longPoll",
+    .member = "is_long_poll",
+    .annotation = 0xd3a17c5e90b4f268,
+    .read = read_long_poll,
+    .format = long_poll_text,
+    .expression = long_poll_text,
+};
+
 // --- criticality ---------------------------------------------------------------------------------------
 
 result<void> read_criticality(const annotation_value& value, method_traits& traits) {
@@ -209,8 +229,8 @@ constexpr declared_trait idle_timeout_trait = {
         },
 };
 
-constexpr std::array table = {idempotency_trait, hedge_trait,   stall_hedge_trait, criticality_trait,
-                              call_cycle_trait,  timeout_trait, idle_timeout_trait};
+constexpr std::array table = {idempotency_trait, hedge_trait,      stall_hedge_trait, long_poll_trait,
+                              criticality_trait, call_cycle_trait, timeout_trait,     idle_timeout_trait};
 
 }  // namespace
 

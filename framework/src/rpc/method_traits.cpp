@@ -11,6 +11,11 @@ result<void> validate(const method_traits& traits) {
     return error{code::invalid_argument,
                  "$Troupe.hedge conflicts with $Troupe.hedgeOnStall(false), which forbids a second attempt; "
                  "remove one of them"};
+  if (traits.hedge == hedging::on && traits.is_long_poll)
+    return error{
+        code::invalid_argument,
+        "$Troupe.hedge conflicts with $Troupe.longPoll, because a long poll is slow on purpose; remove "
+        "one of them"};
   return {};
 }
 

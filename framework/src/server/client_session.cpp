@@ -2,7 +2,7 @@
 
 namespace troupe::server {
 
-std::uint32_t& client_session::in_flight_of(const hosted_service* service) {
+std::uint32_t& client_session::load_of(const hosted_service* service) {
   for (auto& counter : counters_)
     if (counter.service == service) return counter.in_flight;
   return counters_.emplace_back(service_counter{.service = service}).in_flight;

@@ -34,8 +34,8 @@ struct client_session {
   // Open streams by attempt id. The peer chooses the ids, so a hash table would be open to hash flooding.
   std::map<std::uint64_t, open_stream> streams;
 
-  /// Returns the counter of this session's requests that are in flight at `service`.
-  std::uint32_t& in_flight_of(const hosted_service* service);
+  /// Returns the counter of this session's requests that are in flight at `service`, other than long polls.
+  std::uint32_t& load_of(const hosted_service* service);
   /// Passes flow-control credit from the client to its stream. Does nothing if the stream has ended.
   void add_credit(const wire::credit& credit) const;
   /// Passes an uploaded item to the handler of its stream. Returns an error if the client violated the

@@ -11,7 +11,6 @@ namespace troupe::server {
 hosted_service::hosted_service(service_spec specification, std::size_t loop_count)
     : spec(std::move(specification)),
       admission(spec.config.admission_options()),
-      shared_state(spec.config.instances, loop_count > 1 || !is_event_loop(spec.config.runs_on)),
       instances(spec.config.instances),
       mutex_(loop_count > 1 ? std::make_shared<runtime::adaptive_mutex>() : nullptr) {}
 
@@ -51,15 +50,6 @@ readiness_status hosted_service::combined_status() const {
   return unready != nullptr ? *unready : readiness_status();
 }
 
-const admission::service_time_estimator::snapshot& hosted_service::time_estimates(time_point now) {
-  constexpr duration max_cache_age = 20us;
-  if (!cached_at_ || now - *cached_at_ >= max_cache_age) {
-    cached_estimates_ = shared_state.estimator.read(now);
-    cached_at_ = now;
-  }
-  return cached_estimates_;
-}
-
 hosted_service* find_service(const service_table& services, std::string_view name) {
   const auto found = services.find(name);
   return found == services.end() ? nullptr : found->second.get();
@@ -67,7 +57,7 @@ hosted_service* find_service(const service_table& services, std::string_view nam
 
 service_report make_report(const hosted_service& service, time_point now) {
   const auto guard = service.lock();
-  const auto estimates = service.shared_state.estimator.read(now);
+  const auto recent = service.admission.report(0, now).recent;
   const auto unfinished = service.admission.in_flight() + service.admission.overdue();
   std::uint32_t restarts = 0;
   for (const auto& instance : service.instances) restarts += instance.lifecycle.restarts();
@@ -78,12 +68,13 @@ service_report make_report(const hosted_service& service, time_point now) {
           .overdue = service.admission.overdue(),
           .streams = service.shared_state.streams,
           .limit = service.spec.config.max_in_flight,
-          .queued = unfinished - std::min(unfinished, service.shared_state.estimator.in_progress().total),
+          .queued =
+              unfinished - std::min(unfinished, service.shared_state.started.load(std::memory_order_relaxed)),
           .congested = now <= service.shared_state.congested_until.load(std::memory_order_relaxed),
           .counters = service.admission.counters(),
           .restarts = restarts,
-          .queue_delay = estimates.queue_delay,
-          .service_time = estimates.service_time,
+          .queue_delay = recent.queue_delay,
+          .service_time = recent.service_time,
           .methods = service.method_stats.methods(),
           .callers = service.callers.entries()};
 }

@@ -9,7 +9,6 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -84,9 +83,6 @@ struct hosted_service {
   service_instance& least_loaded_instance();
   /// Returns the readiness of the service as a whole, which is ready if at least one running instance is.
   readiness_status combined_status() const;
-  /// Returns the current service time and queue delay estimates. They are cached for 20 microseconds to avoid
-  /// contending with the service's actors for the estimator's lock.
-  const admission::service_time_estimator::snapshot& time_estimates(time_point now);
 
   service_spec spec;
   admission::service_admission admission;
@@ -102,8 +98,6 @@ struct hosted_service {
 
  private:
   std::shared_ptr<runtime::adaptive_mutex> mutex_;
-  admission::service_time_estimator::snapshot cached_estimates_;
-  std::optional<time_point> cached_at_;
 };
 
 using service_table = std::map<std::string, std::shared_ptr<hosted_service>, std::less<>>;

@@ -82,7 +82,7 @@ bool incoming_request::try_start(admission::request_queue* queue, time_point now
   }
   execution_start_ = now;
   queue_ = queue;
-  if (shared_state_ != nullptr) shared_state_->estimator.on_start(queue_time(), now);
+  if (shared_state_ != nullptr) shared_state_->started.fetch_add(1, std::memory_order_relaxed);
   return true;
 }
 
@@ -122,7 +122,9 @@ void incoming_request::reject(const admission::rejection& rejected) {
   fail(admission::code_of(rejected.reason), admission::describe(rejected), executed::no, advice);
 }
 
-void incoming_request::record_execution(time_point now) const {
+void incoming_request::finish_execution(time_point now) {
+  completed_ = now;
+  if (shared_state_ != nullptr) shared_state_->started.fetch_sub(1, std::memory_order_relaxed);
   if (queue_ == nullptr) return;
   queue_->record_execution({.method = method_number(),
                             .arrived = arrived_ + injected_delay_,
@@ -172,17 +174,13 @@ void incoming_request::abandon(std::string_view reason) {
 }
 
 void incoming_request::suspend(time_point now) {
-  const auto turn_time = now - execution_start_;
   first_suspension_ = now;
-  if (!has_stream()) execution_time_ = turn_time;
-  if (shared_state_ != nullptr) shared_state_->estimator.on_suspend(turn_time, now);
+  if (!has_stream()) execution_time_ = now - execution_start_;
 }
 
 void incoming_request::begin_stream(time_point now) {
   if (execution_time_ == duration::zero()) execution_time_ = now - execution_start_;
-  if (shared_state_ != nullptr) shared_state_->estimator.on_stream_open(now);
-  record_execution(now);
-  completed_ = now;
+  finish_execution(now);
   outcome_ = outcome::succeeded;
   executed_ = executed::yes;
   stream_ = stream::open;
@@ -203,14 +201,11 @@ std::optional<wire::failure> incoming_request::stream_failure() {
 
 void incoming_request::complete(time_point turn_start, time_point now) {
   if (has_stream()) {
-    if (shared_state_ != nullptr) shared_state_->estimator.on_suspend(now - turn_start, now);
     if (stream_ == stream::open) stream_ = stream::ended;
     return;
   }
   execution_time_ += now - turn_start;
-  if (shared_state_ != nullptr) shared_state_->estimator.on_complete(now - turn_start, now);
-  record_execution(now);
-  completed_ = now;
+  finish_execution(now);
   if (outcome_ == outcome::pending) outcome_ = outcome::succeeded;
   executed_ = executed::yes;
 }
@@ -226,7 +221,7 @@ void incoming_request::return_to_server() noexcept {
   std::unique_ptr<incoming_request> owned(this);
   if (!outbox_) return;
   const auto has_started = execution_start_ != time_point{};
-  if (has_started && !was_completed()) shared_state_->estimator.on_abandon(runtime::now());
+  if (has_started && !was_completed()) shared_state_->started.fetch_sub(1, std::memory_order_relaxed);
   if (outcome_ == outcome::pending) {
     // If the service crashed while the request was running, report the request as executed. It may have
     // caused the crash, so it must not be retried on another replica.

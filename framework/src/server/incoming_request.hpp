@@ -72,8 +72,10 @@ struct dispatch_state {
   service_instance* instance = nullptr;  // Null until the request is delivered to an instance.
   incoming_request* previous = nullptr;  // Intrusive links for `request_list`.
   incoming_request* next = nullptr;
-  memory_charge charge;   // The request's bytes, counted against its caller's memory budget.
-  bool deferred = false;  // True while the request waits in the backpressure queue.
+  admission::ticket ticket;  // Set once the request is admitted.
+  memory_charge charge;      // The request's bytes, counted against its caller's memory budget.
+  bool deferred = false;     // True while the request waits in the backpressure queue.
+  bool is_stream = false;    // True once the request has opened a stream, and no longer counts as in flight.
 };
 
 /// Receives a notification on the event loop when a request is cancelled.
@@ -106,7 +108,9 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   /// A number that identifies the method within its service, assigned by the service's `authorizer`. It is 0
   /// until the dispatcher has looked up the method.
   std::uint32_t method_number() const { return method_number_; }
-  void set_method_number(std::uint32_t number) { method_number_ = number; }
+  void set_method(std::uint32_t number, bool is_long_poll) {
+    method_number_ = number, is_long_poll_ = is_long_poll;
+  }
   capnp::AnyPointer::Reader params() const { return head_.params; }
   attempt_id attempt() const { return head_.attempt.attempt; }
   /// The send time on the caller's clock, in microseconds modulo 2^32, or 0 if unknown.
@@ -135,6 +139,7 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   admission::arriving_request as_arriving() const {
     return {.criticality = criticality(),
             .is_reentrant = head_.attempt.admit_cycle,
+            .is_long_poll = is_long_poll_,
             .redirect_threshold = head_.attempt.redirect_threshold,
             .bytes = bytes()};
   }
@@ -184,12 +189,7 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   void set_cancellation_listener(std::unique_ptr<cancellation_listener> listener) {
     listener_.store(listener.release());
   }
-  /// Records that the request no longer counts against the in-flight limit, because it is still running after
-  /// its deadline or has opened a stream. Called by the server actor.
-  void release_slot_early() { slot_released_early_ = true; }
-  bool was_slot_released_early() const { return slot_released_early_; }
   /// Records the delay added by an injected fault. It counts as suspension, as if the handler had slept.
-  /// If it counted as queue time, routers would ignore it: they estimate queue time from the current load.
   void set_injected_delay(duration delay) { injected_delay_ = delay; }
   /// Returns the entry that represents this request in the request queue. REQUIRES: `set_sender` has been
   /// called.
@@ -205,8 +205,6 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   /// Treats a request that backpressure has held back as if it had arrived at `now`, so that its wait is not
   /// mistaken for queueing delay. The deadline does not change.
   void reset_arrival(time_point now);
-  // `suspend` and `complete` update the service time estimates that are sent to callers. Across all requests
-  // of a service, they must be called in time order.
   /// Records that the handler has suspended at a `co_await` for the first time.
   void suspend(time_point now);
   /// Records that the handler has finished. `turn_start` is when it was last started or resumed.
@@ -215,7 +213,7 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   time_point execution_start() const { return execution_start_; }
   /// Records that the handler has started streaming. Must be called from the handler. For metrics and
   /// admission control, the request is complete at this point. The time that the handler runs afterwards is
-  /// not part of `timings`, but still counts toward the service's load.
+  /// not part of `timings`.
   void begin_stream(time_point now);
   bool has_stream() const { return stream_ != stream::none; }
   /// Passes a stream event, such as a batch of items, from the handler to the server actor on the event loop.
@@ -297,7 +295,7 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   duration queue_time() const {
     return std::max(execution_start_ - arrived_ - injected_delay_, duration::zero());
   }
-  void record_execution(time_point now) const;
+  void finish_execution(time_point now);
   /// Counts the response against the caller's memory budget. This runs on the handler's thread rather than
   /// the event loop, so that backpressure already applies to the next request that the service starts.
   void charge_response();
@@ -317,9 +315,7 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   executed executed_ = executed::no;
   std::unique_ptr<admission::rejection> rejection_;
   admission::request_queue* queue_ = nullptr;
-  /// True if the request stopped counting against the in-flight limit before it finished. Accessed only by
-  /// the server actor.
-  bool slot_released_early_ = false;
+  bool is_long_poll_ = false;
   stream stream_ = stream::none;
   std::uint32_t params_credit_ = streaming::stream_window::default_initial_size;
   std::uint32_t method_number_ = 0;

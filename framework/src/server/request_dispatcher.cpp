@@ -129,8 +129,7 @@ admission::admission_decision request_dispatcher::decide_admission(const incomin
     arriving.caller = limited_caller = rate_limit_key(request, *session.caller);
     arriving.arrived = runtime::now();
   }
-  return admission_.admit(service.admission, arriving,
-                          [&] { return service.shared_state.estimator.in_progress(); });
+  return admission_.admit(service.admission, arriving);
 }
 
 bool request_dispatcher::authorize(incoming_request& request, const sender& caller,
@@ -143,7 +142,7 @@ bool request_dispatcher::authorize(incoming_request& request, const sender& call
                  incoming_request::executed::no);
     return false;
   }
-  request.set_method_number(authorizer.number_of(*method));
+  request.set_method(authorizer.number_of(*method), method->is_long_poll);
   const auto allowed = request.claims_user() || !request.on_behalf_of().empty()
                            ? authorize_delegated(request, caller, authorizer, *method, shared_.cluster)
                            : authorizer.authorize(*method, caller.peer, {});
@@ -164,7 +163,8 @@ void request_dispatcher::admit(std::unique_ptr<incoming_request> request,
   request_bytes_.set(admission_.request_bytes());
   request->admit(service.shared_state, outbox_);
   request->set_params_credit(streaming::stream_window::initial_size(usage_.streams));
-  ++request->dispatch.session->in_flight_of(&service);
+  request->dispatch.ticket = decision.ticket;
+  request->dispatch.session->load_of(&service) += decision.ticket.is_load();
   if (decision.injects_failure) {
     request->fail(code::internal, "the request failed because of an injected fault",
                   incoming_request::executed::yes);
@@ -249,17 +249,20 @@ void request_dispatcher::record_completion(incoming_request& request) {
   if (const auto* const rejected = request.rejection()) service->admission.count_rejection(*rejected);
   // Write the load report while this request still counts as in flight, so that the report includes it.
   auto* const session = request.dispatch.session;
-  auto* const session_in_flight = session != nullptr ? &session->in_flight_of(service) : nullptr;
-  if (session_in_flight != nullptr) write_load(request, *service, *session_in_flight);
+  auto* const session_load = session != nullptr ? &session->load_of(service) : nullptr;
+  const auto& ticket = request.dispatch.ticket;
+  if (request.was_completed())
+    service->admission.record_times(ticket, request.timings(), request.failed(), request.completed());
+  if (session_load != nullptr) write_load(request, *service, *session_load);
   if (!request.was_admitted()) return;
   release_slot(request, *service);
-  if (session_in_flight != nullptr && !request.was_slot_released_early()) --*session_in_flight;
+  if (session_load != nullptr && !ticket.is_overdue) *session_load -= ticket.is_load();
 }
 
 void request_dispatcher::write_load(incoming_request& request, hosted_service& service,
-                                    std::uint32_t session_in_flight) const {
+                                    std::uint32_t session_load) const {
   const auto now = request.was_completed() ? request.completed() : runtime::now();
-  auto load = admission_.report(service.admission, service.time_estimates(now), session_in_flight);
+  auto load = admission_.report(service.admission, session_load, now);
   if (request.was_completed()) load.spent = request.timings();
   if (const auto* const rejected = request.rejection())
     load.flags = load.flags | admission::load_flag_for(rejected->reason);
@@ -268,8 +271,7 @@ void request_dispatcher::write_load(incoming_request& request, hosted_service& s
 
 void request_dispatcher::release_slot(const incoming_request& request, hosted_service& service) {
   if (request.dispatch.instance != nullptr) --request.dispatch.instance->in_flight;
-  admission_.release(service.admission, request.bytes(), request.admission_outcome(),
-                     request.was_slot_released_early());
+  admission_.release(service.admission, request.dispatch.ticket, request.admission_outcome());
   request_bytes_.set(admission_.request_bytes());
 }
 
@@ -285,13 +287,13 @@ void request_dispatcher::release_if_overdue(incoming_request& request, time_poin
   constexpr duration grace_period = 1s;  // Gives a handler that polls `ctx.cancelled()` time to return.
   auto& state = request.dispatch;
   if (state.deferred) return;
-  if (!request.was_admitted() || request.was_slot_released_early() || now < request.deadline() + grace_period)
+  if (!request.was_admitted() || state.ticket.is_overdue || state.is_stream ||
+      now < request.deadline() + grace_period)
     return;
   if (!request.cancelled()) request.cancel();  // A frozen caller sends no cancellation.
   const auto guard = state.service->lock();
-  if (!state.service->admission.mark_overdue()) return;
-  request.release_slot_early();
-  if (state.session != nullptr) --state.session->in_flight_of(state.service);
+  if (!state.service->admission.mark_overdue(state.ticket)) return;
+  if (state.session != nullptr) state.session->load_of(state.service) -= state.ticket.is_load();
   if (state.service->admission.overdue() == 1)
     shared_.log->warn(
         "service {} is still running a handler more than {} after the request's deadline; the request no "
@@ -335,7 +337,7 @@ void request_dispatcher::send(capnp::MessageBuilder& reply, const client_session
 rpc::load_report request_dispatcher::make_load_report(hosted_service& service, client_session& session,
                                                       time_point now) const {
   const auto guard = service.lock();
-  return admission_.report(service.admission, service.time_estimates(now), session.in_flight_of(&service));
+  return admission_.report(service.admission, session.load_of(&service), now);
 }
 
 }  // namespace troupe::server

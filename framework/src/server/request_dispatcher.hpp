@@ -130,7 +130,7 @@ class request_dispatcher {
   /// flight.
   void record_completion(incoming_request& request);
   // The next two functions require the service's lock.
-  void write_load(incoming_request& request, hosted_service& service, std::uint32_t session_in_flight) const;
+  void write_load(incoming_request& request, hosted_service& service, std::uint32_t session_load) const;
   void release_slot(const incoming_request& request, hosted_service& service);
   void release_if_overdue(incoming_request& request, time_point now) const;
   void send(std::unique_ptr<incoming_request> request, const client_session& session) const;

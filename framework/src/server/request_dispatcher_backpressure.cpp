@@ -35,18 +35,18 @@ bool request_dispatcher::may_copy(const incoming_request& request, std::size_t w
 
 void request_dispatcher::defer(std::unique_ptr<incoming_request> request) {
   auto& state = request->dispatch;
-  if (request->was_slot_released_early()) {
+  if (state.ticket.is_overdue) {
     request->expire();
     return respond(std::move(request));
   }
   // While the request waits for its caller's memory budget, it does not count as in flight. Otherwise it
   // could keep the requests of other callers from being admitted.
   state.deferred = true;
-  if (state.session != nullptr) --state.session->in_flight_of(state.service);
+  if (state.session != nullptr) state.session->load_of(state.service) -= state.ticket.is_load();
   {
     const auto guard = state.service->lock();
     --std::exchange(state.instance, nullptr)->in_flight;
-    state.service->admission.defer();
+    state.service->admission.defer(state.ticket);
   }
   const auto budget = request->budget();
   const auto since = request->chain_start();
@@ -60,10 +60,10 @@ void request_dispatcher::resume(std::unique_ptr<incoming_request> request) {
   auto& state = request->dispatch;
   auto& service = *state.service;
   state.deferred = false;
-  if (state.session != nullptr) ++state.session->in_flight_of(&service);
+  if (state.session != nullptr) state.session->load_of(&service) += state.ticket.is_load();
   {
     const auto guard = service.lock();
-    service.admission.resume();
+    service.admission.resume(state.ticket);
   }
   const auto now = runtime::now();
   if (now >= request->deadline()) {

@@ -48,7 +48,7 @@ void request_dispatcher::open_stream(const stream_part& part) {
   ++usage_.streams;
   ++request.dispatch.service->shared_state.streams;
   record_completion(request);
-  request.release_slot_early();
+  request.dispatch.is_stream = true;
   const auto head_charge = std::move(request.response_charge());
   auto* const session = request.dispatch.session;
   if (session == nullptr) {

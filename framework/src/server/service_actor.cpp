@@ -74,7 +74,6 @@ void service_actor::finish_step() {
 
 time_point service_actor::resume_item(runtime::run_queue::item& item, time_point now) {
   if (std::holds_alternative<queued_request>(item)) return now;
-  shared_state_.estimator.on_resume(now);
   try {
     runtime::run_queue::run_continuation(item);
   } catch (...) {
@@ -83,7 +82,7 @@ time_point service_actor::resume_item(runtime::run_queue::item& item, time_point
   finish_step();
   const auto after = runtime::now();
   requests_.record_resumed_work(after - now);
-  if (!handler_->reap(now, after)) shared_state_.estimator.on_suspend(after - now, after);
+  handler_->reap(now, after);
   return after;
 }
 

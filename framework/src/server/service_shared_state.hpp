@@ -7,17 +7,11 @@
 
 #include <troupe/base/time.hpp>
 
-#include "server/locked_service_time_estimator.hpp"
-
 namespace troupe::server {
 
 struct service_shared_state {
-  /// `instances` is the number of actors that execute the service's requests. `is_shared` may be false if
-  /// only one thread uses the object.
-  explicit service_shared_state(std::uint32_t instances, bool is_shared = true)
-      : estimator(instances, is_shared) {}
-
-  locked_service_time_estimator estimator;  // Updated by the actors that run the service's handlers.
+  /// The number of requests whose handlers have started, and have neither finished nor opened a stream.
+  std::atomic<std::uint32_t> started{0};
   /// The service counts as congested until this time. Written by any instance whose request queue is
   /// congested.
   std::atomic<time_point> congested_until{};

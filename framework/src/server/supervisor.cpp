@@ -209,10 +209,6 @@ void supervisor::on_readiness_changed(const std::string& name, service_instance&
                                       readiness_status status) {
   auto* const service = find_service(services_, name);
   if (service == nullptr || !instance.actor) return;
-  // The start hook's work must not count toward the execution time of the first request.
-  if (instance.status.state == ready_state::starting)
-    instance.queue->post(
-        [&estimator = service->shared_state.estimator] { estimator.discard_pending_work(); });
   {
     const auto guard = service->lock();
     instance.status = std::move(status);

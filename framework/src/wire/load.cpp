@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <cstdint>
 
 namespace troupe::wire {
@@ -18,11 +19,10 @@ void write(idl::Load::Builder builder, const rpc::load_report& report) {
   builder.setInFlight(report.in_flight);
   builder.setConnectionInFlight(report.caller_in_flight);
   builder.setWorkers(report.workers);
-  builder.setLimit(report.limit);
-  builder.setQueueMicros(saturated_micros(report.queue_delay));
-  builder.setServiceMicros(saturated_micros(report.service_time));
-  builder.setServiceAgeMicros(saturated_micros(report.service_time_age));
-  builder.setSuspended(report.suspended);
+  builder.setQueueMicros(saturated_micros(report.recent.queue_delay));
+  builder.setServiceMicros(saturated_micros(report.recent.service_time));
+  builder.setConcurrency(report.recent.concurrency);
+  builder.setServiceAgeMicros(saturated_micros(report.recent.age));
   builder.setRequestQueueMicros(saturated_micros(report.spent.queued));
   builder.setRequestExecutionMicros(saturated_micros(report.spent.executing));
   builder.setRequestSuspendedMicros(saturated_micros(report.spent.suspended));
@@ -33,13 +33,12 @@ void write(idl::Load::Builder builder, const rpc::load_report& report) {
 rpc::load_report read(idl::Load::Reader reader) {
   const auto flags = (reader.getOverloaded() ? 1u : 0u) | (reader.getDraining() ? 2u : 0u);
   return {.in_flight = reader.getInFlight(),
-          .suspended = reader.getSuspended(),
           .caller_in_flight = reader.getConnectionInFlight(),
           .workers = reader.getWorkers(),
-          .limit = reader.getLimit(),
-          .queue_delay = std::chrono::microseconds(reader.getQueueMicros()),
-          .service_time = std::chrono::microseconds(reader.getServiceMicros()),
-          .service_time_age = std::chrono::microseconds(reader.getServiceAgeMicros()),
+          .recent = {.queue_delay = std::chrono::microseconds(reader.getQueueMicros()),
+                     .service_time = std::chrono::microseconds(reader.getServiceMicros()),
+                     .concurrency = std::isfinite(reader.getConcurrency()) ? reader.getConcurrency() : 0,
+                     .age = std::chrono::microseconds(reader.getServiceAgeMicros())},
           .flags = static_cast<rpc::load_flag>(flags),
           .spent = {.queued = std::chrono::microseconds(reader.getRequestQueueMicros()),
                     .executing = std::chrono::microseconds(reader.getRequestExecutionMicros()),

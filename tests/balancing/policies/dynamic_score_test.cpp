@@ -46,20 +46,15 @@ TEST_CASE("dynamic_score sends at most two of 60 calls to a new replica that nev
   CHECK(count_calls_to_unresponsive_new_replica(policy_kind::dynamic_score) <= 2);
 }
 
-TEST_CASE("a replica whose first calls are all suspended still gets its share of later calls") {
+TEST_CASE("a replica whose first calls are all long polls still gets its share of later calls") {
   replica_set_fixture fixture(2);
   constexpr std::uint32_t long_polls = 7;
-  for (std::uint32_t i = 0; i < long_polls; ++i) (void)fixture.begin_attempt_at(1);
+  for (std::uint32_t i = 0; i < long_polls; ++i)
+    (void)fixture.begin_attempt({.pinned_node = fixture.replicas.node_of(1), .is_long_poll = true});
   int picks_of_replica_1 = 0;
   for (int i = 0; i < 100; ++i) {
     const picked_replica picked = fixture.begin_attempt();
     picks_of_replica_1 += picked.replica == 1 ? 1 : 0;
-    while (const auto target = fixture.replicas.next_probe_target(fixture.random, fixture.now)) {
-      auto load = make_load_report(fixture.replicas.local_in_flight(*target));
-      load.caller_in_flight = load.in_flight;
-      load.suspended = *target == 1 ? long_polls : 0;
-      fixture.replicas.on_probe_response(*target, fixture.replicas.generation_of(*target), load, fixture.now);
-    }
     const time_point started = fixture.now;
     fixture.now += 1ms;
     fixture.end_attempt(picked, started);

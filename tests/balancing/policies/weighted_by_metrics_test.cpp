@@ -12,8 +12,10 @@ TEST_CASE("weighted_by_metrics derives each replica's weight from its speed, cap
   SUBCASE("a faster replica gets proportionally more calls") {
     replica_set_fixture fixture(2, policy_kind::weighted_by_metrics);
     for (int i = 0; i < 20; ++i) {
-      fixture.complete_call(0, 10ms);
-      fixture.complete_call(1, 30ms);
+      for (const replica_index replica : {0u, 1u}) {
+        const auto load = make_load_report(1, 1, replica == 0 ? 10ms : 30ms);
+        fixture.complete_call(replica, load.recent.service_time, outcome::success, &load);
+      }
     }
     // Advance the clock past the end of slow start. The measured speed difference between the replicas decays
     // meanwhile, so the test reads the expected ratio of picks from the load balancer's estimates.
@@ -27,11 +29,7 @@ TEST_CASE("weighted_by_metrics derives each replica's weight from its speed, cap
   SUBCASE("a replica with three times the capacity gets three times the calls") {
     replica_set_fixture fixture(2, policy_kind::weighted_by_metrics);
     const rpc::load_report one_worker = make_load_report(1, 1);
-    const rpc::load_report three_workers = [] {
-      rpc::load_report load = make_load_report(1, 3);
-      load.limit = 3;
-      return load;
-    }();
+    const rpc::load_report three_workers = make_load_report(1, 3);
     for (int i = 0; i < 20; ++i) {
       fixture.complete_call(0, 1ms, outcome::success, &one_worker);
       fixture.complete_call(1, 1ms, outcome::success, &three_workers);

@@ -15,8 +15,7 @@ struct method_fixture {
   method_fixture() {
     for (replica_index i = 0; i < 3; ++i) {
       method.reset(i, true);
-      replicas[i].service_time = .01;
-      replicas[i].service_time_at = now_seconds;
+      replicas[i].apply_load_report({.recent = {.service_time = 10ms, .concurrency = 1}}, now_seconds);
     }
   }
   /// Records `count` responses with the given service time and 1 ms of network latency.
@@ -28,13 +27,13 @@ struct method_fixture {
                            time_point{from_seconds(now_seconds)}, now_seconds);
   }
   void refresh() {
-    fleet.refresh(replicas, to_seconds(settings.latency_decay), now_seconds, scratch);
-    method.refresh(fleet, 1, replicas, now_seconds, scratch);
+    fleet.refresh(replicas, now_seconds, scratch);
+    method.refresh(fleet, replicas, now_seconds, scratch);
   }
 
   double now_seconds = 50;
   options settings;
-  fleet_baseline fleet;
+  fleet_baseline fleet{settings};
   std::vector<replica_stats> replicas = std::vector<replica_stats>(3);
   std::vector<double> scratch;
   method_stats method{settings, 1};
@@ -47,11 +46,8 @@ TEST_CASE("method statistics use defaults before the first response") {
   fixture.refresh();
   CHECK(fixture.method.p50() == 0s);
   CHECK(fixture.method.p99() == 0s);
-  CHECK_FALSE(fixture.method.is_measured());
-  CHECK(fixture.method.baseline().group_weight == 1);
-  CHECK(fixture.method.baseline().group_service_time > 0);
   CHECK(fixture.method.baseline().failure_penalty > 0);
-  CHECK_FALSE(fixture.method.is_slow(1000, 1, 0));
+  CHECK_FALSE(fixture.method.is_slow(1000));
 }
 
 TEST_CASE("round-trip percentiles reflect only recent responses") {
@@ -70,19 +66,6 @@ TEST_CASE("round-trip percentiles reflect only recent responses") {
   CHECK(fixture.method.p99() < 13ms);
 }
 
-TEST_CASE("the weight of a method group tracks its service time relative to the mean request") {
-  method_fixture fixture;
-  fixture.record_responses(50, 30ms);
-  fixture.refresh();
-  CHECK(fixture.method.is_measured());
-  CHECK(fixture.method.baseline().group_weight == doctest::Approx(3));
-  CHECK(fixture.method.baseline().group_service_time == doctest::Approx(.03));
-  fixture.now_seconds += 60;
-  fixture.record_responses(50, 10ms);
-  fixture.refresh();
-  CHECK(fixture.method.baseline().group_weight == doctest::Approx(1).epsilon(.05));
-}
-
 TEST_CASE("the failure penalty is at least ten median round trips and rises with tail latency") {
   method_fixture fixture;
   fixture.record_responses(200, 10ms);
@@ -94,15 +77,17 @@ TEST_CASE("the failure penalty is at least ten median round trips and rises with
   CHECK(fixture.method.baseline().failure_penalty > 1.5);
 }
 
-TEST_CASE("a round trip is slow only if it far exceeds what queueing and network latency explain") {
+TEST_CASE("a call is slow only if it takes far longer than is usual for its method") {
   method_fixture fixture;
+  fixture.record_responses(50, 300ms);
+  fixture.refresh();
+  CHECK(fixture.method.is_slow(4));
+  CHECK_FALSE(fixture.method.is_slow(1));
+  fixture.now_seconds += 120;
   fixture.record_responses(50, 10ms);
   fixture.refresh();
-  CHECK(fixture.method.is_slow(1, 1, 0));
-  CHECK_FALSE(fixture.method.is_slow(.05, 1, 0));
-  CHECK_FALSE(fixture.method.is_slow(1, 20, 0));
-  CHECK_FALSE(fixture.method.is_slow(1, 1, .2));
-  CHECK(fixture.method.is_slow(1, 1, -5));
+  CHECK(fixture.method.is_slow(1));
+  CHECK_FALSE(fixture.method.is_slow(.05));
 }
 
 TEST_CASE(
@@ -147,7 +132,7 @@ TEST_CASE("outcomes are counted per replica and a new replica starts at the mean
 TEST_CASE("the cost percentiles come from replicas that have responded and rise with failures") {
   method_fixture fixture;
   fixture.record_responses(50, 10ms);
-  fixture.replicas[0].last_response_at = fixture.replicas[1].last_response_at = fixture.now_seconds;
+  fixture.replicas[0].has_responded = fixture.replicas[1].has_responded = true;
   fixture.refresh();
   const auto healthy_cost = fixture.method.baseline().p75_cost;
   CHECK(fixture.method.baseline().median_cost <= healthy_cost);
@@ -167,6 +152,5 @@ TEST_CASE("preparing a pick updates the time and the mean load but not the media
   fixture.method.prepare_pick(fixture.now_seconds + .005, fixture.fleet, 3);
   CHECK(fixture.method.baseline().now_seconds == fixture.now_seconds + .005);
   CHECK(fixture.method.baseline().mean_load == doctest::Approx(2));
-  CHECK(fixture.method.baseline().refreshed_at == before.refreshed_at);
-  CHECK(fixture.method.baseline().group_service_time == before.group_service_time);
+  CHECK(fixture.method.baseline().median_cost == before.median_cost);
 }

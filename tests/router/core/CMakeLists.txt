@@ -29,4 +29,4 @@ troupe_add_test(router_core
     replica_health_test.cpp
     timer_wheel_test.cpp
     traffic_split_test.cpp
-  LINKS troupe_router_core)
+  LINKS troupe_router_core troupe_admission)

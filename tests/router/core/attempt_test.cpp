@@ -111,7 +111,7 @@ TEST_CASE("a replica that rejects calls as overloaded or reports queueing closes
     record_response({retry::attempt_outcome::rejected, code::resource_exhausted, "overloaded", nullptr});
   }
   SUBCASE("the replica reports a long queue delay") {
-    const rpc::load_report load{.queue_delay = 30ms, .service_time = 10ms};
+    const rpc::load_report load{.recent = {.queue_delay = 30ms, .service_time = 10ms}};
     record_response({retry::attempt_outcome::responded, code::ok, {}, &load});
   }
   CHECK_FALSE(fixture.echo_state().hedges.is_open(3, fixture.now));

@@ -95,7 +95,8 @@ TEST_CASE("a call whose stall hedge also stalls gets a third attempt but not a f
 TEST_CASE("a slow call is not hedged while its replica keeps responding to other calls") {
   router_fixture fixture;
   fixture.connect_nodes(2);
-  const rpc::load_report normal_load{.in_flight = 2, .workers = 1, .limit = 100, .service_time = 10ms};
+  const rpc::load_report normal_load{
+      .in_flight = 2, .caller_in_flight = 2, .workers = 1, .recent = {.service_time = 10ms}};
   warm_up(fixture, 300, &normal_load);
   fixture.start_call(idempotency::idempotent, 9s);
   const auto slow_attempt = fixture.last<send_attempt>();
@@ -178,7 +179,8 @@ TEST_CASE("a method that disables stall hedging is hedged only if its replica be
   router_fixture fixture;
   fixture.connect_nodes(3);
   auto long_poll = fixture.spec(idempotency::read_only, 10s);
-  long_poll.traits.hedge_on_stall = rpc::stall_hedging::off;
+  SUBCASE("stall hedging is off") { long_poll.traits.hedge_on_stall = rpc::stall_hedging::off; }
+  SUBCASE("the method is a long poll") { long_poll.traits.is_long_poll = true; }
   fixture.core.begin(long_poll, fixture.now, fixture.out);
   fixture.advance(5s);
   CHECK(fixture.sent_count() == 1);
@@ -316,8 +318,8 @@ TEST_CASE("hedging is disabled while more than a quarter of the replicas are ove
   warm_up(fixture);
   // Every replica reports a queue delay that exceeds its service time.
   rpc::load_report busy_load;
-  busy_load.queue_delay = 30ms;
-  busy_load.service_time = 10ms;
+  busy_load.recent.queue_delay = 30ms;
+  busy_load.recent.service_time = 10ms;
   warm_up(fixture, 50, &busy_load);
   CHECK(hedges_for_slow_call() == 0);
   fixture.advance(3s);

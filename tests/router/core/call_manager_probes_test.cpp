@@ -11,7 +11,7 @@ using namespace troupe;
 using namespace troupe::router;
 using namespace troupe::router::test;
 
-constexpr rpc::load_report idle_load{.in_flight = 1, .workers = 4, .limit = 100, .service_time = 2ms};
+constexpr rpc::load_report idle_load{.in_flight = 1, .workers = 4, .recent = {.service_time = 2ms}};
 
 /// Makes `count` sequential calls, 10 ms apart. An idle replica responds to each after 2 ms.
 void make_calls(router_fixture& fixture, int count) {

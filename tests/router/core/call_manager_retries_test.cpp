@@ -24,8 +24,7 @@ rpc::load_report warm_up_with_slow_calls(router_fixture& fixture) {
   rpc::load_report load;
   load.in_flight = 1;
   load.workers = 1;
-  load.limit = 100;
-  load.service_time = 20ms;
+  load.recent.service_time = 20ms;
   for (int i = 0; i < 30; ++i) {
     fixture.start_call();
     const auto sent = fixture.last<send_attempt>();

@@ -22,7 +22,8 @@ struct timing_fixture : components_fixture {
       out.clear();
       calls.begin(spec(), now, out);
       now += 10ms;
-      calls.on_response(actions_of_type<send_attempt>(out).at(0).attempt, {}, now, out);
+      const rpc::load_report load{.recent = {.service_time = 10ms}};
+      calls.on_response(actions_of_type<send_attempt>(out).at(0).attempt, {.load = &load}, now, out);
     }
   }
   void set_call(rpc::idempotency idempotency, rpc::hedging hedge, duration timeout) {

@@ -23,7 +23,7 @@ TEST_CASE("the hedge gate is open while the hedge budget has a token") {
 TEST_CASE("the hedge gate is closed while more than a quarter of the replicas report overload") {
   const time_point now{1000s};
   hedge_gate gate({.initial = 2, .max_balance = 20}, now);
-  const rpc::load_report queueing{.queue_delay = 30ms, .service_time = 10ms};
+  const rpc::load_report queueing{.recent = {.queue_delay = 30ms, .service_time = 10ms}};
   const rpc::load_report overloaded{.flags = rpc::load_flag::overloaded};
   gate.record_load(2, queueing, now);
   CHECK(gate.is_open(4, now));
@@ -43,8 +43,8 @@ TEST_CASE("the hedge gate is closed while more than a quarter of the replicas re
 TEST_CASE("a queue delay below 1 ms does not count as overload however short the service time is") {
   const time_point now{1000s};
   hedge_gate gate({.initial = 2, .max_balance = 20}, now);
-  gate.record_load(0, {.queue_delay = 900us, .service_time = 10us}, now);
+  gate.record_load(0, {.recent = {.queue_delay = 900us, .service_time = 10us}}, now);
   CHECK(gate.is_open(1, now));
-  gate.record_load(0, {.queue_delay = 1100us, .service_time = 10us}, now);
+  gate.record_load(0, {.recent = {.queue_delay = 1100us, .service_time = 10us}}, now);
   CHECK_FALSE(gate.is_open(1, now));
 }

@@ -205,7 +205,7 @@ class schedule {
       call.redirected = true;
       rpc::load_report load;
       load.in_flight = 20 + random_.below(20);
-      load.service_time = 2ms;
+      load.recent.service_time = 2ms;
       fixture_.redirect(attempt, load);
     } else if (roll < 8) {
       open_attempts_.erase(chosen);
@@ -221,8 +221,8 @@ class schedule {
   void respond(attempt_id attempt, troupe::code code) {
     rpc::load_report load;
     load.in_flight = random_.below(20);
-    load.queue_delay = random_.below(8) == 0 ? 20ms : 0ms;
-    load.service_time = 2ms;
+    load.recent.queue_delay = random_.below(8) == 0 ? 20ms : 0ms;
+    load.recent.service_time = 2ms;
     fixture_.respond(attempt, code, &load);
   }
 

@@ -146,6 +146,32 @@ TEST_CASE("replicas with a slow backend are avoided until the backend recovers")
   }
 }
 
+TEST_CASE("the default policy beats least_request if unequal replicas queue calls inside their backends") {
+  std::vector<replica_fault> replicas;
+  SUBCASE("the backends differ in speed") {
+    for (const double factor : {.5, .5, 1., 1., 2., 3.})
+      replicas.push_back({.wait_factor = factor, .backend_slots = 2});
+  }
+  SUBCASE("the backends differ in size") {
+    for (const std::size_t slots : {1u, 1u, 1u, 2u, 4u, 4u}) replicas.push_back({.backend_slots = slots});
+  }
+  const auto slow_share = [&](balancing::policy_kind policy) {
+    virtual_cluster cluster(replicas, 4, {.policy = policy});
+    cluster.run(with_varying_times({.rate = 110, .end = 30s, .wait = 80ms, .timeout = 3s}));
+    CHECK(cluster.error_rate() == 0);
+    return cluster.share_of([](const call_record& call) { return call.latency > 400ms; }, 5s);
+  };
+  const double with_score = slow_share(balancing::policy_kind::dynamic_score);
+  CHECK(with_score < .01);
+  CHECK(with_score < slow_share(balancing::policy_kind::least_request) / 2);
+}
+
+TEST_CASE("a new replica soon gets its share if each replica has a hundred calls awaiting a backend") {
+  virtual_cluster cluster(replicas_with({.connect_time = 2s}, 1, 3));
+  cluster.run(with_varying_times({.rate = 1000, .end = 8s, .wait = 300ms, .timeout = 10s}));
+  check_even_shares(cluster, 3, 6s, 8s);
+}
+
 TEST_CASE("a replica is rarely starved of calls after its backend has recovered") {
   int starved = 0;
   for (std::uint64_t seed = 1; seed <= 30; ++seed) {

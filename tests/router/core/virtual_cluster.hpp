@@ -10,11 +10,13 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include <troupe/base/hash.hpp>
 
+#include "admission/request_times.hpp"
 #include "components_fixture.hpp"
 #include "router/core/router_core.hpp"
 
@@ -41,6 +43,7 @@ struct replica_fault {
   double share = 1;              // fraction of calls that return `code`
   double work_factor = 1, wait_factor = 1;
   duration begin{0}, end = 24h;
+  std::size_t backend_slots = ~std::size_t{0};  // further calls queue inside the backend, also if not faulty
   duration connect_time{0};  // extra connection setup time, on top of the normal 0.5 to 5 ms
 };
 
@@ -137,14 +140,15 @@ class virtual_cluster {
     std::size_t client = 0, record = 0;
     send_attempt sent;
     time_point arrived{};
+    std::uint32_t concurrency = 0;  // requests in flight at the replica, including this one
   };
   struct server {
     replica_fault fault;
     std::vector<std::uint32_t> in_flight;  // requests in flight from each client
     std::deque<request> queue;             // the front request is executing
     std::uint32_t suspended = 0;
-    double work_sum = 0, work_count = 0;  // decaying sums, for the mean service time
-    time_point last_work{};
+    admission::request_times times;
+    std::multiset<time_point> backend_busy_until;  // one element for each slot that has been used
   };
 
   void run_after(duration delay, std::function<void()> event) {
@@ -205,14 +209,10 @@ class virtual_cluster {
   }
 
   rpc::load_report load_of(const server& replica, std::size_t index) const {
-    const bool measured = replica.work_count > 0;
     return {.in_flight = static_cast<std::uint32_t>(replica.queue.size()) + replica.suspended,
-            .suspended = replica.suspended,
             .caller_in_flight = replica.in_flight[index],
             .workers = 1,
-            .limit = 10'000,
-            .service_time = measured ? from_seconds(replica.work_sum / replica.work_count) : 0s,
-            .service_time_age = measured && replica.queue.empty() ? now_ - replica.last_work : 0s};
+            .recent = replica.times.averages(now_)};
   }
 
   void respond_to_probe(std::size_t index, node_id node) {
@@ -222,10 +222,20 @@ class virtual_cluster {
     });
   }
 
-  void receive(const request& message) {
+  /// Returns how long a call that needs the backend for `wait` takes there, if it calls it after `delay`.
+  duration call_backend(server& replica, duration delay, duration wait) {
+    auto& slots = replica.backend_busy_until;
+    auto begin = now_ + delay;
+    if (!slots.empty() && (slots.size() == replica.fault.backend_slots || *slots.begin() <= begin))
+      begin = std::max(begin, slots.extract(slots.begin()).value());
+    return *slots.insert(begin + wait) - now_ - delay;
+  }
+
+  void receive(request message) {
     server& replica = replicas_[index_of(message.sent.to)];
     const std::uint32_t limit = message.sent.redirect_threshold;
-    if (limit > 0 && replica.queue.size() > 1 && replica.queue.size() >= limit)
+    message.concurrency = load_of(replica, message.client).in_flight + 1;
+    if (limit > 0 && message.concurrency > limit)
       return respond(message, retry::attempt_outcome::redirected, code::unavailable,
                      load_of(replica, message.client));
     ++replica.in_flight[message.client];
@@ -239,19 +249,17 @@ class virtual_cluster {
     const bool faulty = now_ - start >= replica.fault.begin && now_ - start < replica.fault.end;
     const replica_fault fault = faulty ? replica.fault : replica_fault{};
     const bool fails = fault.code != code::ok && random_.uniform() < fault.share;
+    const duration work = 20us + from_seconds(fails ? 0 : to_seconds(flow.work) * fault.work_factor);
+    const duration wait = from_seconds(fails ? 0 : to_seconds(flow.wait) * fault.wait_factor);
     const rpc::time_spent spent{
-        .queued = now_ - message.arrived,
-        .executing = 20us + from_seconds(fails ? 0 : to_seconds(flow.work) * fault.work_factor),
-        .suspended = from_seconds(fails ? 0 : to_seconds(flow.wait) * fault.wait_factor)};
+        .queued = now_ - message.arrived, .executing = work, .suspended = call_backend(replica, work, wait)};
     run_after(spent.executing, [this, &replica, message, spent, status = fails ? fault.code : flow.code] {
-      replica.work_sum = .95 * replica.work_sum + to_seconds(spent.executing);
-      replica.work_count = .95 * replica.work_count + 1;
-      replica.last_work = now_;
       replica.queue.pop_front();
       ++replica.suspended;
       run_after(spent.suspended, [this, &replica, message, spent, status] {
+        replica.times.record(spent, message.concurrency, status != code::ok, now_);
         rpc::load_report load = load_of(replica, message.client);
-        load.suspended = --replica.suspended;
+        --replica.suspended;
         load.spent = spent;
         --replica.in_flight[message.client];
         respond(message, retry::attempt_outcome::responded, status, load);

@@ -36,6 +36,7 @@ struct pick_request {
   /// restricts requests to a subset.
   std::span<const server_index> candidates;
   enum class repick_reason : bool { none, redirected } repick = repick_reason::none;
+  bool is_long_poll = false;
 };
 
 enum class call_status : std::uint8_t {

@@ -16,6 +16,7 @@
 #include <troupe/rpc/criticality.hpp>
 #include <troupe/rpc/idempotency.hpp>
 
+#include "admission/admission_decision.hpp"
 #include "policy.hpp"
 #include "scenario.hpp"
 
@@ -45,6 +46,7 @@ struct request {
   std::optional<std::uint32_t> follow_up;
   std::uint32_t client_handle = 0;  // returned by `client::start_request`
   rpc::criticality criticality = rpc::criticality::normal;
+  bool is_long_poll = false;
   bool is_live = false;
 };
 
@@ -52,7 +54,8 @@ struct attempt {
   std::uint64_t tag = 0;  // chosen by the client
   time_point sent_at{}, deadline{};
   time_point arrived{}, started{};  // when the server admitted the attempt and began executing it
-  rpc::time_spent spent;            // time spent at the server
+  admission::ticket ticket;
+  rpc::time_spent spent;  // time spent at the server
   std::uint32_t request = 0;
   std::uint32_t generation = 0;
   server_index server = 0;

@@ -30,6 +30,7 @@ std::uint32_t routing_client::start_request(const client_request& request, time_
   spec.service = service_;
   spec.method.ordinal = static_cast<std::uint16_t>(request.pick.method);
   spec.traits.idempotency = idempotency;
+  spec.traits.is_long_poll = request.pick.is_long_poll;
   spec.deadline = request.deadline;
   spec.traits.criticality = request.criticality;
   spec.affinity = request.pick.key;

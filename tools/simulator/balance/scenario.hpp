@@ -101,7 +101,8 @@ struct call_kind {
   double work_factor = 1;  // multiplies the sampled service time
   /// Time spent suspended between the work and the response, without occupying a worker.
   duration await_time{0};
-  item_model items;  // if `items.count` is nonzero, the response is a stream
+  bool is_long_poll = false;  // true if the method is declared as a long poll
+  item_model items;           // if `items.count` is nonzero, the response is a stream
 };
 
 /// A request that a test specifies in advance.

@@ -80,6 +80,7 @@ void read_kinds(section& table, arrival_model& arrivals) {
     entry.read_count("method", kind.method, 0, 31);
     entry.read_number("work_factor", kind.work_factor, 1e-3, 1e4);
     entry.read_duration("await_time", kind.await_time);
+    entry.read_flag("long_poll", kind.is_long_poll);
     auto items = entry.subtable("items");
     items.read_count("count", kind.items.count, 0, 1'000'000);
     items.read_duration("interval", kind.items.interval, 1ms);

@@ -44,20 +44,20 @@ void server::reset_admission() {
   service_ = admission::service_admission(admission_options_for(*model_, index_));
   service_.lifecycle().on_launch({});
   service_.lifecycle().on_ready();
-  estimator_ = admission::service_time_estimator(workers_);
   queue_ = admission::request_queue(admission_options_for(*model_, index_));
 }
 
 admission::admission_decision server::admit(std::uint32_t slot, time_point now) {
   attempt& entry = requests_->attempt(slot);
   const request& call = requests_->request_of(entry);
-  const auto decision = controller_.admit(
-      service_, {.criticality = call.criticality, .redirect_threshold = entry.redirect_threshold},
-      [&] { return estimator_.started_requests(); });
+  const auto decision = controller_.admit(service_, {.criticality = call.criticality,
+                                                     .is_long_poll = call.is_long_poll,
+                                                     .redirect_threshold = entry.redirect_threshold});
   if (decision.action != admission::admission_decision::kind::admit) return decision;
   entry.arrived = now;
   entry.is_in_flight = true;
-  ++in_flight_by_router_[entry.router];
+  entry.ticket = decision.ticket;
+  in_flight_by_router_[entry.router] += entry.ticket.is_load();
   if (model_->discipline == discipline::fifo) {
     queue_.push(as_queued(slot), now);
     dispatch(now);
@@ -113,7 +113,6 @@ void server::start(std::uint32_t slot, time_point now) {
   request& call = requests_->request_of(entry);
   ++call.executions;
   entry.started = now;
-  estimator_.on_start(now - entry.arrived, now);
   ++busy_workers_;
   running_.push_back(slot);
   auto service_time = from_seconds(call.work / speed_);
@@ -125,8 +124,7 @@ bool server::finish(std::uint32_t slot, time_point now) {
   if (frozen_) return finished_while_frozen_.push_back(slot), false;
   if (requests_->attempt(slot).is_suspended) {
     swap_remove(suspended_, slot);
-    estimator_.on_resume(now);
-    complete(slot, now, now);
+    complete(slot, now);
     return true;
   }
   const bool done = finish_work(slot, now);
@@ -141,24 +139,18 @@ bool server::finish_work(std::uint32_t slot, time_point now) {
   const auto await_time = requests_->request_of(entry).await_time;
   entry.spent = {
       .queued = entry.started - entry.arrived, .executing = now - entry.started, .suspended = await_time};
-  if (await_time <= duration{0}) return complete(slot, entry.started, now), true;
+  if (await_time <= duration{0}) return complete(slot, now), true;
   entry.is_suspended = true;
-  estimator_.on_suspend(entry.spent.executing, now);
   suspended_.push_back(slot);
   events_->push(now + await_time, {balance_event::kind::attempt_done, slot, entry.generation});
   return false;
 }
 
-void server::complete(std::uint32_t slot, time_point running_since, time_point now) {
+void server::complete(std::uint32_t slot, time_point now) {
   attempt& entry = requests_->attempt(slot);
   const auto& items = requests_->request_of(entry).items;
-  if (items.count > 0) {
-    estimator_.on_stream_open(now);
-    estimator_.on_suspend(now - running_since, now);
-    open_stream(items, now);
-  } else {
-    estimator_.on_finish(now - running_since, now);
-  }
+  if (items.count > 0) open_stream(items, now);
+  service_.record_times(entry.ticket, entry.spent, false, now);
   queue_.record_execution(as_queued(slot), entry.started, now, now);
   entry.report = report(entry.router, now);
   entry.report.spent = entry.spent;
@@ -183,7 +175,6 @@ void server::on_item_due(std::uint32_t stream_index, time_point now) {
 
 void server::produce_item(std::uint32_t stream_index, time_point now) {
   ++busy_workers_;
-  estimator_.on_resume(now);
   streams_[stream_index].item_started_at = now;
   events_->push(now + from_seconds(to_seconds(streams_[stream_index].remaining.work) / speed_),
                 {balance_event::kind::item_produced, index_, stream_index});
@@ -194,7 +185,6 @@ void server::on_item_produced(std::uint32_t stream_index, time_point now) {
   if (state.remaining.count == 0) return;
   if (frozen_) return events_->push(now + 10ms, {balance_event::kind::item_produced, index_, stream_index});
   --busy_workers_;
-  estimator_.on_suspend(now - state.item_started_at, now);
   if (--state.remaining.count == 0)
     --open_streams_;
   else
@@ -206,8 +196,8 @@ void server::on_item_produced(std::uint32_t stream_index, time_point now) {
 void server::release(std::uint32_t slot, admission::request_outcome outcome) {
   attempt& entry = requests_->attempt(slot);
   entry.is_in_flight = false;
-  controller_.release(service_, 0, outcome);
-  --in_flight_by_router_[entry.router];
+  controller_.release(service_, entry.ticket, outcome);
+  in_flight_by_router_[entry.router] -= entry.ticket.is_load();
 }
 
 void server::start_sharing(std::uint32_t slot, time_point now) {
@@ -218,7 +208,6 @@ void server::start_sharing(std::uint32_t slot, time_point now) {
   }
   advance(now);
   entry.started = now;
-  estimator_.on_start(duration{0}, now);
   request& call = requests_->request_of(entry);
   ++call.executions;
   double work = call.work;
@@ -288,7 +277,6 @@ void server::cancel(std::uint32_t slot, time_point now) {
   if (model_->discipline == discipline::fifo) return;  // `dispatch` drops the attempt when it is dequeued
   advance(now);
   release(slot, admission::request_outcome::expired);
-  estimator_.on_abandon(now);
   --active_shares_;
   schedule_completion(now);
 }
@@ -336,7 +324,7 @@ void server::set_frozen(bool frozen, time_point now, std::vector<std::uint32_t>&
 }
 
 rpc::load_report server::report(std::uint32_t router, time_point now) const {
-  return controller_.report(service_, estimator_.read(now), in_flight_by_router_[router]);
+  return controller_.report(service_, in_flight_by_router_[router], now);
 }
 
 void server::take_snapshot(time_point now) {

@@ -19,7 +19,6 @@
 
 #include "admission/admission_controller.hpp"
 #include "admission/request_queue.hpp"
-#include "admission/service_time_estimator.hpp"
 #include "event.hpp"
 #include "request_table.hpp"
 #include "scenario.hpp"
@@ -110,7 +109,7 @@ class server {
   /// Called when an attempt no longer needs a worker. Returns true if the attempt is complete, or false if
   /// its handler first has to wait for the request's `await_time`.
   bool finish_work(std::uint32_t slot, time_point now);
-  void complete(std::uint32_t slot, time_point running_since, time_point now);
+  void complete(std::uint32_t slot, time_point now);
   void release(std::uint32_t slot, admission::request_outcome outcome);
   void open_stream(const item_model& items, time_point now);
   void produce_item(std::uint32_t stream_index, time_point now);
@@ -131,7 +130,6 @@ class server {
   duration injected_latency_{0};
   admission::admission_controller controller_;
   admission::service_admission service_;
-  admission::service_time_estimator estimator_;
   std::vector<std::uint32_t> in_flight_by_router_;  // indexed by router
 
   admission::request_queue queue_;

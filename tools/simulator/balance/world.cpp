@@ -368,8 +368,7 @@ void world::on_probe_response_arrived(std::uint32_t slot) {
 
 rpc::load_report world::report(server_index index, std::uint32_t router) const {
   const machine& host = machines_[index];
-  if (host.is_sinkhole)
-    return {.workers = scenario_.servers.workers, .limit = scenario_.servers.admission.max_in_flight};
+  if (host.is_sinkhole) return {.workers = scenario_.servers.workers};
   return scenario_.network.report_delay == duration{0} ? host.server.report(router, now_)
                                                        : host.server.delayed_report(router, now_);
 }

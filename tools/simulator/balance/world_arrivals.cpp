@@ -81,6 +81,7 @@ void world::draw_kind(request& call) {
     call.method = kind.method;
     call.work *= kind.work_factor;
     call.await_time = kind.await_time;
+    call.is_long_poll = kind.is_long_poll;
     call.items = kind.items;
     return;
   }
@@ -142,8 +143,11 @@ void world::begin_request(const scripted_request* scripted) {
   if (now_ >= start_ + scenario_.warm_up) ++counters_.requests;
   const auto ref = requests_.reference(slot);
   deadlines_.push({call.deadline, ref});
-  client_request new_request{
-      ref, {call.method, key, {}}, call.deadline, call.criticality, call.shedding_priority};
+  client_request new_request{ref,
+                             {.method = call.method, .key = key, .is_long_poll = call.is_long_poll},
+                             call.deadline,
+                             call.criticality,
+                             call.shedding_priority};
   std::uint32_t handle = 0;
   with_client(call.router, [&](client& router) { handle = router.start_request(new_request, now_); });
   if (requests_.is_current(ref)) requests_.request(slot).client_handle = handle;

@@ -27,8 +27,8 @@ struct term_inputs {
   double cost = 0;           // the expected time until a call succeeds, including failed attempts
   double median_cost = 0;    // over all replicas
   double relative_cost = 1;  // see `cost_scale::relative`
-  double load = 0;           // requests from all callers that are queued or running at the replica
-  double capacity = 1;       // requests that the replica can serve at once
+  double load = 0;           // requests from all callers that are in flight at the replica
+  double median_load = 0;    // of the replicas at the same distance
   balancing::distance distance = balancing::distance::same_zone;
 };
 

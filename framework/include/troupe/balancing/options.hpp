@@ -75,8 +75,6 @@ struct options {
   // than this have little effect. Such differences are noise, for example from a cold cache, and following
   // them would starve idle replicas.
   duration cost_floor = 4ms;
-  // The time constant with which the latency estimate forgets a slow response.
-  duration latency_decay = 3s;
   // Smooths each replica's success rate by adding this many outcomes at the mean rate of all replicas.
   double success_prior = 2;
   // The number of load probes (requests for a replica's current load) that the router sends per call. A

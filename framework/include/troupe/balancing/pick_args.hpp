@@ -33,6 +33,7 @@ struct pick_args {
   /// The number of the group of replicas that the call is assigned to, or 0 if the service has no canary. A
   /// policy that rotates through the candidates should keep a separate position for each group.
   std::uint32_t version_group = 0;
+  bool is_long_poll = false;  // if true, the call does not count as load
 };
 
 /// The replica that was picked, and the estimates behind that choice.
@@ -42,9 +43,9 @@ struct picked_replica {
   /// is in flight.
   std::uint32_t generation = 0;
   std::uint32_t group = 0;
+  bool is_long_poll = false;
   /// The replica's score (score.hpp); lower is better; set even if the policy ignores scores.
   double score = 0;
-  double depth = 1;  // expected requests per worker at the replica, including this one; at least 1
   std::uint32_t candidates = 0;  // the number of replicas that the policy could choose from
   float runner_up_score = 0;     // best score of the other candidates; 0 if scores were not compared
   // If the replica already has this many requests, another replica is the better choice. The replica then

@@ -1,6 +1,7 @@
 // Basic types that describe one replica of a service: its index, its static attributes and its health flags.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
@@ -15,6 +16,7 @@ using replica_index = std::uint32_t;
 /// How far a replica is from this node. It determines the locality penalty (`zone`) in the replica's
 /// load-balancing score.
 enum class distance : std::uint8_t { this_node, same_zone, same_region, remote };
+inline constexpr std::size_t distance_count = 4;
 
 /// The attributes of a replica that rarely change.
 struct replica_info {

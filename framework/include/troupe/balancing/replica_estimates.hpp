@@ -37,12 +37,12 @@ class replica_estimates {
 
   /// Returns the number of calls in flight from this node to the replica.
   std::uint32_t local_in_flight(replica_index i) const;
-  /// Returns the estimated number of requests from all callers that are queued or running at the replica.
-  /// Each of this router's calls counts as more than one, because other routers tend to pick the same replica
-  /// at the same time.
+  /// Returns the estimated number of requests from all callers that are in flight at the replica, other than
+  /// long polls. Each of this router's calls counts as more than one, because other routers tend to pick the
+  /// same replica at the same time.
   double load(replica_index i) const;
-  /// Returns the number of requests that the replica can serve at once. The result is reduced during slow
-  /// start and after the replica has rejected a request because of overload.
+  /// Returns the number of handlers that the replica can execute in parallel. The result is reduced during
+  /// slow start and after the replica has rejected a request because of overload.
   double capacity(replica_index i) const;
   /// Returns (load + 1) / capacity, the replica's utilization if it gets one more request.
   double utilization(replica_index i) const;
@@ -57,16 +57,13 @@ class replica_estimates {
   double relative_service_time(replica_index i) const;
   /// Returns the replica's smoothed success rate, in [0, 1].
   double success_rate(replica_index i) const;
-  /// Returns the number of requests per worker that the replica would have if it received one more request.
-  /// The result is at least 1.
-  double depth(replica_index i) const;
 
   // --- Health ---
 
   /// Returns true if the replica has not responded since it was added.
   bool is_unmeasured(replica_index i) const;
-  /// Returns true if the replica has never responded and is executing a call from this node. Calls whose
-  /// handler is reported to be awaiting something do not count.
+  /// Returns true if the replica has never responded to a call, and has sent no load report since a call from
+  /// this node started. Long polls do not count.
   bool is_awaiting_first_response(replica_index i) const;
   /// Returns true if the replica should rank last, because its node is suspected of having failed, or because
   /// the replica has never responded and is still executing a call from this node.
@@ -90,6 +87,10 @@ class replica_estimates {
   float computed_score(replica_index i) const;
 
  private:
+  /// Returns `load`, raised for application errors, and scaled up as far as `capacity` is reduced.
+  double scored_load(replica_index i) const;
+  double cost_at(replica_index i, double load) const;
+
   const options* settings_;
   const replica_table* table_;
   const service_stats* stats_;

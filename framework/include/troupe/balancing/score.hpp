@@ -1,12 +1,9 @@
 // The replica score: S = sum of w_i * s_i over six terms, with every s_i in [0, 1]. The lowest score wins.
 //
-// The main term, `cost`, is the expected time until a call succeeds, including the time lost to failures. The
-// `load` term adds a penalty for utilization, because a long queue is a risk that the expected value does not
-// show. The remaining terms are fixed penalties for health, locality and affinity.
-//
-// A linear mix of latency and load performs worse than load alone (Prequal, NSDI'24, section 5.3), but this
-// score is not such a mix. As in C3 and peak EWMA, `cost` multiplies service time by queue length, here
-// corrected for failures. Both terms saturate, so neither can drown out the others.
+// The main term, `cost`, is the expected time until a call succeeds, including the time lost to failures. It
+// multiplies a replica's speed by its requests in flight, as C3 and peak EWMA do. Measured speeds are noisy,
+// so the `load` term also evens out the requests in flight. Both terms saturate, so neither can drown out the
+// others. The remaining terms are fixed penalties for health, locality and affinity.
 #pragma once
 
 #include <algorithm>
@@ -19,37 +16,23 @@
 
 namespace troupe::balancing {
 
-/// The terms of the score. In the formulas, the subscript i denotes the replica, and times are in seconds.
+/// The terms of the score.
 enum class score_term : std::size_t {
   /// 1 if the replica is ejected or unresponsive, or if the one call that tests its recovery after an
   /// ejection is still in flight; otherwise 0.
   ejected,
-  /// x / (1 + x), where x = (C_i - base_latency + floor) / (median C - base_latency + floor). See
-  /// `cost_scale` for `base_latency` and `floor`.
+  /// x / (1 + x), where x is the expected time until a call succeeds, C, relative to the median of all
+  /// replicas (see `cost_scale`):
   ///
-  ///   C_i = (L_i + (1 - p_i) P) / max(p_i, .02)
-  ///   L_i = network_i + service_i * (max(1, (R_i + 1) / workers_i) - 1 + weight(method)) + suspend_i(method)
+  ///   C = (L + (1 - p) P) / p,   L = network latency + T max(R + 1, workers)
   ///
-  /// - C_i is the expected time until a call succeeds. For an unmeasured replica, it is at least the 75th
-  ///   percentile of all replicas. Within C_i, L_i is at least (the replica's share of application errors -
-  ///   the lowest such share) * the latency of a success.
-  /// - L_i is the expected latency. Queued requests beyond four per worker count at the median service time
-  ///   instead of service_i. L_i keeps growing if the replica has active calls from this router but has not
-  ///   responded for twice that time.
-  /// - network_i is the network latency to the replica.
-  /// - service_i is the reported worker time per request. It decays toward the median with
-  ///   `options::latency_decay`, and its difference from the median counts only as far as such differences
-  ///   have proved to last.
-  /// - weight(method) is the method group's service time relative to that of an average request.
-  /// - R_i is the number of requests from all callers that are queued or running at the replica.
-  /// - suspend_i is the median time for which the method's handlers are suspended. It is the same for all
-  ///   replicas except outliers.
-  /// - p_i is the smoothed success rate of the method group. Application errors in excess of the other
-  ///   replicas' count as failures, and an unexpected failure lowers p_i further for a while.
-  /// - P, the penalty for a failure, is max(p99, 10 * median) of the round-trip time.
+  /// - R is the number of requests in flight at the replica, from all callers, whatever they wait for.
+  /// - T is the replica's average latency divided by max(its average R + 1, workers). By Little's law, that
+  /// is
+  ///   the latency that each request in flight adds.
+  /// - p is the method's success rate at the replica, and P is the time that a failure is assumed to cost.
   cost,
-  /// The replica's utilization u, mapped to [0, 1) as u / (1 + u). Here u = (R_i + 1) / K_i, where R_i is the
-  /// number of requests at the replica and K_i is the number that it can serve at once.
+  /// (1 + d / (2 + |d|)) / 2, where d is R minus the median of the replicas at the same distance.
   load,
   /// The penalty for the replica's distance: 0 if it is on this node, 0.25 in the same zone, 0.6 in the same
   /// region, and 1 otherwise.
@@ -73,19 +56,11 @@ std::string_view to_string(score_term term);
 /// network latency that all replicas share, and adds a constant floor so that tiny differences do not matter.
 /// All values are in seconds.
 struct cost_scale {
-  /// Computes `floor`, a constant that is added to every cost (expected latency) so that tiny differences do
-  /// not matter. It is `median_cost - shared_latency`, clamped to [max_floor / 4, max_floor]. It is thus
-  /// smaller for fast calls, because a threefold slowdown matters even for a call of 0.3 ms. `max_floor` is
-  /// `options::cost_floor`.
-  cost_scale(double median_cost, double shared_latency, double max_floor)
-      : median(median_cost),
-        base_latency(shared_latency),
-        floor(std::clamp(median_cost - shared_latency, max_floor / 4, max_floor)) {}
-
   /// The median, over all replicas, of the expected time until a call succeeds.
   double median;
   /// The lower quartile of the replicas' network latencies.
   double base_latency;
+  /// `options::cost_floor`.
   double floor;
 
   double adjusted(double cost) const { return std::max(cost - base_latency, 0.) + floor; }
@@ -98,8 +73,8 @@ struct score_inputs {
   bool ejected = false;
   double cost = 0;  // expected seconds until a call to this replica succeeds
   cost_scale costs;
-  double load = 0;      // requests queued or running at the replica
-  double capacity = 1;  // requests that the replica can serve at once (K_i)
+  double load = 0;         // requests in flight at the replica (R)
+  double median_load = 0;  // of the replicas at the same distance
   balancing::distance distance = balancing::distance::same_zone;
   bool suspected = false;
   bool degraded = false;

@@ -27,6 +27,8 @@ struct method_traits {
   /// non-idempotent methods.
   hedging hedge = hedging::off;
   stall_hedging hedge_on_stall = stall_hedging::on;  // ignored for non-idempotent methods
+  /// True if the method mostly waits for an event. Its calls then do not count as load, and are not hedged.
+  bool is_long_poll = false;
   /// How important the call is when a server sheds load. If unset, a call made by a handler inherits the
   /// criticality of the handler's request, and any other call is `normal`.
   std::optional<rpc::criticality> criticality;

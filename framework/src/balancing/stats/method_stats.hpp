@@ -4,8 +4,7 @@
 //
 // Methods differ in cost, and one method may fail while the others work. Outcomes and ejections are therefore
 // tracked per replica and method group, whereas load and speed are tracked per replica only
-// (replica_stats.hpp). A single factor, the group's weight, relates its service time to that of an average
-// request.
+// (replica_stats.hpp). A single factor relates the group's service time to that of an average request.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +14,6 @@
 #include <troupe/balancing/options.hpp>
 #include <troupe/balancing/replica.hpp>
 
-#include "balancing/cost_model.hpp"
 #include "balancing/outlier_detector.hpp"
 #include "balancing/stats/error_streaks.hpp"
 #include "balancing/stats/fleet_baseline.hpp"
@@ -23,8 +21,6 @@
 #include "balancing/stats/outcome_counts.hpp"
 #include "balancing/stats/pick_baseline.hpp"
 #include "balancing/stats/replica_stats.hpp"
-#include "balancing/stats/suspend_time_estimator.hpp"
-#include "base/running_median.hpp"
 
 namespace troupe::balancing {
 
@@ -46,25 +42,21 @@ class method_stats {
   /// Clears the replica's counts of successes and failures, which are obsolete once the replica returns from
   /// an ejection.
   void clear_outcomes(replica_index replica, double now_seconds) { counts_[replica] = {0, 0, now_seconds}; }
-  /// The timing of one response. `service_time` is this request's worker time, and `replica_service_time` is
-  /// the replica's mean over all methods, both in seconds.
+  /// The timing of one response. `service_time` is this request's time in its handler, and
+  /// `replica_service_time` is the replica's mean over all methods, both in seconds.
   struct timing {
     duration round_trip;
     double service_time;
     double replica_service_time;
-    double suspend_time = 0;  // seconds of `round_trip` for which the handler was suspended
-    bool is_error = false;    // true if the response was an application error
+    bool is_error = false;  // true if the response was an application error
   };
   void record_timing(const timing& sample, time_point now, double now_seconds);
-  /// Records that the handler of a successful call on `replica` was suspended in `co_await` for
-  /// `suspend_time` seconds.
-  void record_suspend_time(replica_index replica, double suspend_time, double now_seconds);
   /// Records a success or an application error. Returns true if the replica has returned improbably many
   /// errors in a row and should be ejected.
   bool record_response(replica_index replica, const error_streaks::response& response);
-  /// Returns true if `round_trip` is more than `slow_factor` times the latency expected with `depth` requests
-  /// per worker and the given network latency. Times are in seconds.
-  bool is_slow(double round_trip, double depth, double network_latency) const;
+  /// Returns true if a call that took `seconds`, without its queue time, was more than `slow_factor` times
+  /// slower than this method is at a typical replica.
+  bool is_slow(double seconds) const;
   balancing::outlier_detector& outliers() { return outliers_; }
 
   // --- Pick baseline ---
@@ -75,18 +67,15 @@ class method_stats {
   bool is_refresh_due(double now_seconds, double interval) const {
     return refreshed_at_ < 0 || now_seconds - refreshed_at_ >= interval;
   }
-  /// Recomputes this method's medians and percentiles over all replicas, in O(replicas). `predictability`, in
-  /// [0, 1], is how well a replica's past service time predicts that of its next request. Overwrites
+  /// Recomputes this method's medians and percentiles over all replicas, in O(replicas). Overwrites
   /// `scratch`.
-  void refresh(const fleet_baseline& fleet, double predictability, std::span<const replica_stats> replicas,
-               double now_seconds, std::vector<double>& scratch);
+  void refresh(const fleet_baseline& fleet, std::span<const replica_stats> replicas, double now_seconds,
+               std::vector<double>& scratch);
   /// Prepares for choosing a replica, by updating the fast-changing values that replicas are compared with
-  /// (`baseline_`): the current time, the network latency and the mean load.
+  /// (`baseline_`): the current time and the mean load.
   void prepare_pick(double now_seconds, const fleet_baseline& fleet, std::size_t replica_count) {
     baseline_.now_seconds = now_seconds;
-    baseline_.network_latency = fleet.network_latency();
     baseline_.mean_load = fleet.mean_load(replica_count);
-    baseline_.mean_in_transit = fleet.mean_in_transit(replica_count);
   }
 
   // --- Accessors ---
@@ -94,48 +83,29 @@ class method_stats {
   /// Returns the service-wide medians and means that replicas are compared with, as of the last
   /// `prepare_pick`.
   const pick_baseline& baseline() const { return baseline_; }
-  /// Returns true if `group_weight` and `group_service_time` in `baseline()` are measured values rather than
-  /// defaults.
-  bool is_measured() const { return measured_; }
   const balancing::outlier_detector& outliers() const { return outliers_; }
   const outcome_counts& counts(replica_index replica) const { return counts_[replica]; }
-  /// Returns how many seconds a handler is expected to spend awaiting at the replica. This is the median of
-  /// all replicas, unless the replica's handlers await significantly longer (see suspend_time_estimator.hpp).
-  double suspend_time(replica_index replica) const {
-    return has_suspended_ && suspend_times_[replica].is_outlier(long_suspend_share_)
-               ? expected_suspend_time(suspend_times_[replica], baseline_)
-               : baseline_.median_suspend_time;
-  }
   /// Round-trip time percentiles over about the last 10 s. Each is 0 if unknown.
   duration p50() const { return p50_; }
   duration p95() const { return p95_; }
   duration p99() const { return p99_; }
 
  private:
-  void refresh_suspend_times();
   void refresh_errors(std::vector<double>& scratch);
   void refresh_costs(std::span<const replica_stats> replicas, std::vector<double>& scratch);
 
   const options* settings_;
   balancing::outlier_detector outliers_;
   std::vector<outcome_counts> counts_;  // indexed by replica
-  /// How long handlers spend in `co_await`, indexed by replica.
-  std::vector<suspend_time_estimator> suspend_times_;
-  running_median median_suspend_time_;  // over all replicas that are not outliers, in seconds
-  /// The lowest of the replicas' median times that a handler spends in `co_await`, in seconds.
-  double min_suspend_time_ = 0;
-  /// The fraction of handler suspensions that lasted much longer than `min_suspend_time_`.
-  double long_suspend_share_ = 0;
   error_streaks error_streaks_;
-  double p75_error_share_ = 0;
-  std::uint32_t success_samples_ = 0;  // number of samples averaged in `baseline_.success_latency`
-  bool has_suspended_ = false;         // true once a handler of this method has suspended in an await
+  double success_latency_ = 0;         // the mean round-trip time of a successful call, in seconds
+  std::uint32_t success_samples_ = 0;  // the number of samples in `success_latency_`
+  double typical_latency_ = 0;  // of this method at the median replica, without queue time; 0 if unknown
   latency_histogram round_trip_;
   /// Decaying sums of this method's service times, and of the replicas' mean service times over all methods.
   /// Their ratio shows how expensive this method is compared with an average request.
   double group_service_sum_ = 0, replica_service_sum_ = 0;
   double sums_updated_at_ = 0;
-  bool measured_ = false;
   pick_baseline baseline_;
   double refreshed_at_ = -1;
   duration p50_{0}, p95_{0}, p99_{0};

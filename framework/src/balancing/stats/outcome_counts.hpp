@@ -7,6 +7,7 @@
 // configuration, and also looks fast. Its excess errors therefore count as failures.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include <troupe/balancing/options.hpp>
@@ -33,6 +34,12 @@ struct outcome_counts {
   double success_rate(const pick_baseline& baseline, const options& settings) const;
   /// Returns the share of the replica's responses that are application errors, in [0, 1].
   double error_share() const { return errors > 0 ? errors / total : 0; }
+  /// Returns by how much `error_share` exceeds the lowest of any replica. Errors usually return quickly,
+  /// which makes a broken replica look idle and fast. The score therefore assumes at least this share of a
+  /// success's latency, and of the highest load.
+  double extra_error_share(const pick_baseline& baseline) const {
+    return std::max(error_share() - baseline.min_error_share, 0.);
+  }
   /// Returns the replica's rate of application errors minus the normal rate (the lower quartile of all
   /// replicas) and minus two standard errors. The result is clamped to [0, 1].
   double excess_errors(const pick_baseline& baseline, const options& settings) const;

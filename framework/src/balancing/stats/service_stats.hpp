@@ -2,19 +2,19 @@
 // of call attempts and from load probes, and are independent of the load-balancing policy.
 //
 // The statistics are kept per replica (replica_stats.hpp), per method (method_stats.hpp), and over all
-// replicas (fleet_baseline.hpp and `latency_predictability`). cost_model.hpp turns them into estimates.
+// replicas (fleet_baseline.hpp). cost_model.hpp turns them into estimates.
 //
 // An event updates one replica's record. Medians over all replicas are recomputed when a replica is next
 // picked, if they are at least 10 ms old.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <span>
 #include <vector>
 
 #include <troupe/balancing/options.hpp>
+#include <troupe/balancing/pick_args.hpp>
 #include <troupe/balancing/replica.hpp>
 
 #include "balancing/attempt_result.hpp"
@@ -24,39 +24,6 @@
 #include "balancing/stats/replica_stats.hpp"
 
 namespace troupe::balancing {
-
-/// Measures how well a replica's recorded service time predicts that of its next request, as a regression
-/// slope. Near 0, the differences between replicas are noise or change faster than load reports arrive, and
-/// the score ignores them.
-class latency_predictability {
- public:
-  /// Adds one pair of service times: the one predicted from the replica's history, and the one that its next
-  /// request actually took. Both are multiples of the median of all replicas. `predicted` must not already be
-  /// scaled by `value()`.
-  void record(double predicted, double observed) {
-    constexpr double decay = 1 - 1 / window_reports;
-    const double predicted_diff = std::min(predicted - 1, max_difference);
-    const double observed_diff = std::min(observed - 1, max_difference);
-    product_sum_ = product_sum_ * decay + predicted_diff * observed_diff;
-    square_sum_ = square_sum_ * decay + predicted_diff * predicted_diff;
-  }
-
-  /// Returns how well the predicted service times match the observed ones, as a regression slope clamped to
-  /// [0, 1]. The initial value is 1, which means that the predictions are fully trusted.
-  double value() const { return std::clamp((product_sum_ + prior) / (square_sum_ + prior), 0., 1.); }
-
- private:
-  static constexpr double window_reports = 500;
-  /// Added to `product_sum_` and `square_sum_`, so that their ratio, `value()`, starts at 1.
-  static constexpr double prior = 1;
-  static constexpr double max_difference = 4;
-
-  /// A decaying sum for the regression in `value`. Each term is (predicted - 1) * (observed - 1), where both
-  /// service times are multiples of the median of all replicas.
-  double product_sum_ = 0;
-  /// Decaying sum of the squared differences between predicted and median service time.
-  double square_sum_ = 0;
-};
 
 class service_stats {
  public:
@@ -71,17 +38,18 @@ class service_stats {
   /// Adds a replica without history. REQUIRES: `replica` is an unused index or equals `size()`.
   void add(replica_index replica);
   void remove(replica_index replica);
+  void set_distance(replica_index replica, distance value) { replicas_[replica].distance = value; }
 
   // --- Events. REQUIRES: the replica is present, and `group` is less than `max_groups`. ---
 
-  void on_attempt_start(replica_index replica, std::uint32_t group, time_point now);
+  void on_attempt_start(const picked_replica& picked, time_point now);
   void on_attempt_end(replica_index replica, const attempt_result& attempt, time_point now);
   /// Records a broken connection as one failure, regardless of how many attempts were lost with it.
   void on_connection_lost(replica_index replica, time_point now);
   /// Clears the replica's outcome counts when an unresponsive connection recovers, so that the calls that
   /// timed out meanwhile no longer count against the replica.
   void clear_outcomes(replica_index replica);
-  void on_probe_response(replica_index replica, const rpc::load_report& load, time_point now);
+  void on_load_report(replica_index replica, const rpc::load_report& load, time_point now);
 
   // --- Picking ---
 
@@ -118,20 +86,11 @@ class service_stats {
   double seconds_at(time_point now) const { return to_seconds(now - created_at_); }
 
  private:
-  using report_source = replica_stats::report_source;
-
+  void invalidate_medians();
   method_stats& get_or_create_group(std::uint32_t group);
   void on_response(replica_index i, method_stats& method, const attempt_result& attempt, time_point now);
-  void apply_load_report(replica_stats& stats, const rpc::load_report& load, report_source source,
-                         double now_seconds);
-  void update_predictability(const replica_stats& stats, const method_stats& method,
-                             const rpc::time_spent& spent, double now_seconds);
   void record_latency(replica_index i, method_stats& method, const attempt_result& attempt, time_point now);
-  double split_round_trip(replica_stats& stats, const attempt_result& attempt, double round_trip,
-                          double now_seconds);
-  void record_latency_lower_bound(replica_stats& stats, const method_stats& method,
-                                  const attempt_result& attempt, double now_seconds);
-  void add_service_time_sample(replica_stats& stats, double sample, double now_seconds);
+  void record_silence(replica_stats& stats, const attempt_result& attempt, time_point now) const;
 
   const options* settings_;
   std::uint64_t salt_;
@@ -142,8 +101,6 @@ class service_stats {
   std::vector<std::optional<method_stats>> methods_;  // indexed by `replica_set::group_of(method)`
   std::vector<std::uint32_t> used_groups_;
   fleet_baseline fleet_;
-  latency_predictability predictability_;
-  bool has_reports_ = false;  // true once any replica has sent a load report
   std::vector<double> scratch_;
 };
 

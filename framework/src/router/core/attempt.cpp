@@ -29,6 +29,7 @@ std::optional<balancing::picked_replica> pick_replica(const call_state& call,
   args.tried = {tried.data(), count};
   if (!call.is_pinned()) args.subset = service.availability.replicas_with(call.method_key());
   args.reuse_tried = reuse;
+  args.is_long_poll = call.spec.traits.is_long_poll;
   if (!service.split.is_active() || call.is_pinned())
     return service.replicas.pick(*service.policy, args, random, now);
   args.version_group = version_group_of(call, service.split);
@@ -60,7 +61,7 @@ void end_attempt(call_state& call, std::size_t attempt, balancing::outcome outco
   balancing::attempt_result report;
   report.group = call.group();
   report.started = call.records[attempt].started;
-  report.depth = picked.depth;
+  report.is_long_poll = picked.is_long_poll;
   report.outcome = outcome;
   report.load = load;
   report.key = call.spec.affinity;

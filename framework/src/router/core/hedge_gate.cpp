@@ -11,7 +11,7 @@ constexpr duration min_hot_queue_delay = 1ms;
 
 void hedge_gate::record_load(std::uint32_t replica, const rpc::load_report& load, time_point now) {
   const bool is_hot = load.has(rpc::load_flag::overloaded) ||
-                      load.queue_delay > std::max(load.service_time, min_hot_queue_delay);
+                      load.recent.queue_delay > std::max(load.recent.service_time, min_hot_queue_delay);
   if (!is_hot && replica >= hot_until_.size()) return;
   if (replica >= hot_until_.size()) hot_until_.resize(replica + 1);
   hot_until_[replica] = is_hot ? now + hot_duration : time_point{};

@@ -45,6 +45,7 @@ class authorizer {
     // `authorization_policy::policy_for`.
     std::string_view annotations;
     rpc::criticality criticality = rpc::criticality::normal;
+    bool is_long_poll = false;
   };
   struct method {
     std::uint64_t interface_id = 0;
@@ -52,6 +53,7 @@ class authorizer {
     std::string full_name;  // For example "shop.Payment.charge".
     method_policy policy;
     rpc::criticality criticality = rpc::criticality::normal;
+    bool is_long_poll = false;
   };
 
   /// Creates an authorizer with no methods, so that every request is rejected.

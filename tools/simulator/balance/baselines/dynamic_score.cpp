@@ -74,6 +74,7 @@ class troupe_policy_adapter final : public policy {
     balancing::pick_args args;
     args.group = balancing::replica_set::group_of(request.method);
     args.key = request.key;
+    args.is_long_poll = request.is_long_poll;
     if (request.candidates.size() < replica_count_) {
       subset_.clear();
       for (const server_index server : request.candidates)
@@ -103,7 +104,7 @@ class troupe_policy_adapter final : public policy {
     balancing::attempt_result completion;
     completion.group = found->pick.group;
     completion.started = found->sent_at;
-    completion.depth = found->pick.depth;
+    completion.is_long_poll = found->pick.is_long_poll;
     completion.outcome = to_balancing_outcome(result.status);
     completion.load = result.load;
     const std::uint32_t generation = found->pick.generation;

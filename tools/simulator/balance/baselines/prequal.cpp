@@ -19,11 +19,19 @@ constexpr duration max_ejection_time = 30s;     // `max_ejection` in the Rust cr
 constexpr double max_ejected_fraction = .5;     // the default in the prequal-core Rust crate
 constexpr duration yarp_poll_interval = 500ms;
 
+/// Returns the time that a request would take if it had a worker to itself, in seconds.
+double unloaded_latency(const rpc::load_report& load) {
+  const auto& recent = load.recent;
+  const double slowdown = std::max(1., recent.concurrency / std::max(1., static_cast<double>(load.workers)));
+  return std::min(to_seconds(recent.service_time),
+                  to_seconds(recent.queue_delay + recent.service_time) / slowdown);
+}
+
 double estimate_latency(const rpc::load_report& load, double workers, prequal_options::estimate method) {
-  const double service = to_seconds(load.service_time);
-  if (method == prequal_options::estimate::measured) return service + to_seconds(load.queue_delay);
+  if (method == prequal_options::estimate::measured)
+    return to_seconds(load.recent.service_time + load.recent.queue_delay);
   const double concurrency = load.workers > 0 ? load.workers : std::max(1., workers);
-  return service * std::max(1., (load.in_flight + 1) / concurrency);
+  return unloaded_latency(load) * std::max(1., (load.in_flight + 1) / concurrency);
 }
 
 /// Outlier detection that temporarily ejects a server after consecutive failures (health.rs in prequal-core).
@@ -205,7 +213,7 @@ server_index prequal::pick_fallback(std::span<const server_index> candidates, ti
 void prequal::add_to_pool(server_index server, const rpc::load_report& load, time_point now) {
   // The linear ranking rule scales requests in flight by "the median latency of a request" (alpha in the
   // paper). Approximate it by a moving average over roughly the last 100 reported service times.
-  const double service = to_seconds(load.service_time);
+  const double service = unloaded_latency(load);
   mean_service_time_ =
       mean_service_time_ == 0 ? service : mean_service_time_ + .01 * (service - mean_service_time_);
   history_.add(load.in_flight);

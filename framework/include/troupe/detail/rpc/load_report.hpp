@@ -27,23 +27,28 @@ constexpr load_flag operator|(load_flag left, load_flag right) {
 struct time_spent {
   duration queued{0};     // waiting for the handler to start
   duration executing{0};  // running on a worker
-  duration suspended{0};  // awaiting a timer or another service, without holding a worker
+  duration suspended{0};  // awaiting something, such as a database or another service
 
-  constexpr duration total() const { return queued + executing + suspended; }
+  constexpr duration in_handler() const { return executing + suspended; }
+  constexpr duration total() const { return queued + in_handler(); }
 };
 
-/// The load of one service on one replica when the response was written. Zero means unknown, except for
-/// `in_flight` and `suspended`.
+/// Averages over a service's recent requests. All zero if it has not completed any.
+struct recent_requests {
+  duration queue_delay{0};   // `time_spent::queued`
+  duration service_time{0};  // `time_spent::in_handler`
+  float concurrency = 0;     // the requests in flight when a request arrived, including itself
+  duration age{0};           // the time since the last of these requests ended
+};
+
+/// The load of one service on one replica when the response was written. It leaves out open streams, and
+/// calls of methods that are declared as long polls.
 struct load_report {
   std::uint32_t in_flight = 0;  // admitted, unfinished requests from all callers, including this request
-  std::uint32_t suspended = 0;  // requests whose handlers await a timer or another service
-  std::uint32_t caller_in_flight = 0;  // requests in flight from the caller that receives this report
-  std::uint32_t workers = 0;           // number of requests that can execute in parallel
-  std::uint32_t limit = 0;             // concurrency limit, above which requests are rejected
-  duration queue_delay{0};             // moving average of the wait before a handler starts
-  duration service_time{0};            // mean time that a request runs on a worker
-  duration service_time_age{0};        // time since `service_time` was last updated
-  duration age{0};                     // age of this report when it was sent; always 0 from a Troupe server
+  std::uint32_t caller_in_flight = 0;  // those of `in_flight` from the caller that receives this report
+  std::uint32_t workers = 0;           // number of handlers that can execute in parallel; 0 if unknown
+  recent_requests recent{};
+  duration age{0};  // age of this report when it was sent; always 0 from a Troupe server
   load_flag flags = load_flag::none;
   time_spent spent;  // timing of the request being responded to; zero if not executed or not reported
 

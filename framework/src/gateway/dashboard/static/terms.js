@@ -8,10 +8,10 @@ const explanations = {
     "The expected time until a call succeeds, including the time lost to failures. The value is x / (1 + x), where x " +
     "is that time relative to the median of all replicas, so a typical replica has 0.50. Damping keeps tiny " +
     "differences from mattering: before the two times are divided, the network latency that all replicas share is " +
-    "subtracted from both, and a constant is added to both (1 to 4 ms by default).",
+    "subtracted from both, and a constant is added to both (4 ms).",
   load:
-    "The utilization u that the replica would have with one more request. The value is u / (1 + u). An idle replica " +
-    "that serves one request at a time has u = 1, and therefore 0.50.",
+    "The requests in flight at the replica, compared with the median of the replicas at the same distance. The value is " +
+    "0.50 at the median, 0.75 with two requests more, and 0.25 with two fewer.",
   zone:
     "The distance from the caller: 0 on the same node, 0.25 in the same zone, 0.6 in the same region, and otherwise 1. " +
     "In a cluster without zones, all other nodes have 0.25, so the term only favors the caller's own node.",
@@ -64,9 +64,7 @@ export function describeInput(name, {inputs, inFlight, terms, isZoneShared}) {
       return describeCost(inputs);
     case "load":
       return (
-        `Requests queued or running: about ${formatRequests(inputs.load)}. ` +
-        `Capacity: ${formatRequests(inputs.capacity)}. ` +
-        `With one more request, u = ${((inputs.load + 1) / inputs.capacity).toFixed(2)}. ` +
+        `Requests in flight: about ${formatRequests(inputs.load)}; the median is ${formatRequests(inputs.medianLoad)}. ` +
         `In flight from this caller: ${inFlight}.`
       );
     case "zone":

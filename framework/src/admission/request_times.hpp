@@ -1,0 +1,36 @@
+// Moving averages over a service's last 20 or more requests: how long they
+// took, and how many requests were in flight when they arrived. Load reports carry these averages to the
+// callers.
+//
+// By Little's law, the latency divided by the number in flight is the time between two responses of a busy
+// replica. That holds wherever the requests wait: for a thread, for a lock, or inside a database.
+#pragma once
+
+#include <cstdint>
+
+#include <troupe/base/time.hpp>
+#include <troupe/detail/rpc/load_report.hpp>
+
+namespace troupe::admission {
+
+class request_times {
+ public:
+  /// Adds a request that ended at `now`. `concurrency` is the number of requests that were in flight when it
+  /// arrived, including itself. A request that `failed` counts only if it was slower than the average, so
+  /// that quick errors do not make a broken replica look fast.
+  void record(const rpc::time_spent& spent, std::uint32_t concurrency, bool failed, time_point now);
+
+  /// Returns the averages, which are all zero before the first request.
+  rpc::recent_requests averages(time_point now) const;
+
+ private:
+  std::uint32_t samples_ = 0;  // the number of requests so far, up to `rpc::latency_window`
+  double weight_ = 0;          // the decaying number of requests in the averages
+  double queue_seconds_ = 0;
+  double service_seconds_ = 0;
+  double concurrency_ = 0;
+  time_point latest_arrival_{};  // of any request in the averages
+  time_point updated_at_{};
+};
+
+}  // namespace troupe::admission
