@@ -296,17 +296,11 @@ struct Member {
   roundTripMicros @9 :UInt64;
   zone @10 :Text;
   services @11 :List(Text);
-  workerLag @12 :UInt8;
-  # The scheduling delay that the member reports for its workers, from 0 (negligible) to 3 (no progress).
-  degraded @13 :Bool;
-  # True if enough independent members report packet loss to or from this member.
-  lossReporters @14 :List(Text);
-  # The names of the members that report packet loss, even if they are too few to set `degraded`.
-  stuckServices @15 :List(Text);
+  stuckServices @12 :List(Text);
   # The services that have work but make no progress, as reported by the member itself.
-  version @16 :Text;
+  version @13 :Text;
   # The version label of the application, or empty if it has none.
-  unreadyServices @17 :List(UnreadyService);
+  unreadyServices @14 :List(UnreadyService);
   # The services that accept no requests on this member.
 
   struct UnreadyService {
@@ -345,9 +339,7 @@ struct MemberEvent {
   mode @9 :Text;
   reporter @10 :Text;
   # For "suspected" and "died", the name of the node that reported the event.
-  workerLag @11 :UInt8;
-  degraded @12 :Bool;
-  services @13 :UInt32;
+  services @11 :UInt32;
   # The number of services that the member hosts.
 }
 

@@ -109,7 +109,7 @@ struct Update {
   epoch @1 :UInt64;
   incarnation @2 :UInt64;
   # At most 2^31. Only the member itself increments it, either to refute being suspected or declared dead, or because
-  # its `mode`, `workerLag` or `lossyPeers` has changed.
+  # its `mode` has changed.
 
   state @3 :State;
   mode @4 :Mode;
@@ -128,16 +128,9 @@ struct Update {
 
   registration @11 :Registration;
 
-  workerLag @12 :UInt8;
-  # The scheduling delay of the member's workers, from 0 (negligible) to 3 (no progress).
-
-  reporterHealth @13 :UInt8;
+  reporterHealth @12 :UInt8;
   # If `state` is `suspect` or `dead`, the reporter's local health score at the time of the report. 0 is healthy.
   # Receivers give less weight to reports with a higher score.
-
-  lossyPeers @14 :List(UInt64);
-  # Up to 8 nodes, in ascending order, for which the member observes packet loss. A node that several members list is
-  # marked as degraded. It remains in the cluster but receives less traffic.
 }
 
 struct Registration {

@@ -94,10 +94,9 @@ TEST_CASE("unresponsive replicas are listed only as a fallback and draining ones
   CHECK(fixture.rebuild_and_list() == indices{0});
 }
 
-TEST_CASE("a replica stays in the eligible list if it is only suspected, degraded or without load probes") {
+TEST_CASE("a replica stays in the eligible list if it is only suspected or without load probes") {
   score_cache_fixture fixture(3);
   fixture.set_flag(0, health_flag::suspected);
-  fixture.set_flag(1, health_flag::degraded);
   fixture.set_flag(2, health_flag::no_load_probes);
   CHECK(fixture.rebuild_and_list() == indices{0, 1, 2});
 }

@@ -260,8 +260,7 @@ TEST_CASE("stopping a node fails the calls that outlast the drain timeout") {
   CHECK(unroutable.get().status != code::ok);
 }
 
-TEST_CASE(
-    "other members see worker lag while all workers of a node are blocked, and see it clear afterwards") {
+TEST_CASE("a node stays an alive member while all of its workers are blocked") {
   auto bench_state = std::make_shared<lab::bench_state>();
   auto options = lab::options_of("stuck");
   options.pool_threads = 2;
@@ -270,26 +269,22 @@ TEST_CASE(
     lab::host_bench(stuck, bench_state, {.runs_on = placement::pool, .name = name});
   node other(lab::options_of("other", {lab::address_of(stuck)}));
   REQUIRE(eventually([&] { return lab::known_replica_count(other, "one") == 1; }));
-  const auto observed_lag = [&] {
+  const auto is_alive = [&] {
     for (const auto& member : other.members())
-      if (member.name == "stuck" && member.state == membership::state::alive) return int{member.worker_lag};
-    return -1;
+      if (member.name == "stuck") return member.state == membership::state::alive;
+    return false;
   };
-  CHECK(observed_lag() == 0);
+  CHECK(is_alive());
   const auto block = [&](const char* service) {
     other.client<lab::Bench>(service).block(lab::bench::until_released).timeout(1min).then([](auto) {});
   };
-  // One blocked worker causes no lag, because the second worker is still free.
   block("one");
   REQUIRE(eventually([&] { return bench_state->running == 1; }));
-  std::this_thread::sleep_for(1s);
-  CHECK(observed_lag() == 0);
   block("two");
   REQUIRE(eventually([&] { return bench_state->running == 2; }));
-  CHECK(eventually([&] { return observed_lag() >= 1; }, 10s));
-  CHECK(eventually([&] { return observed_lag() >= 2; }, 10s));
+  std::this_thread::sleep_for(2s);  // long enough for a node that ignores pings to be suspected
+  CHECK(eventually(is_alive));
   bench_state->release = true;
-  CHECK(eventually([&] { return observed_lag() == 0; }, 20s));
 }
 
 TEST_CASE("the admin service reports the state of its node") {

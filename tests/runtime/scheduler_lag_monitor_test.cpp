@@ -1,4 +1,4 @@
-// Tests the scheduler lag monitor, which measures how long a job waits for a worker thread.
+// Tests the scheduler lag monitor, which measures how long a job waits for an executor.
 #include "runtime/scheduler_lag_monitor.hpp"
 
 #include <algorithm>
@@ -46,46 +46,6 @@ class busy_actor final : public pinned_actor {
 
 }  // namespace
 
-TEST_CASE("the monitor reports lag only while all pool workers are busy") {
-  actor_runtime engine({.pool_threads = 2});
-  auto& monitor = engine.lag_monitor();
-  std::promise<void> release_first, release_second;
-  const auto is_lagging = [&] { return monitor.sample(runtime::now()) > 100ms; };
-  occupy_worker(release_first.get_future().share(), engine.pool());
-  for (int i = 0; i < 30; ++i) {
-    (void)is_lagging();
-    std::this_thread::sleep_for(5ms);
-  }
-  CHECK(eventually([&] { return !is_lagging(); }));
-  occupy_worker(release_second.get_future().share(), engine.pool());
-  CHECK(eventually(is_lagging));
-  release_first.set_value();
-  CHECK(eventually([&] { return !is_lagging(); }));
-  release_second.set_value();
-}
-
-TEST_CASE("the monitor reports lag only while all dedicated threads are busy") {
-  actor_runtime engine;
-  auto& monitor = engine.lag_monitor();
-  std::promise<void> release_first, release_second;
-  const auto is_lagging = [&] { return monitor.sample(runtime::now()) > 100ms; };
-  auto first = std::make_unique<dedicated_thread>(monitor);
-  auto second = std::make_unique<dedicated_thread>(monitor);
-  occupy_worker(release_first.get_future().share(), *first);
-  for (int i = 0; i < 30; ++i) {
-    (void)is_lagging();
-    std::this_thread::sleep_for(5ms);
-  }
-  CHECK(eventually([&] { return !is_lagging(); }));
-  occupy_worker(release_second.get_future().share(), *second);
-  CHECK(eventually(is_lagging));
-  release_second.set_value();
-  second.reset();
-  CHECK(eventually(is_lagging));  // only the blocked thread remains
-  release_first.set_value();
-  CHECK(eventually([&] { return !is_lagging(); }));
-}
-
 TEST_CASE("the monitor reports lag while any further event loop is busy") {
   actor_runtime engine({.event_loops = 3});
   std::promise<void> release;
@@ -98,8 +58,10 @@ TEST_CASE("the monitor reports lag while any further event loop is busy") {
 
 TEST_CASE("an actor that is always busy yields its thread after a few turns") {
   actor_runtime engine;
-  auto& monitor = engine.lag_monitor();
-  dedicated_thread thread(monitor);
+  dedicated_thread thread;
+  scheduler_lag_monitor monitor;
+  monitor.add(thread);
+  monitor.add(engine.pool());
   const auto thread_actor = engine.spawn<busy_actor>(thread);
   const auto pool_actor = engine.spawn<busy_actor>(engine.pool());
   duration max_lag{0};

@@ -139,11 +139,6 @@ void write_member(admin::Member::Builder builder, const membership::member& memb
     unready_list[i].setName(unready[i]->name);
     unready_list[i].setState(std::string(to_string(unready[i]->readiness)));
   }
-  builder.setWorkerLag(member.worker_lag);
-  builder.setDegraded(member.degraded);
-  auto reporters = builder.initLossReporters(static_cast<capnp::uint>(member.loss_reporters.size()));
-  for (capnp::uint i = 0; i < reporters.size(); ++i)
-    reporters.set(i, name_of(member.loss_reporters[i], members));
 }
 
 void write_log_line(admin::LogLine::Builder builder, const call_log_line& line) {
@@ -166,8 +161,6 @@ void write_event(admin::MemberEvent::Builder builder, const membership::past_eve
   builder.setState(std::string(to_string(subject.state)));
   builder.setMode(std::string(to_string(subject.mode)));
   builder.setReporter(event.reporter_name);
-  builder.setWorkerLag(subject.worker_lag);
-  builder.setDegraded(subject.degraded);
   builder.setServices(static_cast<std::uint32_t>(event.service_count));
 }
 

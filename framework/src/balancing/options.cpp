@@ -24,8 +24,7 @@ constexpr std::array weight_option_table = {
         "Score bonus for the replica that the call's affinity key hashes to. At 0.5 or more, latency and "
         "errors alone never divert such calls to another replica."),
     option_of<&weights::suspected>("suspected", at_least(0),
-                                   "Score penalty for a replica whose node is suspected of having failed. A "
-                                   "node with packet loss or lagging workers gets half of this penalty."),
+                                   "Score penalty for a replica whose node is suspected of having failed."),
 };
 static_assert(covers_all_members<weights>(weight_option_table));
 

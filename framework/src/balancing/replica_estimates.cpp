@@ -88,8 +88,7 @@ score_inputs replica_estimates::inputs(replica_index i) const {
           .load = requests,
           .median_load = baseline().median_load[static_cast<std::size_t>(table_->distance_to(i))],
           .distance = table_->distance_to(i),
-          .suspected = table_->has_flag(i, health_flag::suspected),
-          .degraded = table_->has_flag(i, health_flag::degraded)};
+          .suspected = table_->has_flag(i, health_flag::suspected)};
 }
 
 float replica_estimates::computed_score(replica_index i) const {

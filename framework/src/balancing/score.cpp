@@ -68,7 +68,7 @@ term_values terms_of(const score_inputs& inputs) {
   terms[index_of(score_term::cost)] = x / (1 + x);
   terms[index_of(score_term::load)] = (1 + excess / (2 + std::abs(excess))) / 2;
   terms[index_of(score_term::zone)] = zone_value(inputs.distance);
-  terms[index_of(score_term::suspected)] = inputs.suspected ? 1 : inputs.degraded ? .5 : 0;
+  terms[index_of(score_term::suspected)] = inputs.suspected ? 1 : 0;
   return terms;
 }
 

@@ -396,7 +396,7 @@ void gossip_actor::on_timer() {
   const auto now = runtime::now();
   if (options_.role == role::member) swim_.tick(now, actions_);
   streams_.tick(now);
-  if (deadlines_.is_due(deadline::check_lag, now)) check_worker_lag(now);
+  if (deadlines_.is_due(deadline::check_lag, now)) check_loop_lag(now);
   keyring_.expire_keys();
   if (next_resolve(seeds_, options_) <= now) seeds_.resolve();
   if (deadlines_.is_due(deadline::join_cluster, now) && join_handshake_.is_fetching()) join_cluster();
@@ -404,19 +404,12 @@ void gossip_actor::on_timer() {
   flush_actions(now);
 }
 
-/// Measures how long tasks wait for the event loop and the workers, and gossips any change in that lag. The
-/// loop's lag is the smaller of this check's last two delays, so that a single process pause is ignored.
-void gossip_actor::check_worker_lag(time_point now) {
+/// Records the longest delay of any event loop, for `inspect_loop_lag`. The delay of this actor's own loop is
+/// the time by which this check is late.
+void gossip_actor::check_loop_lag(time_point now) {
   const auto delay = now - deadlines_.at(deadline::check_lag);
-  const auto loop_lag = std::min(delay, std::exchange(last_loop_delay_, delay));
   deadlines_.set(deadline::check_lag, now + lag_check_interval);
-  recent_loop_lags_.add() = std::max(delay, shared_.engine.lag_monitor().event_loop_lag(now));
-  const auto previous_level = lag_.current_level();
-  const auto level = lag_.record(std::max(loop_lag, shared_.engine.lag_monitor().sample(now)), now);
-  if (level == previous_level) return;
-  shared_.log->warn("worker threads are {}",
-                    level == 0 ? "no longer lagging" : "lagging: tasks are waiting to run");
-  swim_.set_worker_lag(level, now, actions_);
+  recent_loop_lags_.add() = std::max(delay, shared_.engine.lag_monitor().sample(now));
 }
 
 void gossip_actor::arm_timer() {

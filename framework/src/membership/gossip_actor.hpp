@@ -23,7 +23,6 @@
 #include "membership/seed_list.hpp"
 #include "membership/swim/event_history.hpp"
 #include "membership/swim/swim.hpp"
-#include "membership/swim/worker_lag.hpp"
 #include "membership/sync_streams.hpp"
 #include "net/datagram_socket.hpp"
 #include "net/timer.hpp"
@@ -135,7 +134,7 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::d
   /// Applies `collaborators::filter_services` to each of `members`.
   std::vector<membership::member> apply_filter(std::vector<membership::member> members) const;
   bool has_joined() const;
-  void check_worker_lag(time_point now);
+  void check_loop_lag(time_point now);
   void on_timer();
   void arm_timer();
 
@@ -159,9 +158,7 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::d
     std::size_t failures = 0;  // Member list requests sent since the last response from any member.
   } polls_;
   membership::event_history history_;
-  membership::worker_lag lag_;
   std::function<void()> on_left_;
-  duration last_loop_delay_{0};
   ring_buffer<duration> recent_loop_lags_{10};  // one for each check
   bool ready_log_pending_ = false;              // The node is ready, but has not logged that yet.
   /// If true, this node exchanges state with the seed nodes once their addresses are resolved, even if it has

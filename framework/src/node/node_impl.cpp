@@ -60,7 +60,6 @@ router::node_change node_change_of(const membership::member& member) {
                 : member.mode == membership::mode::draining ? router::node_status::draining
                                                             : router::node_status::serving;
   view.suspected = member.state == membership::state::suspect;
-  view.degraded = member.degraded || member.worker_lag > 0;
   view.version = member.registration.version_label;
   for (const auto& service : member.registration.services) {
     view.services.push_back(

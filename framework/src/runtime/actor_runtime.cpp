@@ -40,10 +40,8 @@ actor_runtime::actor_runtime(runtime_options options)
   const auto done = std::make_shared<std::promise<void>>();
   work_done_ = done->get_future();
   weak_work_token_ = work_token_ = std::shared_ptr<void>(this, [done](void*) { done->set_value(); });
-  if (has_threads()) lag_monitor_.add(system_, scheduler_lag_monitor::role::shared);
   // The gossip actor measures the lag of the first loop with its own timer.
-  for (std::size_t i = 1; i < loops_.size(); ++i)
-    lag_monitor_.add(*loops_[i], scheduler_lag_monitor::role::event_loop);
+  for (std::size_t i = 1; i < loops_.size(); ++i) lag_monitor_.add(*loops_[i]);
 }
 
 actor_runtime::~actor_runtime() { stop(); }

@@ -6,13 +6,9 @@
 
 namespace troupe::runtime {
 
-dedicated_thread::dedicated_thread(scheduler_lag_monitor& lag_monitor)
-    : lag_monitor_(lag_monitor), thread_(os::start_thread("service thread", [this] { run(); })) {
-  lag_monitor_.add(*this, scheduler_lag_monitor::role::dedicated);
-}
+dedicated_thread::dedicated_thread() : thread_(os::start_thread("service thread", [this] { run(); })) {}
 
 dedicated_thread::~dedicated_thread() {
-  lag_monitor_.remove(*this);
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;

@@ -10,14 +10,13 @@
 #include <thread>
 
 #include "os/executor.hpp"
-#include "runtime/scheduler_lag_monitor.hpp"
 
 namespace troupe::runtime {
 
 class dedicated_thread final : public os::executor {
  public:
   /// Throws `os::thread_error` if the thread cannot be created.
-  explicit dedicated_thread(scheduler_lag_monitor& lag_monitor);
+  dedicated_thread();
   /// Runs the queued jobs, and joins the thread. Its actors must have exited already.
   ~dedicated_thread();
 
@@ -26,7 +25,6 @@ class dedicated_thread final : public os::executor {
  private:
   void run();
 
-  scheduler_lag_monitor& lag_monitor_;
   std::mutex mutex_;
   std::condition_variable work_available_;
   std::deque<std::function<void()>> queue_;

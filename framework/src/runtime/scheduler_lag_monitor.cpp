@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <optional>
 
 #include "runtime/clock.hpp"
 
@@ -31,37 +30,19 @@ class scheduler_lag_monitor::probe {
   std::atomic<duration> last_lag_{duration::zero()};
 };
 
-void scheduler_lag_monitor::add(os::executor& executor, role kind) {
+void scheduler_lag_monitor::add(os::executor& executor) {
   const std::lock_guard lock(mutex_);
-  entries_.push_back({&executor, kind, std::make_shared<probe>()});
-}
-
-void scheduler_lag_monitor::remove(const os::executor& executor) {
-  const std::lock_guard lock(mutex_);
-  std::erase_if(entries_, [&](const entry& candidate) { return candidate.executor == &executor; });
+  entries_.push_back({&executor, std::make_shared<probe>()});
 }
 
 duration scheduler_lag_monitor::sample(time_point now) {
-  duration shared_lag{0};
-  std::optional<duration> dedicated_lag;
+  duration longest{0};
   const std::lock_guard lock(mutex_);
   for (const auto& monitored : entries_) {
-    const auto lag = monitored.lag_probe->lag(now);
-    if (monitored.kind != role::dedicated)
-      shared_lag = std::max(shared_lag, lag);
-    else
-      dedicated_lag = std::min(dedicated_lag.value_or(lag), lag);
+    longest = std::max(longest, monitored.lag_probe->lag(now));
     if (monitored.lag_probe->try_start(now))
       monitored.executor->post([job = monitored.lag_probe] { job->run(); });
   }
-  return std::max(shared_lag, dedicated_lag.value_or(duration::zero()));
-}
-
-duration scheduler_lag_monitor::event_loop_lag(time_point now) {
-  duration longest{0};
-  const std::lock_guard lock(mutex_);
-  for (const auto& monitored : entries_)
-    if (monitored.kind == role::event_loop) longest = std::max(longest, monitored.lag_probe->lag(now));
   return longest;
 }
 

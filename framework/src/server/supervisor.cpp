@@ -55,8 +55,7 @@ void supervisor::launch(hosted_service& service, service_instance& instance) {
   os::executor* executor = loop != nullptr ? loop : &shared_.engine.pool();
   if (loop == nullptr && service.spec.config.runs_on == placement::thread) {
     try {
-      if (!instance.thread)
-        instance.thread = std::make_unique<runtime::dedicated_thread>(shared_.engine.lag_monitor());
+      if (!instance.thread) instance.thread = std::make_unique<runtime::dedicated_thread>();
     } catch (const os::thread_error& failure) {
       return handle_failure(service, instance, failure.what());
     }

@@ -119,7 +119,7 @@ TEST_CASE("a change to a member is not listed if it would repeat that member's p
     timeline.add_membership_event(change, false);
   }
   CHECK(timeline.membership_events().size() == 2);
-  change.subject.degraded = true;
+  change.subject.mode = membership::mode::draining;
   timeline.add_membership_event(change, false);
   CHECK(timeline.membership_events().size() == 3);
 }

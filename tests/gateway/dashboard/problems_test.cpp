@@ -370,10 +370,6 @@ TEST_CASE_FIXTURE(cart_cluster, "each condition that a node reports about itself
     service.readiness = ready_state::not_ready;
     expected = "shop.Cart on cart-1 is not ready";
   }
-  SUBCASE("lagging threads") {
-    node.member.worker_lag = 2;
-    expected = "cart-1 is degraded";
-  }
   SUBCASE("expiring certificate") {
     node.status.certificates = {{"certificate", 100, false}, {"gateway.certificate", 3 * 86'400, true}};
     expected = "A certificate of cart-1 expires in 3 days";

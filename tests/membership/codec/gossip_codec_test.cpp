@@ -39,14 +39,10 @@ update random_update(random_source& random) {
   generated.incarnation = random() >> 20;
   generated.state = static_cast<state>(random.below(4));
   generated.mode = static_cast<mode>(random.below(3));
-  generated.worker_lag = static_cast<std::uint8_t>(random.below(max_worker_lag + 1));
   generated.reporter_health = static_cast<std::uint8_t>(random());
   generated.reporter = {random()};
-  std::vector<node_id> lossy_peers(random.below(max_lossy_peers + 1));
-  for (std::size_t i = 0; i < lossy_peers.size(); ++i)
-    lossy_peers[i] = {(random() >> 8) + (std::uint64_t{i} << 60)};
-  generated.attributes = make_attributes(random_length_string(random, 1, max_node_name_bytes),
-                                         random_address(random), std::move(lossy_peers));
+  generated.attributes =
+      make_attributes(random_length_string(random, 1, max_node_name_bytes), random_address(random));
   generated.registration_version = random();
   if (random.below(2) == 0) return generated;
   registration node_registration{random(), random_length_string(random, 0, max_zone_bytes), {}};
@@ -120,14 +116,11 @@ void check_equal(const packet& a, const packet& b) {
 
 /// Checks that decoded updates are within all limits. `bytes` is the size of the encoded message.
 void check_bounds(const std::vector<update>& updates, std::size_t bytes) {
-  CHECK(updates.size() * 88 <= bytes);
+  CHECK(updates.size() * 80 <= bytes);
   for (const auto& member_update : updates) {
     REQUIRE(member_update.attributes);
     if (member_update.attributes->name.empty() || member_update.attributes->name.size() > max_node_name_bytes)
       FAIL("the decoder accepted an empty or oversized node name");
-    if (member_update.attributes->lossy_peers.size() > max_lossy_peers ||
-        member_update.worker_lag > max_worker_lag)
-      FAIL("the decoder accepted too many lossy peers or an invalid worker lag");
     if (member_update.state > state::left || member_update.mode > mode::draining)
       FAIL("the decoder accepted an unknown state or mode");
     if (member_update.registration && !is_within_limits(*member_update.registration))
@@ -226,17 +219,12 @@ TEST_CASE("a message is rejected entirely if any field is out of bounds") {
         membership::decode_packet(membership::encode(corrupted, local_cluster), local_cluster);
     return !outcome && outcome.error().code == code::invalid_argument;
   };
-  const auto rejects_attributes = [&](std::string name, std::vector<node_id> lossy_peers = {}) {
-    return rejects(
-        [&](update& u) { u.attributes = make_attributes(name, u.attributes->address, lossy_peers); });
+  const auto rejects_attributes = [&](std::string name) {
+    return rejects([&](update& u) { u.attributes = make_attributes(name, u.attributes->address); });
   };
   CHECK(rejects_attributes(""));
   CHECK(rejects_attributes(std::string(65, 'x')));
-  CHECK(rejects_attributes("x", std::vector<node_id>(max_lossy_peers + 1)));
-  CHECK(rejects_attributes("x", {{5}, {4}}));
-  CHECK(rejects_attributes("x", {{5}, {5}}));
   CHECK(rejects([](update& u) { u.subject.node = {}; }));
-  CHECK(rejects([](update& u) { u.worker_lag = max_worker_lag + 1; }));
   const auto rejects_registration = [&](std::string zone, std::vector<service_entry> services) {
     return rejects([&](update& u) { u.registration = share_registration({1, zone, services}); });
   };

@@ -11,8 +11,6 @@ troupe_add_test(swim
     isolation_test.cpp
     state_merger_test.cpp
     local_health_test.cpp
-    packet_loss_test.cpp
-    loss_prober_test.cpp
     member_table_test.cpp
     observer_view_test.cpp
     open_suspicions_test.cpp
@@ -25,7 +23,6 @@ troupe_add_test(swim
     member_array_test.cpp
     round_trip_test.cpp
     seeds_test.cpp
-    local_status_test.cpp
     view_digest_test.cpp
     swim_context_test.cpp
     suspicion_test.cpp
@@ -34,6 +31,5 @@ troupe_add_test(swim
     sync_test.cpp
     tombstones_test.cpp
     failure_detector_test.cpp
-    worker_lag_test.cpp
     ../codec/gossip_codec_test.cpp
   LINKS troupe_membership_codec)

@@ -82,9 +82,9 @@ struct component_fixture {
     ack.sequence = ping.sequence;
     return ack;
   }
-  /// Records one probe with the given outcome for each of the nodes `first` through `last`.
-  void record_probes(std::uint64_t first, std::uint64_t last, probe_outcome outcome = probe_outcome::direct) {
-    for (auto node = first; node <= last; ++node) probes.record({node}, outcome, now);
+  /// Records one successful direct probe for each of the nodes `first` through `last`.
+  void record_probes(std::uint64_t first, std::uint64_t last) {
+    for (auto node = first; node <= last; ++node) probes.record({node}, probe_outcome::direct, now);
   }
 };
 

@@ -181,12 +181,12 @@ TEST_CASE("a packet omits duplicate updates and an alive update about its receiv
 
 TEST_CASE("a full queue drops the update with the lowest priority and counts the drop") {
   dissemination queue(unlimited_bytes, 3);
-  queue.enqueue(make_update(1), broadcast_priority::load, 9);
+  queue.enqueue(make_update(1), broadcast_priority::incarnation, 9);
   queue.enqueue(make_update(2), broadcast_priority::join, 9);
   queue.enqueue(make_update(3), broadcast_priority::join, 9);
   queue.enqueue(make_update(4, state::dead), broadcast_priority::failure, 9);
   CHECK(send_packet(queue) == std::vector<std::uint64_t>{4, 3, 2});
-  queue.enqueue(make_update(5), broadcast_priority::load, 9);
+  queue.enqueue(make_update(5), broadcast_priority::incarnation, 9);
   CHECK(queue.size() == 3);
   CHECK_FALSE(queue.contains({5}));
   CHECK(queue.dropped() == 2);

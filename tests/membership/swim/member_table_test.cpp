@@ -1,5 +1,4 @@
-// Tests for the membership table: the hash of its contents (view digest), suspicion reports, tombstones and
-// reports of packet loss.
+// Tests for the membership table: the hash of its contents (view digest), suspicion reports and tombstones.
 #include "membership/swim/member_table.hpp"
 
 #include <vector>
@@ -76,23 +75,6 @@ TEST_CASE("contact with an unknown node or another epoch is not recorded") {
   CHECK(env.table.find_contact({2})->last_heard == env.now);
 }
 
-TEST_CASE("enough loss reporters mark a member as degraded and only live members are returned") {
-  component_fixture env;
-  env.add_peers(4);
-  env.table.set_state(env.record_of(4), state::dead, {{1}}, env.random, env.now);
-  CHECK(env.table.apply_loss_reports({2}, {}, {{3}, {4}, {77}}, 2).empty());
-  CHECK(env.table.apply_loss_reports({1}, {}, {{3}, {4}, {77}}, 2) == std::vector<node_id>{{3}});
-  CHECK(env.record_of(3).degraded);
-  CHECK(env.record_of(4).degraded);
-  CHECK(env.table.is_degraded({77}, 2));
-  CHECK(env.table.to_member(env.record_of(3)).loss_reporters == std::vector<node_id>{{1}, {2}});
-  CHECK(env.table.apply_loss_reports({1}, {{3}, {4}, {77}}, {}, 2) == std::vector<node_id>{{3}});
-  CHECK_FALSE(env.record_of(3).degraded);
-  // If the number of packet loss reporters required is set to 0, no member is ever marked as degraded.
-  CHECK(env.table.apply_loss_reports({1}, {}, {{3}}, 0).empty());
-  CHECK_FALSE(env.table.is_degraded({3}, 0));
-}
-
 // --- Tests with the complete state machine ----------------------------------------------------------
 
 TEST_CASE("nodes with the same view have the same digest regardless of the order of updates") {
@@ -105,31 +87,4 @@ TEST_CASE("nodes with the same view have the same digest regardless of the order
   a.ping(2);
   b.ping(2);
   CHECK(sent_packets(a.out, packet_kind::ack)[0].digest == sent_packets(b.out, packet_kind::ack)[0].digest);
-}
-
-TEST_CASE("three live loss reporters mark a peer as degraded even on a node that joins later") {
-  swim_fixture env;
-  env.add_peers(9);
-  env.gossip(2, {make_status_update(2, 1, 0, {{7}})});
-  env.gossip(3, {make_status_update(3, 1, 0, {{7}, {8}})});
-  CHECK_FALSE(env.node.find({7})->degraded);
-  CHECK(env.out.events.empty());
-  env.gossip(4, {make_status_update(4, 1, 0, {{7}, {99}})});
-  CHECK(kinds_of(env.take_actions()) == event_kinds{event_kind::changed});
-  CHECK(env.node.find({7})->degraded);
-  CHECK(env.node.find({7})->loss_reporters == std::vector<node_id>{{2}, {3}, {4}});
-  CHECK_FALSE(env.node.find({8})->degraded);
-  swim_fixture late_joiner;
-  late_joiner.add_peers(2);
-  late_joiner.gossip(2, {make_status_update(2, 1, 0, {{7}}), make_status_update(3, 1, 0, {{7}}),
-                         make_status_update(4, 1, 0, {{7}}), make_update(7)});
-  CHECK(late_joiner.node.find({7})->degraded);
-  env.gossip(4, {make_update(4, state::left, 1)});
-  CHECK(kinds_of(env.take_actions()) == event_kinds{event_kind::changed, event_kind::left});
-  CHECK_FALSE(env.node.find({7})->degraded);
-  env.gossip(5, {make_status_update(5, 1, 0, {{7}})});
-  CHECK(env.node.find({7})->degraded);
-  // Node 5 restarts, which clears its earlier report of packet loss to node 7.
-  env.gossip(5, {make_update(5, state::alive, 0, 11)});
-  CHECK_FALSE(env.node.find({7})->degraded);
 }

@@ -29,3 +29,21 @@ TEST_CASE(
   CHECK_FALSE(history.is_cut_off(30));
   CHECK_FALSE(history.is_cut_off(0));
 }
+
+TEST_CASE("the baseline loss is the share of successful probes that succeeded only indirectly") {
+  probe_history history;
+  CHECK_FALSE(history.has_baseline_loss());
+  // Until it has enough samples, the history assumes that packet loss is frequent.
+  CHECK(history.has_frequent_loss());
+  for (std::uint64_t node = 1; node <= 64; ++node)
+    history.record({node},
+                   node % 4 == 0   ? probe_outcome::indirect
+                   : node % 4 == 1 ? probe_outcome::failed
+                                   : probe_outcome::direct,
+                   start);
+  // Failed probes do not count, because their targets may be dead.
+  CHECK(history.baseline_loss() == doctest::Approx(1. / 3).epsilon(.05));
+  CHECK(history.has_frequent_loss());
+  for (std::uint64_t node = 1; node <= 16; ++node) history.record({node}, probe_outcome::direct, start);
+  CHECK_FALSE(history.has_frequent_loss());
+}

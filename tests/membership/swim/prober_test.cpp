@@ -222,3 +222,36 @@ TEST_CASE("a witness probes a new suspect ahead of the regular probe order") {
   for (const auto& ping : sent_packets(env.out, packet_kind::ping)) probed.insert(ping.target.node.value);
   CHECK(probed.size() == 8);
 }
+
+TEST_CASE("a peer that responds only to TCP pings stays alive") {
+  swim_fixture env;
+  env.add_peers(20);
+  env.run(20s);
+  const auto lossy_peer = env.next_probe().target.node.value;
+  const auto responds = [&](std::uint64_t peer) { return peer != lossy_peer; };
+  env.take_actions();
+  env.run(600ms, responds);
+  const auto tcp_pings = env.take_actions().tcp_pings;
+  REQUIRE(tcp_pings.size() == 1);
+  CHECK(tcp_pings[0].target == identity_of(lossy_peer));
+  CHECK(tcp_pings[0].address == address_of(lossy_peer));
+  env.node.on_tcp_ping_ack(identity_of(lossy_peer), env.now, env.out);
+  CHECK(env.node.stats().tcp_fallback_acks == 1);
+  for (int i = 0; i < 100; ++i) {
+    env.run(100ms, responds);
+    for (const auto& tcp_ping : env.take_actions().tcp_pings)
+      env.node.on_tcp_ping_ack(tcp_ping.target, env.now, env.out);
+  }
+  CHECK(env.state_of(lossy_peer) == state::alive);
+}
+
+TEST_CASE("a node that loses packets to many peers suspects none of them if they respond to TCP pings") {
+  swim_fixture env;
+  env.add_peers(20);
+  for (int i = 0; i < 600; ++i) {
+    env.run(100ms, [](std::uint64_t peer) { return peer % 2 == 0; });
+    for (const auto& tcp_ping : env.take_actions().tcp_pings)
+      env.node.on_tcp_ping_ack(tcp_ping.target, env.now, env.out);
+  }
+  CHECK(env.node.stats().suspicions == 0);
+}

@@ -28,7 +28,7 @@ struct merger_fixture : component_fixture {
 
 }  // namespace
 
-TEST_CASE("a merge result names new suspects and departed members and possibly lossy peers") {
+TEST_CASE("a merge result names new suspects and departed members") {
   merger_fixture env;
   env.add_peers(9);
   CHECK(env.merge(make_report(2, state::suspect, 3)).new_suspect == node_id{2});
@@ -37,16 +37,6 @@ TEST_CASE("a merge result names new suspects and departed members and possibly l
   CHECK(env.merge(make_update(5, state::left)).departed == node_id{5});
   CHECK_FALSE(env.merge(make_update(5, state::left)).departed);
   CHECK(env.merge(make_report(2, state::dead, 4), 4).departed == node_id{2});
-  int lossy_count = 0;
-  for (std::uint64_t incarnation = 1; incarnation <= 100; ++incarnation) {
-    env.detector.set_state(env.record_of(6), state::suspect, {{1}}, env.context());
-    lossy_count += env.merge(make_update(6, state::alive, incarnation)).possibly_lossy == node_id{6} ? 1 : 0;
-  }
-  CHECK(lossy_count > 20);
-  CHECK(lossy_count < 60);
-  env.detector.set_state(env.record_of(7), state::suspect, {{3}}, env.context());
-  // A refutation suggests packet loss only if this node raised the suspicion. Here, node 3 raised it.
-  CHECK_FALSE(env.merge(make_update(7, state::alive, 1)).possibly_lossy);
 }
 
 TEST_CASE("a node must stop if a newer process has its name but not if it is reported as left") {
@@ -257,13 +247,8 @@ TEST_CASE("invalid updates are counted and ignored") {
   zero_weight.registration = std::make_shared<const registration>(registration{1, "", {{"x", 1, 0}}});
   auto no_attributes = make_update(7);
   no_attributes.attributes.reset();
-  auto invalid_lag = make_update(7);
-  invalid_lag.worker_lag = max_worker_lag + 1;
-  auto unsorted_lossy_peers = make_update(7);
-  unsorted_lossy_peers.attributes = make_attributes("node-7", address_of(7), {{5}, {4}});
-  env.gossip(2, {empty_name, no_address, huge_incarnation, zero_epoch, zero_weight, no_attributes,
-                 invalid_lag, unsorted_lossy_peers});
-  CHECK(env.node.stats().ignored_updates == 8);
+  env.gossip(2, {empty_name, no_address, huge_incarnation, zero_epoch, zero_weight, no_attributes});
+  CHECK(env.node.stats().ignored_updates == 6);
   CHECK(env.node.members().size() == 3);
   CHECK(env.node.find({2})->incarnation == 0);
 }

@@ -55,17 +55,6 @@ inline update make_report_with_health(std::uint64_t node, state member_state, st
   return member_update;
 }
 
-/// Returns an update in which `node` publishes how far its workers lag behind and the peers to which it loses
-/// packets.
-inline update make_status_update(std::uint64_t node, std::uint64_t incarnation, std::uint8_t worker_lag,
-                                 std::vector<node_id> lossy_peers = {}) {
-  auto member_update = make_update(node, state::alive, incarnation);
-  member_update.worker_lag = worker_lag;
-  member_update.attributes = make_attributes(member_update.attributes->name,
-                                             member_update.attributes->address, std::move(lossy_peers));
-  return member_update;
-}
-
 /// Returns an update in which `node` advertises one service. `version` is the version of its service list.
 inline update make_service_update(std::uint64_t node, std::uint64_t version, const std::string& service) {
   auto member_update = make_update(node);

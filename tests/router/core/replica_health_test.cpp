@@ -22,9 +22,8 @@ TEST_CASE("a replica's health flags follow the state of its node") {
     update_replica_health(node, parts.services);
     return parts.echo_state().replicas.has_flag(node.replicas[0].index, flag);
   };
-  for (const health_flag flag :
-       {health_flag::unreachable, health_flag::draining, health_flag::unresponsive, health_flag::suspected,
-        health_flag::degraded, health_flag::outside_aperture})
+  for (const health_flag flag : {health_flag::unreachable, health_flag::draining, health_flag::unresponsive,
+                                 health_flag::suspected, health_flag::outside_aperture})
     CHECK_FALSE(has_flag(flag));
   node.congested = true;
   CHECK(has_flag(health_flag::unreachable));
@@ -38,8 +37,6 @@ TEST_CASE("a replica's health flags follow the state of its node") {
   CHECK(has_flag(health_flag::unresponsive));
   node.suspected = true;
   CHECK(has_flag(health_flag::suspected));
-  node.degraded = true;
-  CHECK(has_flag(health_flag::degraded));
   node.replicas[0].position = node_state::replica::subset_position::outside;
   CHECK(has_flag(health_flag::outside_aperture));
 }

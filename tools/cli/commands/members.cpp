@@ -24,16 +24,10 @@ constexpr auto reason_fetch_time = std::chrono::seconds(1);
 /// Summarizes a member's health problems, such as "shop.Cart is stuck", or returns "healthy".
 std::string health_summary(admin::Member::Reader member) {
   std::vector<std::string> conditions;
-  std::vector<std::string> reporters;
-  for (const auto reporter : member.getLossReporters()) reporters.push_back(text_of(reporter));
   for (const auto service : member.getStuckServices()) conditions.push_back(text_of(service) + " is stuck");
   for (const auto service : member.getUnreadyServices())
     conditions.push_back(text_of(service.getName()) + " is " + text_of(service.getState()) +
                          (service.getReason().size() > 0 ? " (" + text_of(service.getReason()) + ")" : ""));
-  if (member.getDegraded())
-    conditions.push_back("degraded (packet loss reported by " + join_strings(reporters) + ")");
-  if (member.getWorkerLag() > 0)
-    conditions.push_back("worker lag level " + std::to_string(member.getWorkerLag()) + " of 3");
   return conditions.empty() ? "healthy" : join_strings(conditions);
 }
 
@@ -130,9 +124,6 @@ void print_event(const common_options& common, const std::string& seen_by, admin
   if (kind == "changed")
     details += "  " + text_of(event.getMode()) + ", " + std::to_string(event.getServices()) +
                (event.getServices() == 1 ? " service" : " services");
-  if (event.getWorkerLag() > 0)
-    details += "  worker lag level " + std::to_string(event.getWorkerLag()) + " of 3";
-  if (event.getDegraded()) details += "  degraded";
   if (event.getReporter().size() > 0) details += "  reported by " + text_of(event.getReporter());
   std::printf("%s  %s  %-12s  %s\n", format_clock_time(event.getAgoMicros()).c_str(),
               pad_cell({kind, event_color(kind)}, 9).c_str(), text_of(event.getName()).c_str(),

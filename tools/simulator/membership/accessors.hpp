@@ -27,16 +27,14 @@ endpoint member_address(const Member& member) {
     return member.address;
 }
 
-/// Returns a hash of the member's name, address, mode and worker lag. These attributes may change only when
-/// the member's SWIM incarnation number does.
+/// Returns a hash of the member's name, address and mode. These attributes may change only when the member's
+/// SWIM incarnation number does.
 template <class Member>
 std::uint64_t attributes_hash(const Member& member) {
   const auto address = member_address(member);
-  auto hash = hash_of(std::string_view(member_name(member))) ^
-              hash_of(address.address.data(), address.address.size());
-  hash = mix(hash ^ address.port ^ static_cast<std::uint64_t>(member.mode) << 16);
-  if constexpr (requires { member.worker_lag; }) hash = mix(hash ^ member.worker_lag);
-  return hash;
+  const auto hash = hash_of(std::string_view(member_name(member))) ^
+                    hash_of(address.address.data(), address.address.size());
+  return mix(hash ^ address.port ^ static_cast<std::uint64_t>(member.mode) << 16);
 }
 
 inline std::uint64_t content_hash(const membership::registration& registration) {

@@ -130,7 +130,7 @@ class invariant_checker {
  private:
   struct incarnation_record {
     std::uint64_t incarnation = 0;
-    // Hash of the node's lifecycle phase (mode), name, address and worker thread lag.
+    // Hash of the node's lifecycle phase (mode), name and address.
     std::uint64_t attributes = 0;
   };
   struct instance_record {

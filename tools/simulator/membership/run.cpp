@@ -200,10 +200,8 @@ class scenario_runner {
     spec.nodes = select_nodes(spec);
     if (spec.kind == fault_kind::cut && spec.nodes.empty()) return;
     const bool is_minority = spec.nodes.size() * 2 < cluster_.size();
-    for (const auto node : spec.nodes) {
-      if (is_minority) cluster_.checker().mark_anomalous(node);
-      if (is_minority) meter_.on_node_impaired(node);
-    }
+    if (is_minority)
+      for (const auto node : spec.nodes) cluster_.checker().mark_anomalous(node);
     ++fired_faults_[fault_name(spec.kind)];
     const auto end_time =
         spec.fault_duration > duration{0} ? cluster_.now() + spec.fault_duration : end_of_run();

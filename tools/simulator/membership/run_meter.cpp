@@ -8,8 +8,6 @@ namespace troupe::simulator {
 namespace {
 
 constexpr duration agreement_sample_interval = 5s;
-/// A faulty node counts as detected once this fraction of the healthy nodes considers it degraded or dead.
-constexpr double min_detecting_fraction = .9;
 
 }  // namespace
 
@@ -49,8 +47,6 @@ void run_meter::begin() {
 
 // --- Sampling --------------------------------------------------------------------------------------------
 
-void run_meter::on_node_impaired(std::uint32_t node) { impaired_since_.try_emplace(node, cluster_.now()); }
-
 void run_meter::on_converged(time_point since) {
   samples_["converged_s"].push_back(to_seconds(cluster_.now() - since));
 }
@@ -63,28 +59,8 @@ void run_meter::sample() {
                           static_cast<double>(checker.disagreements()),
                           static_cast<double>(checker.stats().false_positives)});
   last_total_bytes_ = bytes;
-  if (!impaired_since_.empty() && is_requested("degraded_s_p50")) sample_degraded();
   if (is_requested("views_agree_percent") && cluster_.now() >= next_agreement_sample_) sample_agreement();
   if (is_requested("members_peak_ratio") && running_count() > 0) sample_member_count();
-}
-
-void run_meter::sample_degraded() {
-  for (auto impaired = impaired_since_.begin(); impaired != impaired_since_.end();) {
-    const auto& [node, since] = *impaired;
-    std::uint32_t observers = 0, detecting = 0;
-    for (std::uint32_t other = 0; other < cluster_.size(); ++other) {
-      if (!cluster_.checker().is_healthy(other)) continue;
-      ++observers;
-      const auto* record = cluster_.protocol(other).members().find(cluster_.id(node));
-      detecting += record != nullptr && (record->degraded || !membership::is_live(record->state));
-    }
-    if (detecting < min_detecting_fraction * observers) {
-      ++impaired;
-      continue;
-    }
-    samples_["degraded_s"].push_back(to_seconds(cluster_.now() - since));
-    impaired = impaired_since_.erase(impaired);
-  }
 }
 
 /// Measures how well the healthy nodes agree on which nodes are live. Records the percentage of their member
@@ -194,9 +170,6 @@ cluster_outcome run_meter::finish(time_point last_fault_end) {
                                      std::max(1., *std::max_element(peak_member_counts_.begin(), half));
     metrics_["members_peak"] = *std::max_element(peak_member_counts_.begin(), peak_member_counts_.end());
   }
-  if (!impaired_since_.empty() && is_requested("degraded_s_p50"))
-    for (const auto& [node, since] : impaired_since_)
-      samples_["degraded_s"].push_back(to_seconds(cluster_.now() - since));
   if (is_requested("cpu_us_per_node_s"))
     metrics_["cpu_us_per_node_s"] =
         cluster_.time_recorded_calls(3) * 1e6 / to_seconds(cluster_.now() - start_time_);

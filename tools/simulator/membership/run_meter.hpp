@@ -32,8 +32,6 @@ class run_meter {
 
   /// Sets the number of network faults that are currently active.
   void set_active_faults(std::size_t active) { active_faults_ = active; }
-  /// Starts timing how long the other nodes take to mark `node` as degraded or dead.
-  void on_node_impaired(std::uint32_t node);
   time_point next_sample() const { return next_sample_; }
   /// Takes the once-per-second measurements of the cluster. REQUIRES: the current time is `next_sample()`.
   void sample();
@@ -48,7 +46,6 @@ class run_meter {
   bool is_requested(const char* metric) const;
   std::uint32_t running_count() const;
   std::uint64_t total_bytes() const;
-  void sample_degraded();
   void sample_agreement();
   void sample_member_count();
   void add_propagation_metrics();
@@ -59,9 +56,6 @@ class run_meter {
   time_point start_time_;
   time_point measured_from_{};
   std::size_t active_faults_ = 0;
-  /// For each faulty node that the others have not yet marked as degraded (losing packets), the time at which
-  /// its fault began.
-  std::map<std::uint32_t, time_point> impaired_since_;
   cluster::counters initial_stats_;
   std::uint64_t last_total_bytes_ = 0;
   time_point next_sample_{}, next_agreement_sample_{};

@@ -29,16 +29,15 @@ struct replica_info {
 };
 
 /// Bit flags that describe the state of a replica. `unreachable` and `absent` exclude it from picks.
-/// `draining`, `unresponsive`, `suspected` and `degraded` make it less preferred.
+/// `draining`, `unresponsive` and `suspected` make it less preferred.
 enum class health_flag : std::uint8_t {
   unreachable = 1,        // there is no connection, or it cannot accept more calls
   absent = 2,             // no replica currently has this index
   draining = 4,           // shutting down; picked only if no other replica is left
   unresponsive = 8,       // a keepalive ping got no response
   suspected = 16,         // the node is suspected of having failed; adds a score penalty
-  degraded = 32,          // packet loss or lagging workers; adds half the penalty of `suspected`
-  outside_aperture = 64,  // not among the replicas that this router connects to; for diagnostics
-  no_load_probes = 128,   // on the caller's own node, so it gets no load probes; no effect on picks
+  outside_aperture = 32,  // not among the replicas that this router connects to; for diagnostics
+  no_load_probes = 64,    // on the caller's own node, so it gets no load probes; no effect on picks
 };
 
 }  // namespace troupe::balancing

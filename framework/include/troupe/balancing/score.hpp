@@ -28,8 +28,7 @@ enum class score_term : std::size_t {
   ///
   /// - R is the number of requests in flight at the replica, from all callers, whatever they wait for.
   /// - T is the replica's average latency divided by max(its average R + 1, workers). By Little's law, that
-  /// is
-  ///   the latency that each request in flight adds.
+  ///   is the latency that each request in flight adds.
   /// - p is the method's success rate at the replica, and P is the time that a failure is assumed to cost.
   cost,
   /// (1 + d / (2 + |d|)) / 2, where d is R minus the median of the replicas at the same distance.
@@ -41,8 +40,7 @@ enum class score_term : std::size_t {
   /// replica is preferred only while its load is at most `options::hash_balance_factor` times the mean.
   /// Always 0 for a call without a key.
   affinity,
-  /// 1 if the cluster suspects that the replica's node has failed, 0.5 if the node is degraded, and otherwise
-  /// 0. A node is degraded if several other nodes report packet loss to it, or if its workers lag.
+  /// 1 if the cluster suspects that the replica's node has failed, and otherwise 0.
   suspected,
 };
 inline constexpr std::size_t score_term_count = 6;
@@ -77,7 +75,6 @@ struct score_inputs {
   double median_load = 0;  // of the replicas at the same distance
   balancing::distance distance = balancing::distance::same_zone;
   bool suspected = false;
-  bool degraded = false;
 };
 
 /// Computes the unweighted score terms of one replica. The affinity term is left at 0, because the replica

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,7 +35,7 @@ constexpr std::size_t max_decoded_packet_bytes = 64 << 10;
 constexpr int max_nesting_depth = 8;
 /// Minimum encoded sizes of list elements. A list is malformed if it claims more elements than the message
 /// can hold.
-constexpr std::size_t min_update_bytes = 88;
+constexpr std::size_t min_update_bytes = 80;
 constexpr std::size_t digest_bytes = 40;
 constexpr std::size_t want_bytes = 16;
 constexpr std::size_t address_bytes = 24;
@@ -91,7 +90,6 @@ void write(idl::Update::Builder builder, const membership::update& source) {
   builder.setIncarnation(source.incarnation);
   builder.setState(static_cast<idl::State>(source.state));
   builder.setMode(static_cast<idl::Mode>(source.mode));
-  builder.setWorkerLag(source.worker_lag);
   builder.setReporterHealth(source.reporter_health);
   builder.setPort(source.attributes->address.port);
   builder.setAddressHigh(address_half(source.attributes->address, 0));
@@ -99,10 +97,6 @@ void write(idl::Update::Builder builder, const membership::update& source) {
   builder.setReporter(source.reporter.value);
   builder.setRegistrationVersion(source.registration_version);
   builder.setName(to_text_reader(source.attributes->name));
-  if (const auto& peers = source.attributes->lossy_peers; !peers.empty()) {
-    auto list = builder.initLossyPeers(static_cast<unsigned>(peers.size()));
-    for (unsigned i = 0; i < list.size(); ++i) list.set(i, peers[i].value);
-  }
   if (source.registration) write(builder.initRegistration(), *source.registration);
 }
 
@@ -158,17 +152,6 @@ result<membership::registration> read_registration(idl::Registration::Reader rea
   return parsed;
 }
 
-result<std::vector<node_id>> read_lossy_peers(capnp::List<std::uint64_t>::Reader reader) {
-  if (reader.size() > membership::max_lossy_peers)
-    return protocol_error("membership update lists too many peers with packet loss (" +
-                          std::to_string(reader.size()) + ")");
-  std::vector<node_id> peers;
-  for (const auto node : reader) peers.push_back({node});
-  if (std::adjacent_find(peers.begin(), peers.end(), std::greater_equal<>{}) != peers.end())
-    return protocol_error("list of peers with packet loss is not in strictly ascending order");
-  return peers;
-}
-
 result<membership::update> read_update(idl::Update::Reader reader) {
   membership::update parsed;
   parsed.subject = {{reader.getNode()}, {reader.getEpoch()}};
@@ -177,21 +160,15 @@ result<membership::update> read_update(idl::Update::Reader reader) {
     return protocol_error("membership update has an unknown state or mode");
   parsed.state = static_cast<membership::state>(reader.getState());
   parsed.mode = static_cast<membership::mode>(reader.getMode());
-  parsed.worker_lag = reader.getWorkerLag();
   parsed.reporter_health = reader.getReporterHealth();
-  if (parsed.worker_lag > membership::max_worker_lag)
-    return protocol_error("membership update has an unknown worker lag level");
   parsed.reporter = {reader.getReporter()};
   parsed.registration_version = reader.getRegistrationVersion();
   auto name = read_name(reader.getName(), max_node_name_bytes, "the node name");
   if (!name) return name.error();
   if (!parsed.subject.node || !parsed.subject.epoch || name->empty())
     return protocol_error("membership update lacks the node's id, epoch or name");
-  auto lossy_peers = read_lossy_peers(reader.getLossyPeers());
-  if (!lossy_peers) return lossy_peers.error();
   parsed.attributes = membership::make_attributes(
-      std::move(*name), make_endpoint(reader.getAddressHigh(), reader.getAddressLow(), reader.getPort()),
-      std::move(*lossy_peers));
+      std::move(*name), make_endpoint(reader.getAddressHigh(), reader.getAddressLow(), reader.getPort()));
   if (!reader.hasRegistration()) return parsed;
   auto parsed_registration = read_registration(reader.getRegistration());
   if (!parsed_registration) return parsed_registration.error();

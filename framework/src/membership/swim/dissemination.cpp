@@ -22,7 +22,7 @@ constexpr int transmit_penalty(broadcast_priority priority) {
     case broadcast_priority::join:
     case broadcast_priority::registration:
       return 1;
-    case broadcast_priority::load:
+    case broadcast_priority::incarnation:
       return 3;
   }
   return 0;

@@ -24,8 +24,9 @@
 namespace troupe::membership {
 
 /// Broadcast priorities, highest first. A false suspicion must be refuted before it expires, and a failure
-/// matters more than a join.
-enum class broadcast_priority : std::uint8_t { refutation, failure, join, registration, load };
+/// matters more than a join. `incarnation` is for an update that only raises the incarnation number of an
+/// alive member, such as the refutation of a suspicion that never reached this node.
+enum class broadcast_priority : std::uint8_t { refutation, failure, join, registration, incarnation };
 
 class dissemination {
  public:

@@ -34,14 +34,9 @@ member_record& failure_detector::set_state(member_record& subject, state new_sta
     suspicions_.add(
         node, suspicion(report.reporter, trust_of(report, context.settings),
                         suspicion_bounds_for(context.settings, context.table.live_count()), context.now));
-  if (is_live(new_state) == is_live(old_state)) return record;
-  if (is_live(new_state)) {
-    context.apply_loss_reports(node, {}, record.attributes->lossy_peers);
-    return record;
-  }
+  if (is_live(new_state) || !is_live(old_state)) return record;
   context.reaper.add(node, new_state, context.now);
   context.probes.forget(node);
-  context.apply_loss_reports(node, record.attributes->lossy_peers, {});
   return record;
 }
 

@@ -41,9 +41,9 @@ class failure_detector {
   /// network partition.
   bool has_many_suspects(const swim_context& context) const;
 
-  /// Changes a member's state, and updates the member table, the suspicions, the packet loss reports and the
-  /// queue of departed members to match. All state changes must use this function. The record may move, so
-  /// use the returned reference instead of `subject`.
+  /// Changes a member's state, and updates the member table, the suspicions and the queue of departed members
+  /// to match. All state changes must use this function. The record may move, so use the returned reference
+  /// instead of `subject`.
   member_record& set_state(member_record& subject, state new_state, const suspicion_report& report,
                            const swim_context& context);
 

@@ -28,8 +28,8 @@
 
 namespace troupe::membership {
 
-/// The compact state of one member. The reporter of a suspicion, the round-trip time and loss reports are
-/// stored separately in `member_table`; `swim::find` returns the combined state.
+/// The compact state of one member. The reporter of a suspicion and the round-trip time are stored
+/// separately in `member_table`; `swim::find` returns the combined state.
 struct member_record {
   identity id;
   std::shared_ptr<const membership::attributes> attributes;  // never null
@@ -39,8 +39,6 @@ struct member_record {
   std::uint32_t incarnation = 0;
   membership::state state = membership::state::alive;
   membership::mode mode = membership::mode::joining;
-  std::uint8_t worker_lag = 0;
-  bool degraded = false;
 
   std::uint64_t registration_version() const { return registration ? registration->version : 0; }
 };

@@ -70,33 +70,12 @@ void member_table::record_contact(const identity& peer, time_point now) {
   if (record != nullptr && record->id == peer) contacts_[peer.node].last_heard = now;
 }
 
-std::vector<node_id> member_table::apply_loss_reports(node_id reporter, const std::vector<node_id>& old_peers,
-                                                      const std::vector<node_id>& new_peers,
-                                                      int required_reporters) {
-  if (required_reporters == 0) return {};
-  auto changed = loss_reports_.replace(reporter, old_peers, new_peers);
-  std::erase_if(changed, [&](node_id node) {
-    auto* const record = member_array_.find(node);
-    if (record == nullptr) return true;
-    const bool degraded = is_degraded(node, required_reporters);
-    if (std::exchange(record->degraded, degraded) == degraded) return true;
-    return !is_live(record->state);
-  });
-  return changed;
-}
-
-bool member_table::is_degraded(node_id node, int required_reporters) const {
-  return required_reporters > 0 &&
-         loss_reports_.reporters_of(node).size() >= static_cast<std::size_t>(required_reporters);
-}
-
 update member_table::to_update(const member_record& record, update_content content) const {
   update member_update;
   member_update.subject = record.id;
   member_update.incarnation = record.incarnation;
   member_update.state = record.state;
   member_update.mode = record.mode;
-  member_update.worker_lag = record.worker_lag;
   member_update.attributes = record.attributes;
   member_update.registration_version = record.registration_version();
   if (const auto* report = find_report(record.id.node)) {
@@ -120,9 +99,6 @@ member member_table::to_member(const member_record& record) const {
   if (const auto* report = find_report(record.id.node)) snapshot.reporter = report->reporter;
   if (const auto* peer_contact = find_contact(record.id.node))
     snapshot.round_trip = peer_contact->rtt.smoothed();
-  snapshot.worker_lag = record.worker_lag;
-  snapshot.degraded = record.degraded;
-  snapshot.loss_reporters = loss_reporters_of(record.id.node);
   return snapshot;
 }
 

@@ -1,9 +1,9 @@
 // The membership table: everything that this node knows about the cluster's members.
 //
-// The compact records are in a `member_array`. Suspicion reports, round-trip times, loss reports and
-// tombstones are kept in separate maps. The table combines them into an `update` for the wire or a `member`
-// for local use. All changes go through the table, so it also maintains the `view_digest`, a hash of the
-// member list that nodes compare to detect differences.
+// The compact records are in a `member_array`. Suspicion reports, round-trip times and tombstones are kept in
+// separate maps. The table combines them into an `update` for the wire or a `member` for local use. All
+// changes go through the table, so it also maintains the `view_digest`, a hash of the member list that nodes
+// compare to detect differences.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,6 @@
 #include <troupe/membership/swim/message.hpp>
 
 #include "membership/swim/member_array.hpp"
-#include "membership/swim/packet_loss.hpp"
 #include "membership/swim/round_trip.hpp"
 #include "membership/swim/tombstones.hpp"
 #include "membership/swim/view_digest.hpp"
@@ -105,17 +104,6 @@ class member_table {
   /// different run (epoch) of the node's process than the table does.
   void record_contact(const identity& peer, time_point now);
 
-  /// Records that `reporter` now sees packet loss to `new_peers` instead of `old_peers`. Both lists must be
-  /// sorted. A member is degraded if at least `required_reporters` members list it; 0 disables this. Returns
-  /// the live members whose `degraded` flag changed.
-  std::vector<node_id> apply_loss_reports(node_id reporter, const std::vector<node_id>& old_peers,
-                                          const std::vector<node_id>& new_peers, int required_reporters);
-  /// Returns the members that report packet loss to `node`, in ascending order.
-  const std::vector<node_id>& loss_reporters_of(node_id node) const {
-    return loss_reports_.reporters_of(node);
-  }
-  bool is_degraded(node_id node, int required_reporters) const;
-
   /// Returns the tombstones of the members that were removed from the table.
   tombstones& forgotten() { return tombstones_; }
   const tombstones& forgotten() const { return tombstones_; }
@@ -133,7 +121,6 @@ class member_table {
   view_digest digest_;  // hash of the live members; sent in pings and acks
   std::map<node_id, suspicion_report> reports_;
   std::map<node_id, contact> contacts_;
-  loss_reports loss_reports_;
   tombstones tombstones_;
 };
 

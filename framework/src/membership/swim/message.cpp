@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <cmath>
-#include <functional>
 #include <utility>
 
 #include <troupe/membership/swim/message.hpp>
@@ -13,7 +12,7 @@ namespace {
 
 // The encoded sizes of the structs in gossip.capnp, in bytes. Their layout is fixed, so the sizes are exact.
 constexpr std::size_t word_bytes = 8;
-constexpr std::size_t update_fixed_bytes = 11 * word_bytes;       // 8 data words, 3 pointers
+constexpr std::size_t update_fixed_bytes = 10 * word_bytes;       // 8 data words, 2 pointers
 constexpr std::size_t registration_fixed_bytes = 5 * word_bytes;  // 1 data word, 4 pointers
 constexpr std::size_t service_fixed_bytes = 4 * word_bytes;       // 2 data words, 2 pointers
 constexpr std::size_t canary_fixed_bytes = 3 * word_bytes;        // 1 data word, 2 pointers
@@ -56,16 +55,14 @@ std::uint16_t to_basis_points(double percent) {
   return static_cast<std::uint16_t>(std::lround(percent * 100));
 }
 
-std::shared_ptr<const attributes> make_attributes(std::string name, endpoint address,
-                                                  std::vector<node_id> lossy_peers) {
-  return std::make_shared<const attributes>(attributes{std::move(name), address, std::move(lossy_peers)});
+std::shared_ptr<const attributes> make_attributes(std::string name, endpoint address) {
+  return std::make_shared<const attributes>(attributes{std::move(name), address});
 }
 
 bool operator==(const update& lhs, const update& rhs) {
   const auto equal_by_value = [](const auto& a, const auto& b) { return a == b || (a && b && *a == *b); };
   return lhs.subject == rhs.subject && lhs.incarnation == rhs.incarnation && lhs.state == rhs.state &&
-         lhs.mode == rhs.mode && lhs.worker_lag == rhs.worker_lag &&
-         lhs.reporter_health == rhs.reporter_health && lhs.reporter == rhs.reporter &&
+         lhs.mode == rhs.mode && lhs.reporter_health == rhs.reporter_health && lhs.reporter == rhs.reporter &&
          lhs.registration_version == rhs.registration_version &&
          equal_by_value(lhs.attributes, rhs.attributes) && equal_by_value(lhs.registration, rhs.registration);
 }
@@ -84,7 +81,6 @@ std::size_t size_bound(const registration& value) {
 
 std::size_t size_bound(const update& value) {
   return update_fixed_bytes + text_bytes(value.attributes ? value.attributes->name.size() : 0) +
-         (value.attributes ? value.attributes->lossy_peers.size() * word_bytes : 0) +
          (value.registration ? size_bound(*value.registration) : 0);
 }
 
@@ -111,10 +107,7 @@ bool is_within_limits(const registration& value) {
 }
 
 bool is_within_limits(const attributes& value) {
-  return is_valid_name(value.name, max_node_name_bytes) && value.address && !value.address.is_unspecified() &&
-         value.lossy_peers.size() <= max_lossy_peers &&
-         std::adjacent_find(value.lossy_peers.begin(), value.lossy_peers.end(), std::greater_equal<>{}) ==
-             value.lossy_peers.end();
+  return is_valid_name(value.name, max_node_name_bytes) && value.address && !value.address.is_unspecified();
 }
 
 }  // namespace troupe::membership

@@ -130,7 +130,6 @@ bool observer_view::apply_update(const membership::update& member_update, time_p
   }
   record.incarnation = member_update.incarnation;
   record.mode = member_update.mode;
-  record.worker_lag = member_update.worker_lag;
   record.name = member_update.attributes->name;
   record.address = member_update.attributes->address;
   if (member_update.registration && member_update.registration->version > record.registration.version) {

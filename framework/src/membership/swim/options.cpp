@@ -65,7 +65,6 @@ constexpr std::array membership_internal_table = {
                                                               between(0, 32)),
     internal_option<&options::max_suspicions_per_reporter>("max_suspicions_per_reporter", between(0, 1000)),
     internal_option<&options::isolation_percent>("isolation_percent", between(0, 90).with_unit("%")),
-    internal_option<&options::degraded_observers>("degraded_observers", between(0, 16).with_unit("peers")),
     internal_option<&options::max_gossip_bytes>("max_gossip_bytes", between(512, 1 << 20).with_unit("bytes")),
     internal_option<&options::max_concurrent_syncs>("max_concurrent_syncs", between(1, 1024)),
     internal_option<&options::sync_bytes_per_second>(
@@ -103,7 +102,6 @@ options options::memberlist() {
   preset.max_reporter_health_multiplier = 32;
   preset.max_suspicions_per_reporter = 0;
   preset.isolation_percent = 0;
-  preset.degraded_observers = 0;
   preset.partition_healing = false;
   preset.digests = false;
   preset.loss_adaptive_probing = false;

@@ -1,8 +1,8 @@
 // The outcomes of this node's recent liveness probes of other members.
 //
 // The outcomes for the most recently probed members show whether this node is cut off from the network
-// (isolation.hpp). The last 64 successful probes give this node's normal packet loss rate, against which the
-// loss to a single peer is compared (packet_loss.hpp).
+// (isolation.hpp). The last 64 successful probes give this node's packet loss rate, which determines
+// whether it retries pings (prober.hpp) and how often it retransmits updates (gossiper.hpp).
 #pragma once
 
 #include <algorithm>
@@ -55,15 +55,6 @@ class probe_history {
     return std::any_of(entries_.begin(), entries_.end(), [&](const entry& probe) {
       return probe.time >= start && probe.outcome != probe_outcome::failed;
     });
-  }
-
-  /// Returns true if at least 40% of the recently probed peers did not ack the first ping, which suggests a
-  /// problem with this node's own network.
-  bool has_widespread_loss() const {
-    const auto lost = std::count_if(entries_.begin(), entries_.end(), [](const entry& probe) {
-      return probe.outcome != probe_outcome::direct;
-    });
-    return entries_.size() >= min_targets && 5 * static_cast<std::size_t>(lost) >= 2 * entries_.size();
   }
 
   /// Returns this node's normal packet loss, from 0 to 1. Among the last 64 successful probes, it is the

@@ -14,16 +14,12 @@ namespace {
 /// years to reach at one increment per second.
 constexpr std::uint64_t max_incarnation = std::uint64_t{1} << 31;
 
-/// The probability that a node starts measuring packet loss to a peer that it wrongly suspected of having
-/// failed. Packet loss is one possible cause of a false suspicion, but a pause of the peer is more common.
-constexpr double loss_probe_probability = .4;
-
 }  // namespace
 
 bool is_valid_update(const update& incoming, const options& settings) {
   return incoming.subject.node && incoming.subject.epoch && incoming.subject.epoch.value <= max_epoch &&
          incoming.incarnation <= max_incarnation && incoming.attributes &&
-         is_within_limits(*incoming.attributes) && incoming.worker_lag <= max_worker_lag &&
+         is_within_limits(*incoming.attributes) &&
          (!incoming.registration || (is_within_limits(*incoming.registration) &&
                                      size_bound(*incoming.registration) <= settings.max_registration_bytes));
 }
@@ -117,12 +113,9 @@ void state_merger::merge_unknown(const update& incoming, const update_source& so
   newcomer.id = incoming.subject;
   newcomer.incarnation = static_cast<std::uint32_t>(incoming.incarnation);
   newcomer.mode = incoming.mode;
-  newcomer.worker_lag = incoming.worker_lag;
   newcomer.attributes = incoming.attributes;
   newcomer.state_since = context.now;
-  newcomer.degraded = context.table.is_degraded(node, context.settings.degraded_observers);
   auto& record = context.table.insert(std::move(newcomer), context.random);
-  context.apply_loss_reports(node, {}, incoming.attributes->lossy_peers);
   adopt_registration(record, incoming, context);
   context.emit_event(event_kind::joined, record);
   if (source.propagation == propagation_mode::rebroadcast)
@@ -211,7 +204,6 @@ struct state_merger::transition {
   bool is_new_epoch;
   state old_state;       // the member's previous state; `left` if it has restarted
   bool routing_changed;  // the member restarted, or its address or mode (joining, ready or draining) changed
-  bool changed;  // `routing_changed` is true, or the reported lag of the member's worker threads changed
   bool registration_changed = false;
 
   bool is_newly_suspect(const update& incoming) const {
@@ -225,7 +217,7 @@ struct state_merger::transition {
     if (incoming.state != state::alive) return broadcast_priority::failure;
     if (is_new_epoch || routing_changed || record.registration_version() == 0)
       return broadcast_priority::join;
-    return registration_changed ? broadcast_priority::registration : broadcast_priority::load;
+    return registration_changed ? broadcast_priority::registration : broadcast_priority::incarnation;
   }
 };
 
@@ -239,20 +231,13 @@ merge_result state_merger::apply_newer(member_record& existing, const update& in
                                existing.attributes->address != incoming.attributes->address;
   transition change{.is_new_epoch = is_new_epoch,
                     .old_state = is_new_epoch ? state::left : existing.state,
-                    .routing_changed = routing_changed,
-                    .changed = routing_changed || existing.worker_lag != incoming.worker_lag};
-  const auto* suspicion_state = detector.suspicions().find(node);
-  const bool refutes_own_suspicion = incoming.state == state::alive && !is_new_epoch &&
-                                     suspicion_state != nullptr &&
-                                     suspicion_state->was_raised_by(context.table.self_id());
+                    .routing_changed = routing_changed};
   overwrite(existing, incoming, context);
   auto& record =
       detector.set_state(existing, incoming.state, {incoming.reporter, incoming.reporter_health}, context);
   change.registration_changed = is_live(incoming.state) && adopt_registration(record, incoming, context);
 
   merge_result follow_up;
-  if (refutes_own_suspicion && context.random.uniform() < loss_probe_probability)
-    follow_up.possibly_lossy = node;
   if (source.propagation == propagation_mode::rebroadcast)
     context.broadcast(
         record, change.priority(record, incoming),
@@ -272,7 +257,6 @@ merge_result state_merger::apply_newer(member_record& existing, const update& in
 }
 
 void state_merger::overwrite(member_record& existing, const update& incoming, const swim_context& context) {
-  const auto old_attributes = existing.attributes;
   const bool is_new_epoch = incoming.subject.epoch != existing.id.epoch;
   if (is_new_epoch) context.table.forget_contact(existing.id.node);
   context.table.modify(existing, [&](member_record& edited) {
@@ -280,15 +264,8 @@ void state_merger::overwrite(member_record& existing, const update& incoming, co
     edited.id = incoming.subject;
     edited.incarnation = static_cast<std::uint32_t>(incoming.incarnation);
     edited.mode = incoming.mode;
-    edited.worker_lag = incoming.worker_lag;
     edited.attributes = incoming.attributes;
   });
-  // `lossy_peers` lists the peers to which the member sees packet loss. Apply changes to that list only if
-  // the member is already live, because `failure_detector::set_state` adds or removes the whole list when a
-  // member becomes live or departs.
-  if (is_live(existing.state) && old_attributes->lossy_peers != incoming.attributes->lossy_peers)
-    context.apply_loss_reports(incoming.subject.node, old_attributes->lossy_peers,
-                               incoming.attributes->lossy_peers);
 }
 
 void state_merger::emit_events(const member_record& record, const update& incoming, const transition& change,
@@ -299,7 +276,7 @@ void state_merger::emit_events(const member_record& record, const update& incomi
   if (incoming.state == state::left) context.emit_event(event_kind::left, record);
   if (change.is_refutation(incoming)) context.emit_event(event_kind::refuted, record);
   if (!change.is_new_epoch && change.old_state == incoming.state &&
-      (change.changed || change.registration_changed))
+      (change.routing_changed || change.registration_changed))
     context.emit_event(event_kind::changed, record);
 }
 

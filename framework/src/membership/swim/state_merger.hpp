@@ -39,9 +39,8 @@ struct merge_result {
   /// If set, this node must raise its epoch (the number that distinguishes the runs of its process) above
   /// this value.
   epoch conflicting_epoch;
-  node_id new_suspect;     // a member that has just become suspect; this node may probe it next
-  node_id possibly_lossy;  // a member that this node wrongly suspected; measure packet loss to it
-  node_id departed;        // a member that has just died or left
+  node_id new_suspect;  // a member that has just become suspect; this node may probe it next
+  node_id departed;     // a member that has just died or left
 };
 
 class state_merger {

@@ -46,9 +46,8 @@ class suspicion {
   bool is_confirmed() const { return trusted_count_ > 1; }
   /// Returns true if only one member, healthy or not, has reported the suspect.
   bool has_single_reporter() const { return reports_.size() == 1; }
-  bool was_raised_by(node_id reporter) const { return reports_[0].reporter == reporter; }
   bool is_reported_only_by(node_id reporter) const {
-    return has_single_reporter() && was_raised_by(reporter);
+    return has_single_reporter() && reports_[0].reporter == reporter;
   }
   /// Returns true if the suspect did not respond when this node pinged all members (partition_check.hpp).
   /// Such a suspicion needs no confirmations and expires after `min_timeout`.

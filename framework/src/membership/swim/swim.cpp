@@ -27,8 +27,6 @@ swim::swim(const options& settings, identity self, std::string name, endpoint ad
       gossip_(settings, now),
       events_(settings, now),
       failure_detector_(settings),
-      loss_prober_(loss_prober::loss_percent),
-      local_status_(now),
       sync_sessions_(settings, now) {
   TROUPE_INVARIANT(settings.validate());
   TROUPE_INVARIANT(self.node && self.epoch);
@@ -111,13 +109,6 @@ void swim::set_mode(membership::mode mode, time_point now, actions& out) {
   release_events(context);
 }
 
-void swim::set_worker_lag(int level, time_point now, actions& out) {
-  local_status_.set_worker_lag(level);
-  const auto context = make_context(now, out);
-  publish_status(context);
-  release_events(context);
-}
-
 void swim::record_contact(identity peer, time_point now) { table_.record_contact(peer, now); }
 
 void swim::on_tcp_ping_ack(identity peer, time_point now, actions& out) {
@@ -146,7 +137,6 @@ void swim::run_timers(const swim_context& context) {
   seeds_.tick(context);
   if (const auto probe = prober_.tick(context)) on_probe_result(*probe, context);
   prober_.start_next_probe(failure_detector_.suspicions(), context);
-  if (loss_prober_.tick(context)) publish_status(context);
   if (failure_detector_.has_many_suspects(context) && !isolation_.is_isolated())
     isolation_.start_partition_check(context);
   if (isolation_.is_partition_check_due(context.now)) run_partition_check(context);
@@ -156,15 +146,13 @@ void swim::run_timers(const swim_context& context) {
   sync_schedule_.tick(context);
   seeds_.heal(isolation_.is_isolated(), context);
   reap_queue_.tick(context);
-  if (local_status_.is_due(context.now)) publish_status(context);
 }
 
 time_point swim::next_deadline() const {
   const auto deadline = std::min({gossip_.next_deadline(), events_.next_deadline(), leave_.next_deadline()});
   if (!table_.is_running()) return deadline;
   return std::min({deadline, prober_.next_deadline(), sync_schedule_.next_deadline(), seeds_.next_deadline(),
-                   reap_queue_.next_deadline(), indirect_probes_.next_deadline(),
-                   local_status_.next_deadline(), loss_prober_.next_deadline(), isolation_.next_deadline(),
+                   reap_queue_.next_deadline(), indirect_probes_.next_deadline(), isolation_.next_deadline(),
                    failure_detector_.next_deadline(settings_)});
 }
 
@@ -206,13 +194,6 @@ void swim::on_probe_result(const probe_result& probe, const swim_context& contex
     return;
   }
   health_.adjust(-1);
-  if (settings_.degraded_observers == 0) return;
-  if (probe_history_.has_widespread_loss() || isolation_.is_isolated()) {
-    loss_prober_.forget_all();
-    publish_status(context);
-  } else if (probe.outcome == probe_outcome::indirect) {
-    loss_prober_.watch(node, context);
-  }
 }
 
 // --- Isolation -------------------------------------------------------------------------------------
@@ -228,8 +209,6 @@ void swim::update_isolation(const swim_context& context) {
   ++stats_.isolations;
   isolation_.begin(context.now);
   failure_detector_.clear_all_verified();
-  loss_prober_.forget_all();
-  publish_status(context);
   // Drop this node's queued reports of failures, so that they do not spread when its network recovers.
   for (const auto node : table_.reported_by(table_.self_id())) gossip_.broadcasts().remove(node);
   context.log_warning(
@@ -291,7 +270,6 @@ void swim::stop(std::string reason, const swim_context& context) {
 
 void swim::cancel_probes() {
   prober_.cancel();
-  loss_prober_.cancel_pings();
   indirect_probes_.clear();
 }
 

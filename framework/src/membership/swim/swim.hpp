@@ -9,7 +9,7 @@
 //
 //   member list        member_table (member_array, tombstones), reap_queue, seeds
 //   failure detection  prober, indirect_probes, failure_detector (open_suspicions)
-//   self-diagnosis     probe_history, isolation (partition_check), local_health, loss_prober, local_status
+//   self-diagnosis     probe_history, isolation (partition_check), local_health
 //   dissemination      state_merger, gossiper (dissemination), sync_schedule, push_pull_sessions
 //   events             event_batch
 //   shutdown           graceful_leave
@@ -42,8 +42,6 @@
 #include "membership/swim/indirect_probes.hpp"
 #include "membership/swim/isolation.hpp"
 #include "membership/swim/local_health.hpp"
-#include "membership/swim/local_status.hpp"
-#include "membership/swim/loss_prober.hpp"
 #include "membership/swim/member_table.hpp"
 #include "membership/swim/probe_history.hpp"
 #include "membership/swim/prober.hpp"
@@ -114,9 +112,6 @@ class swim {
     return self().registration ? *self().registration : registration{};
   }
   void set_mode(membership::mode mode, time_point now, actions& out);
-  /// Sets how far this node's worker threads lag behind their queued work, on a scale from 0 (no lag) to
-  /// `max_worker_lag`. Changes are broadcast at most once per `local_status::min_publish_interval`.
-  void set_worker_lag(int level, time_point now, actions& out);
   /// Leaves the cluster permanently. The announcement is repeated until `options::leave_fanout` peers have
   /// acknowledged it or `graceful_leave::leave_timeout` has elapsed.
   void leave(time_point now, actions& out);
@@ -160,9 +155,6 @@ class swim {
   void update_isolation(const swim_context& context);
   void end_isolation(const swim_context& context);
   void run_partition_check(const swim_context& context);
-  void publish_status(const swim_context& context) {
-    local_status_.publish(loss_prober_.lossy_peers(), context);
-  }
   void release_events(const swim_context& context);
 
   // Incoming messages.
@@ -201,8 +193,6 @@ class swim {
   indirect_probes indirect_probes_;
   failure_detector failure_detector_;
   isolation isolation_;
-  loss_prober loss_prober_;
-  local_status local_status_;
   state_merger merger_;
   push_pull_sessions sync_sessions_;
   graceful_leave leave_;

@@ -73,13 +73,6 @@ void swim_context::emit_event(event_kind kind, const member_record& subject) con
              settings);
 }
 
-void swim_context::apply_loss_reports(node_id reporter, const std::vector<node_id>& old_peers,
-                                      const std::vector<node_id>& new_peers) const {
-  for (const auto node :
-       table.apply_loss_reports(reporter, old_peers, new_peers, settings.degraded_observers))
-    emit_event(event_kind::changed, *table.find(node));
-}
-
 void swim_context::forget(node_id node) const {
   emit_event(event_kind::forgotten, *table.find(node));
   gossip.broadcasts().remove(node);

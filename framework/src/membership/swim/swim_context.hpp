@@ -77,10 +77,6 @@ struct swim_context {
   // Events.
 
   void emit_event(event_kind kind, const member_record& subject) const;
-  /// Records that `reporter` now sees packet loss to `new_peers` instead of `old_peers`, and emits an event
-  /// for each member whose `degraded` flag changes.
-  void apply_loss_reports(node_id reporter, const std::vector<node_id>& old_peers,
-                          const std::vector<node_id>& new_peers) const;
   /// Removes a member from the member list, keeps only its last known state (a tombstone), and emits a
   /// `forgotten` event. REQUIRES: the member is known and is not live.
   void forget(node_id node) const;

@@ -123,7 +123,6 @@ void swim::receive_ack(const packet& incoming, const endpoint& reply_to, const s
   const bool is_from_target = incoming.from == incoming.target;
   if (is_from_target && incoming.sequence < next_sequence_)
     isolation_.receive_ack(incoming.from, incoming.sequence);
-  if (loss_prober_.receive_ack(incoming, context)) return publish_status(context);
   const auto probe = prober_.receive_ack(incoming, context);
   if (!probe) return;
   if (is_from_target) sync_schedule_.compare_digest(incoming.digest, reply_to, context);
@@ -155,12 +154,8 @@ void swim::apply_merge_result(const merge_result& merged, const swim_context& co
       return stop(superseded_message(merged.successor), context);
   }
   if (merged.conflicting_epoch) renew_epoch(merged.conflicting_epoch, context);
-  if (merged.possibly_lossy && !isolation_.is_isolated()) loss_prober_.watch(merged.possibly_lossy, context);
   if (merged.new_suspect) prober_.consider_witnessing(merged.new_suspect, context);
-  if (merged.departed) {
-    loss_prober_.forget(merged.departed);
-    prober_.cancel(merged.departed);
-  }
+  if (merged.departed) prober_.cancel(merged.departed);
 }
 
 // --- Syncs -----------------------------------------------------------------------------------------

@@ -30,7 +30,6 @@ struct node_view {
   std::string zone;
   node_status status = node_status::serving;
   bool suspected = false;  // the node may have failed; the load balancer avoids it but never excludes it
-  bool degraded = false;   // packet loss or slow workers; worsens its score half as much as `suspected`
   struct service {
     std::string name;
     std::uint32_t weight = 100;
@@ -59,7 +58,6 @@ struct node_state {
   bool unresponsive = false;
   bool is_local = false;  // the router's own node
   bool suspected = false;
-  bool degraded = false;
   bool is_polled = false;  // the dashboard of this router's node polls the node every few seconds
   time_point up_since{};
   time_point redial_at = never;

@@ -62,7 +62,6 @@ void peer_manager::apply_view(node_state& node, const node_view& view) {
   node.address = view.address;
   node.status = view.status;
   node.suspected = view.suspected;
-  node.degraded = view.degraded;
 }
 
 void peer_manager::update_replicas(node_state& node, const node_view& view, time_point now, actions& out) {

@@ -11,7 +11,6 @@ void update_replica_health(const node_state& node, service_table& services) {
                       node.status == node_status::draining || !replica.is_ready);
     replicas.set_flag(replica.index, health_flag::unresponsive, node.unresponsive);
     replicas.set_flag(replica.index, health_flag::suspected, node.suspected);
-    replicas.set_flag(replica.index, health_flag::degraded, node.degraded);
     replicas.set_flag(replica.index, health_flag::outside_aperture, replica.is_outside_subset());
     // The router need not ask its own node for its load, because each of that node's responses carries a
     // fresh load report.

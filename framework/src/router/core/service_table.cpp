@@ -145,8 +145,7 @@ std::unique_ptr<service_state> service_table::preview_state(const service_state&
   for (balancing::replica_index i = 0; i < count; ++i) {
     preview->replicas.set_flag(preview->replicas.add(actual.replicas.info(i)), health_flag::unreachable,
                                false);
-    for (const auto flag :
-         {health_flag::draining, health_flag::unresponsive, health_flag::suspected, health_flag::degraded})
+    for (const auto flag : {health_flag::draining, health_flag::unresponsive, health_flag::suspected})
       preview->replicas.set_flag(i, flag, actual.replicas.has_flag(i, flag));
   }
   for (balancing::replica_index i = 0; i < count; ++i)

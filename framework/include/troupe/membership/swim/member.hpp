@@ -6,7 +6,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include <troupe/base/time.hpp>
 #include <troupe/membership/swim/message.hpp>
@@ -24,13 +23,9 @@ struct member {
   std::string name;
   endpoint address;
   membership::registration registration;
-  time_point state_since{};     // when `state` last changed on the local node
-  node_id reporter;             // who reported this member as suspect or dead
-  duration round_trip{0};       // smoothed round-trip time; 0 until measured
-  std::uint8_t worker_lag = 0;  // how far its worker threads lag, from 0 (none) to `max_worker_lag`
-  bool degraded = false;        // true if enough peers report packet loss to this member
-  /// The peers that report packet loss to this member, even if they are too few to make it `degraded`.
-  std::vector<node_id> loss_reporters;
+  time_point state_since{};  // when `state` last changed on the local node
+  node_id reporter;          // who reported this member as suspect or dead
+  duration round_trip{0};    // smoothed round-trip time; 0 until measured
 };
 
 /// Identifies how recent a cluster member's version of a service interface is. During a rolling upgrade, the
@@ -43,7 +38,7 @@ interface_revision interface_revision_of(const member& host, std::string_view se
 /// The kinds of change to a member.
 enum class event_kind : std::uint8_t {
   joined,  // a new node, or a known node that has restarted
-  /// The member's lifecycle phase (`mode`), address, services, worker thread lag or `degraded` flag changed.
+  /// The member's lifecycle phase (`mode`), address or services changed.
   changed,
   suspected,
   refuted,  // alive again without a restart, after being suspect or dead

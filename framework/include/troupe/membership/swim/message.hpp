@@ -67,23 +67,18 @@ struct registration {
 struct attributes {
   std::string name;  // 1 to 64 bytes, unique in the cluster
   endpoint address;
-  /// The peers to which this node sees packet loss, in ascending order. At most `max_lossy_peers`.
-  std::vector<node_id> lossy_peers;
   friend bool operator==(const attributes&, const attributes&) = default;
 };
-std::shared_ptr<const attributes> make_attributes(std::string name, endpoint address,
-                                                  std::vector<node_id> lossy_peers = {});
+std::shared_ptr<const attributes> make_attributes(std::string name, endpoint address);
 
 /// The state of one member, as sent in gossip packets and full state exchanges. Only the member itself sets
-/// `mode`, `worker_lag` and `attributes`, so they are identical in all updates with the same epoch (process
+/// `mode` and `attributes`, so they are identical in all updates with the same epoch (process
 /// start time) and incarnation number.
 struct update {
   identity subject;
   std::uint64_t incarnation = 0;
   membership::state state = membership::state::alive;
   membership::mode mode = membership::mode::joining;
-  /// The scheduling delay of the member's workers, from 0 (negligible) to `max_worker_lag` (no progress).
-  std::uint8_t worker_lag = 0;
   std::uint8_t reporter_health = 0;  // how unhealthy `reporter` considers itself; 0 is healthy
   node_id reporter;  // The member that reported `subject` as suspect or dead, or 0 if `state` is neither.
   std::shared_ptr<const membership::attributes> attributes;
@@ -115,8 +110,6 @@ struct packet {
 inline constexpr std::size_t max_services = 1024;
 inline constexpr std::size_t max_canary_rules = 32;
 inline constexpr std::uint32_t max_weight = 10'000;
-inline constexpr std::uint8_t max_worker_lag = 3;
-inline constexpr std::size_t max_lossy_peers = 8;
 
 /// An upper bound on the encoded size of a packet without its updates, in bytes. The `size_bound` functions
 /// below return an upper bound for a whole value; for a packet, that is this constant plus the bounds of its
@@ -126,8 +119,7 @@ std::size_t size_bound(const registration& value);
 std::size_t size_bound(const update& value);
 std::size_t size_bound(const packet& value);
 
-/// Returns true if all fields are valid and within their limits, such as `max_services` and
-/// `max_lossy_peers`.
+/// Returns true if all fields are valid and within their limits, such as `max_services`.
 bool is_within_limits(const registration& value);
 bool is_within_limits(const attributes& value);
 

@@ -122,9 +122,6 @@ struct options {
   /// of its recent probe targets. It then holds back its suspicions of other members. 0 disables the check.
   int isolation_percent = 30;
 
-  /// A peer is marked degraded if this many members report packet loss to it. 0 disables loss reporting.
-  int degraded_observers = 3;
-
   /// The maximum bytes of gossip sent per `gossip_interval`. Updates piggybacked on pings and acks do not
   /// count.
   std::size_t max_gossip_bytes = 8192;

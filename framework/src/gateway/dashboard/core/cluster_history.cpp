@@ -172,8 +172,6 @@ void cluster_history::update_members(std::vector<membership::member> members) {
     node.departed_at = has_departed(member) ? std::optional(member.state_since) : std::nullopt;
     if (node.departed_at) node.status.reset();
     node.reporter = member.reporter ? names[member.reporter] : "";
-    node.loss_reporters.clear();
-    for (const auto reporter : member.loss_reporters) node.loss_reporters.push_back(names[reporter]);
     node.member = std::move(member);
   }
 }

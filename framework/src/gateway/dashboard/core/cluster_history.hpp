@@ -77,7 +77,6 @@ Counters sum_since(const std::deque<interval<Counters>>& intervals, time_point s
 struct node_history {
   membership::member member;  // as of the last poll that listed it
   std::string reporter;       // the node that suspects this one or has declared it dead; may be empty
-  std::vector<std::string> loss_reporters;
   std::optional<time_point> departed_at;  // set if the node is dead, has left, or is no longer listed
   std::deque<time_point> restarts;        // the latest times at which it started again without having left
   std::optional<node_status> status;      // its last response

@@ -15,8 +15,6 @@ std::string describe_change(const membership::past_event& change) {
   if (change.service_count > 1)
     text += ", hosts " + std::to_string(change.service_count - 1) +
             (change.service_count == 2 ? " service" : " services");
-  if (member.degraded) text += ", loses packets";
-  if (member.worker_lag > 0) text += ", has lagging threads";
   return text;
 }
 

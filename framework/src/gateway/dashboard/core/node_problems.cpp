@@ -4,7 +4,6 @@
 
 #include "gateway/dashboard/core/problem_rules.hpp"
 #include "gateway/dashboard/core/text_format.hpp"
-#include "membership/swim/worker_lag.hpp"
 
 namespace troupe::dashboard {
 
@@ -39,18 +38,6 @@ problem describe_down_node(const std::string& name, const node_history& node, ti
   if (const auto count = node.services().size(); count > 0)
     down.detail += " It hosts " + pluralize(static_cast<double>(count), "service") + ".";
   return down;
-}
-
-void find_degradation(const std::string& name, const node_history& node, std::vector<problem>& problems) {
-  const auto lag_level = std::min(node.member.worker_lag, membership::worker_lag::max_level);
-  if (!node.member.degraded && lag_level == 0) return;
-  std::string detail;
-  if (node.member.degraded) detail = "Packet loss is reported by " + list_names(node.loss_reporters) + ". ";
-  if (lag_level > 0)
-    detail += "Work waits " + format_duration(membership::worker_lag::thresholds[lag_level - 1u]) +
-              " or longer for a thread. ";
-  problems.push_back({problem_kind::node_degraded, severity::warning, "", name, name + " is degraded",
-                      detail + "Callers prefer other replicas."});
 }
 
 void find_restarts(const std::string& name, const node_history& node, time_point now,
@@ -143,7 +130,6 @@ void find_node_problems(const cluster_history& history, std::vector<problem>& pr
     if (is_down(node)) problems.push_back(describe_down_node(name, node, history.now()));
     if (node.departed_at) continue;
     find_restarts(name, node, history.now(), problems);
-    find_degradation(name, node, problems);
     // An expired certificate makes polls fail, so the last response is used however old it is.
     if (node.status)
       find_expiring_certificate(name, *node.status, history.now() - node.responded_at, problems);

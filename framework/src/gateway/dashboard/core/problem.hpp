@@ -27,7 +27,6 @@ enum class problem_kind : std::uint8_t {
   slow,
   crash,
   node_restarted,
-  node_degraded,
   dead_letters,
   certificate,
   no_status,

@@ -17,11 +17,10 @@ const labels = {
   slow: "slow",
   crash: "crashed",
   node_restarted: "restarted",
-  node_degraded: "degraded",
   dead_letters: "dead letters",
   certificate: "certificate",
 };
-const nodeKinds = ["node_down", "node_restarted", "node_degraded", "certificate"];
+const nodeKinds = ["node_down", "node_restarted", "certificate"];
 const maxServiceLinks = 3;
 
 const statusOf = problem => (problem.resolvedAt ? "faint" : problem.severity === "critical" ? "bad" : "warn");

@@ -10,15 +10,14 @@ const explanations = {
     "differences from mattering: before the two times are divided, the network latency that all replicas share is " +
     "subtracted from both, and a constant is added to both (4 ms).",
   load:
-    "The requests in flight at the replica, compared with the median of the replicas at the same distance. The value is " +
-    "0.50 at the median, 0.75 with two requests more, and 0.25 with two fewer.",
+    "The requests in flight at the replica, compared with the median of the replicas at the same distance. The value " +
+    "is 0.50 at the median, 0.75 with two requests more, and 0.25 with two fewer.",
   zone:
     "The distance from the caller: 0 on the same node, 0.25 in the same zone, 0.6 in the same region, and otherwise 1. " +
     "In a cluster without zones, all other nodes have 0.25, so the term only favors the caller's own node.",
   ejected:
     "The value is 1 while outlier detection has ejected the replica, or while it does not respond to keepalive pings.",
-  suspected:
-    "The value is 1 if the replica's node is suspected of having failed, and 0.5 if it loses packets or its threads lag.",
+  suspected: "The value is 1 if the replica's node is suspected of having failed.",
   affinity:
     "The value is 1 for each replica that does not own the call's affinity key. This view assumes a call without a key.",
 };
@@ -58,19 +57,20 @@ function describeCost({measured, latencyMicros, successRate, costMicros, medianC
 const formatRequests = count => String(Number(count.toFixed(1)));
 
 /// Describes the measurement behind a term of `candidate`, in its own unit.
-export function describeInput(name, {inputs, inFlight, terms, isZoneShared}) {
+export function describeInput(name, {inputs, inFlight, isZoneShared}) {
   switch (name) {
     case "cost":
       return describeCost(inputs);
     case "load":
       return (
-        `Requests in flight: about ${formatRequests(inputs.load)}; the median is ${formatRequests(inputs.medianLoad)}. ` +
+        `Requests in flight: about ${formatRequests(inputs.load)}; ` +
+        `the median is ${formatRequests(inputs.medianLoad)}. ` +
         `In flight from this caller: ${inFlight}.`
       );
     case "zone":
       return isZoneShared ? `${inputs.distance}, like all replicas, so it has no effect` : inputs.distance;
     case "suspected":
-      return terms.find(term => term.name === name).value < 1 ? "node is degraded" : "node is suspected";
+      return "node is suspected";
     default:
       return name;
   }
