@@ -88,7 +88,8 @@ async function checkStatistics(page) {
   });
   await check("load balancing: shows the input of each term in its own unit", async () => {
     await openView(page, "balancing", "library.Shelf");
-    for (const text of [/[µm]s per successful call/, /Requests queued or running/, /same zone/, /same node/])
+    const load = /Requests in flight: about [\d.]+; the median is \d/;
+    for (const text of [/[µm]s per successful call/, load, /same zone/, /same node/])
       await waitForText(page, "#candidates td", text);
     await waitForText(page, "#balancing-legend", "In a cluster without zones");
   });
