@@ -21,7 +21,7 @@ make_root() {
   run_in_root true || { say "Cannot enter the chroot on this machine."; exit 77; }
 }
 
-# The directory also becomes the root of the mount namespace. Otherwise Linux would refuse to create user namespaces in
+# The directory also becomes the root of the mount namespace. Otherwise Linux would not allow user namespaces in
 # it, and the tests that run the documentation's commands would be skipped.
 run_in_root() {
   local enter='mount --rbind "$0" "$0"; cd "$0"; mount -t devpts devpts dev/pts; mount --move . /; exec chroot . "$@"'

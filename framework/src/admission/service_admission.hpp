@@ -42,8 +42,8 @@ class service_admission {
   /// for more critical requests.
   std::uint32_t limit(rpc::criticality criticality) const;
 
-  /// `defer` removes an admitted request from the in-flight count while the server actor postpones passing it
-  /// to the service. `resume` counts the request again.
+  /// `defer` stops counting an admitted request as in flight, because it has ended or is postponed. `resume`
+  /// counts it, when it is admitted and after it was postponed.
   void defer(const ticket& admitted) { --in_flight_, load_ -= admitted.is_load(); }
   void resume(const ticket& admitted) { ++in_flight_, load_ += admitted.is_load(); }
   /// Moves one request from the in-flight count to the overdue count, because it is still executing long

@@ -35,8 +35,8 @@ struct outcome_counts {
   /// Returns the share of the replica's responses that are application errors, in [0, 1].
   double error_share() const { return errors > 0 ? errors / total : 0; }
   /// Returns by how much `error_share` exceeds the lowest of any replica. Errors usually return quickly,
-  /// which makes a broken replica look idle and fast. The score therefore assumes at least this share of a
-  /// success's latency, and of the highest load.
+  /// which makes a broken replica look idle and fast. The score therefore uses this share to set
+  /// lower bounds on the replica's latency and load.
   double extra_error_share(const pick_baseline& baseline) const {
     return std::max(error_share() - baseline.min_error_share, 0.);
   }

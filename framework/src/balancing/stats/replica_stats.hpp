@@ -40,10 +40,10 @@ struct alignas(64) replica_stats {
   bool was_tried = false;      // true once this router has sent the replica a call
   bool has_responded = false;  // true once the replica has executed a call from this router
   balancing::distance distance = balancing::distance::same_zone;
-  /// When this router sent the first call that no load report has followed; negative if there is none.
+  /// When this router sent its first call since the replica's last load report; negative until then.
   double silent_since = -1;
   double other_load = 0;    // load from other callers as of the last report
-  double reported_at = -1;  // when the replica measured its last load report; negative if there is none
+  double reported_at = -1;  // when the replica measured its last load report; negative before the first
   double overload_cut_at = 0;
   double slow_start_at = 0;  // when the replica got its first call, or last returned from an ejection
   replica_times times;       // as last measured; 0 if unknown
