@@ -102,6 +102,8 @@ void replica_set::on_probe_response(replica_index replica, std::uint32_t generat
 // --- Picking ---
 
 replica_estimates replica_set::refresh_group(std::uint32_t group, time_point now) {
+  if (stats_.invalidate_after_burst())
+    for (const std::uint32_t used : stats_.groups()) caches_[used].invalidate_all();
   const replica_estimates view(*settings_, table_, stats_, stats_.prepare_pick(group, now));
   score_cache& cache = caches_[group];
   last_group_ = group;

@@ -48,6 +48,7 @@ void fleet_baseline::refresh(std::span<const replica_stats> replicas, double now
                              std::vector<double>& scratch) {
   if (refreshed_at_ >= 0 && now_seconds - refreshed_at_ < max_age_seconds) return;
   refreshed_at_ = values_.now_seconds = now_seconds;
+  refreshed_load_ = local_load_;
   refresh_times(replicas, scratch);
   refresh_loads(replicas, scratch);
 }

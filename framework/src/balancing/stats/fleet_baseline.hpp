@@ -5,6 +5,7 @@
 // Recomputing the statistics is O(replicas), and everything else is O(1).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <span>
 #include <vector>
@@ -29,6 +30,11 @@ class fleet_baseline {
   /// Measures how often this router hears from any replica.
   void on_load_report(double now_seconds);
 
+  /// Returns by how much this router's load has risen or fallen since the last `refresh`.
+  std::uint32_t load_change() const {
+    return std::max(local_load_, refreshed_load_) - std::min(local_load_, refreshed_load_);
+  }
+
   /// Forces the next `refresh` to recompute. Call it when a replica is added or removed.
   void invalidate() { refreshed_at_ = -1; }
   /// Recomputes `values` from all `replicas` if they are older than 10 ms. Overwrites `scratch`.
@@ -49,6 +55,7 @@ class fleet_baseline {
   const options* settings_;
   pick_baseline values_;
   std::uint32_t local_load_ = 0;
+  std::uint32_t refreshed_load_ = 0;  // `local_load_` at the last refresh
   double mean_other_load_ = 0;
   double report_interval_ = 0;  // the average time between two load reports
   double reported_at_ = -1;

@@ -181,6 +181,13 @@ void service_stats::record_silence(replica_stats& stats, const attempt_result& a
 
 // --- Picking ---
 
+bool service_stats::invalidate_after_burst() {
+  constexpr std::size_t calls_per_replica = 4;
+  if (present_count_ < 2 || fleet_.load_change() < calls_per_replica * present_count_) return false;
+  invalidate_medians();
+  return true;
+}
+
 const method_stats& service_stats::prepare_pick(std::uint32_t group, time_point now) {
   method_stats& method = get_or_create_group(group);
   const double now_seconds = seconds_at(now);
