@@ -76,6 +76,7 @@ class pool_fixture {
       listener = std::make_unique<net::listener>(
           event_loop.loop(), std::move(sockets->tcp),
           [this](net::owned_fd fd, endpoint peer_address) {
+            if (accepted) earlier.push_back(std::move(accepted));
             accepted =
                 context.connector_for(event_loop.loop()).adopt(std::move(fd), peer_address, replica_side);
             accepted->start();
@@ -84,7 +85,10 @@ class pool_fixture {
       listener->start();
     });
     replica_side.on_frame = [this](net::connection& connection) {
-      if (replica_side.received.size() > 1) return;
+      if (replica_side.received.size() > 1 &&
+          !(welcomes_replacement && &connection == accepted.get() && !earlier.empty() &&
+            !std::exchange(has_welcomed_replacement, true)))
+        return;
       const auto opened = wire::open(replica_side.received.front(), wire::frame_limits{});
       hello = *wire::read_hello(**opened);
       if (sends_welcome)
@@ -95,9 +99,10 @@ class pool_fixture {
     event_loop.on_loop([&] {
       pool.close_all("the test is over");
       listener->stop();
-      if (accepted) {
-        accepted->close("the test is over");
-        event_loop.loop().dispose(std::move(accepted));
+      if (accepted) earlier.push_back(std::move(accepted));
+      for (auto& connection : earlier) {
+        connection->close("the test is over");
+        event_loop.loop().dispose(std::move(connection));
       }
       event_loop.loop().dispose(std::move(listener));
     });
@@ -150,6 +155,8 @@ class pool_fixture {
   std::unique_ptr<net::listener> listener;
   net::connection_recorder replica_side;
   std::unique_ptr<net::connection> accepted;
+  std::vector<std::unique_ptr<net::connection>> earlier;  // the connections before `accepted`
+  bool welcomes_replacement = false, has_welcomed_replacement = false;
   wire::hello hello;
   bool sends_welcome = true;
   wire::welcome welcome{.from = {replica, {1}}, .name = "pay-2"};
@@ -359,6 +366,22 @@ TEST_CASE("a pause of the local process does not mark peers as unresponsive") {
   fixture.check_at(time + 30s + 50ms);
   CHECK(fixture.events.unresponsive.empty());
   CHECK(fixture.is_open());
+}
+
+TEST_CASE(
+    "a silent connection is replaced at the first missed ping, even if the local process keeps pausing") {
+  pool_fixture fixture;
+  fixture.welcomes_replacement = true;
+  fixture.connect();
+  const auto current = [&] { return fixture.pool.find(replica)->connection; };
+  const auto* const silent = fixture.event_loop.on_loop(current);
+  auto time = runtime::now();
+  for (int i = 1; i < 40 && fixture.events.unresponsive.empty(); ++i)
+    fixture.check_at(time += i % 4 == 0 ? 1s : 50ms);
+  CHECK(fixture.events.unresponsive.size() == 1);
+  fixture.check_at(time + 50ms);
+  CHECK(fixture.event_loop.eventually([&] { return current() != silent; }));
+  CHECK(fixture.events.close_reasons.empty());
 }
 
 }  // namespace troupe::router

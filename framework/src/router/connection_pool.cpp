@@ -18,8 +18,8 @@ using keepalive_status = net::keep_alive::status;
 // The interval between calls to `check` while any connection exists. It bounds how late a keepalive timeout
 // is detected.
 constexpr duration check_interval = 50ms;
-// If the periodic `check` is late by this much, assume that this process was paused. A lack of incoming
-// traffic then does not count as a keepalive timeout.
+// If the periodic `check` is late by this much, assume that this process was paused. That time does not
+// count toward keepalive timeouts.
 constexpr duration local_stall_threshold = 200ms;
 constexpr duration connect_timeout = 2s;
 constexpr const char* certificate_expired =
@@ -180,7 +180,7 @@ void connection_pool::on_frames(net::connection& connection, std::vector<wire::f
   auto& remote = peers_.at(node_id{connection.tag});
   const auto now = runtime::now();
   if (&connection == remote.connection.get()) remote.health.keepalive.on_receive(now);
-  if (remote.is_established) listener_.on_activity(remote.id, now);
+  if (remote.is_established && &connection != remote.replacement.get()) listener_.on_activity(remote.id, now);
   for (auto& frame : frames) {
     const auto handled = &connection == remote.replacement.get()
                              ? switch_to_replacement(remote, std::move(frame), now)
@@ -281,6 +281,9 @@ void connection_pool::check_replacement(peer& remote, time_point now, close_list
   if (remote.replacement) {
     if (now >= remote.dial_deadline)
       to_close.emplace_back(remote.replacement.get(), "timed out while connecting to the node");
+  } else if (remote.health.keepalive.is_unresponsive()) {
+    // The peer may be healthy, for example if a firewall has lost the state of this connection.
+    if (remote.dial_deadline == never || now >= remote.dial_deadline) dial_replacement(remote, now);
   } else if (const auto validity = remaining_validity(*remote.connection);
              remote.renewal.is_due(validity, now)) {
     remote.renewal.on_dial(validity, now);
@@ -289,13 +292,13 @@ void connection_pool::check_replacement(peer& remote, time_point now, close_list
 }
 
 void connection_pool::dial_replacement(peer& remote, time_point now) {
+  remote.dial_deadline = now + connect_timeout;
   auto dialed = context_.connector_for(loop_).dial(remote.address, *this);
   if (!dialed)
     return context_.log->debug("could not replace the connection to {}: {}", remote.name,
                                dialed.error().message);
   remote.replacement = std::move(*dialed);
   remote.replacement->tag = remote.id.value;
-  remote.dial_deadline = now + connect_timeout;
   remote.replacement->start();
 }
 
@@ -309,7 +312,8 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
     return remote.replacement->close(
                "the peer's protocol features differ from those of the existing connection"),
            result<void>{};
-  if (!remote.renewal.is_too_old(now) &&
+  const bool is_silent = remote.health.keepalive.is_unresponsive();
+  if (!is_silent && !remote.renewal.is_too_old(now) &&
       remote.replacement->auth_expiry() <= remote.connection->auth_expiry())
     return remote.replacement->close("the certificate has not been renewed yet"), result<void>{};
   remote.replacement->complete_handshake();
@@ -321,22 +325,26 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
       std::min(remaining_validity(*remote.connection), context_.connection_limits.max_connection_age);
   remote.draining.push_back(
       {std::exchange(remote.connection, std::move(remote.replacement)), remote.health, attempts});
+  remote.dial_deadline = never;
   remote.instance = negotiated->first.from;
   remote.max_message_size = negotiated->first.max_message_size;
   remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
   remote.renewal = router::link_renewal(context_.connection_limits.max_connection_age,
                                         remaining_validity(*remote.connection), now);
-  attempt_owner_.on_connection_replaced(remote.id, attempts, time_left, now);
+  listener_.on_activity(remote.id, now);
+  // A silent connection stays open in case it recovers, but streams that can be resumed leave it at once.
+  attempt_owner_.on_connection_replaced(remote.id, attempts, is_silent ? duration::zero() : time_left, now);
   if (was_congested) listener_.on_congestion(remote.id, congestion::cleared, now);
   return {};
 }
 
-void connection_pool::check_draining(peer& remote, bool local_stall, time_point now, close_list& to_close) {
+void connection_pool::check_draining(peer& remote, duration local_pause, time_point now,
+                                     close_list& to_close) {
   for (auto& [connection, health, attempts] : remote.draining) {
     while (!attempts.empty() && !attempt_owner_.is_in_flight(*attempts.begin(), remote.id))
       attempts.erase(attempts.begin());
     discard_abandoned_messages(*connection, attempt_owner_);
-    health.update(*connection, local_stall, now);
+    health.update(*connection, local_pause, now);
     const auto status = health.keepalive.check(now);
     if (attempts.empty())
       to_close.emplace_back(connection.get(), "the connection was replaced");
@@ -375,8 +383,8 @@ void connection_pool::on_secondary_closed(peer& remote, const net::connection& c
 // --- Periodic checks and keepalive ---------------------------------------------------------------------
 
 void connection_pool::check(time_point now) {
-  const auto local_stall = now - last_check_ > check_interval + local_stall_threshold;
-  last_check_ = now;
+  const bool was_paused = now - next_check_ > local_stall_threshold;
+  const auto local_pause = was_paused ? now - next_check_ + check_interval : duration::zero();
   next_check_ = never;
   std::erase_if(peers_, [](const auto& entry) {
     return entry.second.view.status == router::node_status::gone && !entry.second.connection;
@@ -397,8 +405,8 @@ void connection_pool::check(time_point now) {
     }
     discard_abandoned_messages(*remote.connection, attempt_owner_);
     check_replacement(remote, now, to_close);
-    check_draining(remote, local_stall, now, to_close);
-    if (remote.health.update(*remote.connection, local_stall, now)) alive_peers.push_back(remote.instance);
+    check_draining(remote, local_pause, now, to_close);
+    if (remote.health.update(*remote.connection, local_pause, now)) alive_peers.push_back(remote.instance);
     if (const auto* reason = check_keepalive(remote, now))
       to_close.emplace_back(remote.connection.get(), reason);
   }
@@ -406,17 +414,19 @@ void connection_pool::check(time_point now) {
   if (on_peers_alive_ && !alive_peers.empty()) on_peers_alive_(std::move(alive_peers));
 }
 
-bool connection_pool::liveness::update(const net::connection& connection, bool local_stall, time_point now) {
+bool connection_pool::liveness::update(const net::connection& connection, duration local_pause,
+                                       time_point now) {
   // Progress on a large message in either direction shows that the peer is alive. Sent bytes count only while
   // more are queued, because the kernel accepts a short write even if the peer is frozen.
   const auto received = connection.received_bytes();
   const auto sent = connection.sent_bytes();
   const auto is_uploading = connection.queued_bytes() > 0 && sent != sent_bytes;
   const auto has_received = received != received_bytes;
-  if (local_stall || is_uploading || has_received) keepalive.on_receive(now);
+  keepalive.on_local_pause(local_pause);
+  if (is_uploading || has_received) keepalive.on_receive(now);
   received_bytes = received;
   sent_bytes = sent;
-  return has_received && !local_stall;
+  return has_received && local_pause == duration::zero();
 }
 
 const char* connection_pool::check_keepalive(peer& remote, time_point now) {

@@ -1,9 +1,9 @@
 // The pool of this node's outbound connections, with one current connection per peer.
 //
 // The pool tracks peer addresses, dials, performs the handshake, dispatches incoming frames and runs
-// keepalive checks. It also replaces a connection that reaches its maximum age or whose certificate is about
-// to expire. It reports events to the router, which decides how they affect calls. Used only on the event
-// loop.
+// keepalive checks. It also replaces a connection that has become silent, that reaches its maximum age, or
+// whose certificate is about to expire. It reports events to the router, which decides how they affect calls.
+// Used only on the event loop.
 #pragma once
 
 #include <cstdint>
@@ -142,9 +142,9 @@ class connection_pool final : public net::connection::owner {
     std::uint64_t sent_bytes = 0;
 
     /// Resets the keepalive timer if the connection's byte counters show progress, and returns true if bytes
-    /// arrived since the previous check. If this process was paused (`local_stall`), resets the timer and
+    /// arrived since the previous check. If this process was paused for `local_pause`, extends the timer and
     /// returns false.
-    bool update(const net::connection& connection, bool local_stall, time_point now);
+    bool update(const net::connection& connection, duration local_pause, time_point now);
   };
   /// A connection that was replaced. It stays open until its attempts complete or its certificate expires.
   struct draining_connection {
@@ -191,7 +191,7 @@ class connection_pool final : public net::connection::owner {
   void dial_replacement(peer& remote, time_point now);
   result<void> switch_to_replacement(peer& remote, wire::frame welcome, time_point now);
   void check_replacement(peer& remote, time_point now, close_list& to_close);
-  void check_draining(peer& remote, bool local_stall, time_point now, close_list& to_close);
+  void check_draining(peer& remote, duration local_pause, time_point now, close_list& to_close);
   /// Handles the closing of a replacement or draining connection, rather than the peer's current one.
   void on_secondary_closed(peer& remote, const net::connection& connection, const std::string& reason,
                            time_point now);
@@ -206,7 +206,6 @@ class connection_pool final : public net::connection::owner {
   std::unordered_map<node_id, peer> peers_;
   std::function<void(std::vector<identity>)> on_peers_alive_;
   time_point next_check_ = never;
-  time_point last_check_{};
   std::uint64_t malformed_frames_ = 0;
   std::uint64_t keepalive_timeouts_ = 0;
 };

@@ -14,8 +14,9 @@ namespace troupe::net {
 struct keepalive_options {
   /// A ping is sent after nothing has been received for this long. The range is 10 ms to 1 min.
   duration interval = std::chrono::milliseconds(250);
-  /// The peer is considered unresponsive if nothing is received for this long after a ping. The range is 10
-  /// ms to 1 min. Raising it tolerates longer pauses, but calls wait longer for a dead peer.
+  /// The peer is considered unresponsive if nothing is received for this long after a ping, and a new
+  /// connection is dialed. The range is 10 ms to 1 min. Raising it tolerates longer pauses, but calls wait
+  /// longer for a dead peer.
   duration timeout = std::chrono::milliseconds(400);
   /// The connection is closed if nothing is received for this long after a ping. Must be at least `timeout`.
   duration close_timeout = std::chrono::seconds(15);
@@ -47,6 +48,11 @@ class keep_alive {
   /// Restarts the wait before the next ping. Does nothing between `expect_data` and the next `on_receive`.
   void postpone_ping(time_point now) {
     if (!is_expecting_data_) last_received_ = now;
+  }
+  /// Records that this process was paused, and so could not receive. That time does not count as silence.
+  void on_local_pause(duration length) {
+    last_received_ += length;
+    if (ping_sent_ != never) ping_sent_ += length;
   }
   bool is_unresponsive() const { return is_unresponsive_; }
 
