@@ -98,6 +98,10 @@ struct Hello {
   # The sender's node name, at most 64 bytes.
   features @4 :List(Feature);
   # The features that the sender supports.
+  maxMessageSize @5 :UInt64;
+  # The largest message that the sender accepts, in bytes. 0 means 64 MiB, and any other value below 1,024 counts as
+  # 1,024. The server replaces a larger response or stream item with an error, because the client would close the
+  # connection.
 }
 
 struct Welcome {

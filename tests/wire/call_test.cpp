@@ -338,7 +338,8 @@ TEST_CASE("a typical reply is built without allocating") {
   const auto before = allocations;
   reply_envelope envelope;
   envelope.set_attempt_id({9});
-  envelope.results().initAs<idl::Hello>().setName("an ordinary result of some length");
+  auto results = envelope.results().initAsAnyStruct(1, 4);
+  results.getPointerSection()[0].setAs<capnp::Text>("an ordinary result of some length");
   envelope.set_load({.in_flight = 3, .recent = {.service_time = 30ms}});
   const auto after = allocations;
   CHECK(after == before);

@@ -61,6 +61,8 @@ class service_admission {
   /// Adds a rejection to the counters. Call it once for each request that admission control or the request
   /// queue rejects.
   void count_rejection(const rejection& rejected);
+  /// Counts a request as failed because of how its stream ended, after it was released as succeeded.
+  void count_failed_stream() { ++counters_.failed; }
 
   service_lifecycle& lifecycle() { return lifecycle_; }
   const service_lifecycle& lifecycle() const { return lifecycle_; }

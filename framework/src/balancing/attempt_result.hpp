@@ -12,6 +12,7 @@ namespace troupe::balancing {
 /// The outcome of an attempt, classified by what it reveals about the replica.
 enum class outcome : std::uint8_t {
   success,  // the replica responded with results
+  opened,   // the replica opened a stream, whose end decides the outcome
   error,    // application error; penalized only if other replicas return fewer of them
   /// An error that indicates an unhealthy replica, or a timeout although the replica had enough time to
   /// respond.

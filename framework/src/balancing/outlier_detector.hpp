@@ -78,6 +78,7 @@ class outlier_detector {
     return entries_[index].state == health::probing && !entries_[index].trial_in_flight;
   }
 
+  bool has_trial_in_flight(std::size_t index) const { return entries_[index].trial_in_flight; }
   bool is_present(std::size_t index) const { return entries_[index].present; }
 
   health state_of(std::size_t index) const { return entries_[index].state; }

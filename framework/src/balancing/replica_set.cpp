@@ -76,6 +76,11 @@ void replica_set::on_attempt_end(replica_index replica, std::uint32_t generation
   stats_.on_attempt_end(replica, attempt, now);
 }
 
+void replica_set::on_stream_end(replica_index replica, const attempt_result& attempt, time_point now) {
+  stats_.record_outcome(replica, attempt, now);
+  invalidate_score(replica);
+}
+
 void replica_set::on_connection_lost(replica_index replica, time_point now) {
   stats_.on_connection_lost(replica, now);
   invalidate_score(replica);

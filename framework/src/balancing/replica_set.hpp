@@ -75,6 +75,9 @@ class replica_set {
   /// detects.
   void on_attempt_end(replica_index replica, std::uint32_t generation, const attempt_result& attempt,
                       time_point now);
+  /// Records how the stream of an attempt with the outcome `opened` has ended: in success, error or failure.
+  /// REQUIRES: the replica is present.
+  void on_stream_end(replica_index replica, const attempt_result& attempt, time_point now);
   /// Records a broken connection as one failure, regardless of how many attempts were lost with it.
   void on_connection_lost(replica_index replica, time_point now);
 

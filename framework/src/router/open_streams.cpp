@@ -31,23 +31,27 @@ void open_streams::open(const call_ptr& call, attempt_id attempt, node_id node, 
                         .idle_timeout = call->traits.stream_idle_timeout});
   has_idle_timeouts_ |= entry.policy.has_idle_timeout();
   const auto writer = call->response_stream->writer;
-  if (writer) begin_sending(entry, *writer, attempt, credit);
+  const auto started = writer ? begin_sending(entry, *writer, attempt, credit) : result<void>();
   streams_.insert_or_assign(attempt.value, std::move(entry));
+  if (!started) cancel(attempt, started.error());
 }
 
-void open_streams::begin_sending(stream& entry, client_stream_writer& writer, attempt_id attempt,
-                                 std::size_t credit) {
+result<void> open_streams::begin_sending(stream& entry, client_stream_writer& writer, attempt_id attempt,
+                                         std::size_t credit) {
   if (!entry.replay_buffer) {
     entry.replay_buffer = std::make_unique<streaming::replay_buffer>();
     if (entry.call->traits.idempotency == rpc::idempotency::none) entry.replay_buffer->discard_retained();
   }
   if (entry.replay_buffer->is_replayable()) {
     const auto sender = make_sender(entry, attempt);
-    for (auto& frame : wire::readdress_items(entry.replay_buffer->take_for_replay(), attempt))
+    for (auto& frame : wire::readdress_items(entry.replay_buffer->take_for_replay(), attempt)) {
+      if (auto fits = check_size(frame, entry.node); !fits) return fits;
       entry.replay_buffer->add(std::move(frame), sender);
+    }
     entry.replay_buffer->flush(sender);
   }
   writer.begin(attempt, credit);
+  return {};
 }
 
 result<void> open_streams::on_message(node_id node, wire::message_ptr message) {
@@ -79,6 +83,7 @@ bool open_streams::admit_partial(attempt_id attempt, std::size_t bytes) {
 
 void open_streams::cancel(attempt_id attempt, const error& reason) {
   const auto entry = std::move(streams_.extract(attempt.value).mapped());
+  report_loss(attempt, reason.code, reason.message);
   fail_stream(entry, reason.code, reason.message);
   hooks_.cancel_attempt(attempt, entry.node);
 }
@@ -92,9 +97,19 @@ result<void> open_streams::on_credit(node_id node, const wire::message& message)
   return {};
 }
 
+result<void> open_streams::check_size(const std::vector<std::byte>& frame, node_id node) const {
+  const auto bytes = frame.size() - wire::header_bytes, limit = hooks_.max_message_size(node);
+  if (bytes <= limit) return {};
+  return error{code::resource_exhausted,
+               "the stream item size is " +
+                   wire::describe_oversize(bytes / sizeof(capnp::word), {.max_message_size = limit}) +
+                   " of the replica; send smaller items, or raise its limit"};
+}
+
 void open_streams::send(const client_stream_writer& writer, attempt_id attempt,
                         std::vector<std::byte> frame) {
   if (const auto found = streams_.find(attempt.value); found != streams_.end()) {
+    if (const auto fits = check_size(frame, found->second.node); !fits) return cancel(attempt, fits.error());
     if (unflushed_.empty() || unflushed_.back() != attempt) unflushed_.push_back(attempt);
     return found->second.replay_buffer->add(std::move(frame), make_sender(found->second, attempt));
   }
@@ -130,6 +145,8 @@ void open_streams::handle_command(stream_command command) {
     found->second.window.add_credit(command.credit);
     hooks_.send_credit({command.attempt, static_cast<std::uint32_t>(command.credit)}, node);
   } else {
+    // Closing a stream is how the reader normally ends a subscription, so the replica has served it well.
+    if (found->second.policy.items() > 0) hooks_.on_end(command.attempt, {.code = code::cancelled});
     streams_.erase(found);
     hooks_.cancel_attempt(command.attempt, node);
   }
@@ -160,6 +177,7 @@ bool open_streams::on_final_response(node_id node, const wire::reply& response, 
   auto entry = std::move(found->second);
   streams_.erase(found);
   if (!response.failed) {
+    hooks_.on_end(response.attempt, {});
     if (!response.results.isNull()) entry.call->response_stream->add(response.attempt, std::move(message));
     entry.call->response_stream->end();
   } else if (response.failed->status == wire::execution_status::abandoned) {
@@ -167,6 +185,7 @@ bool open_streams::on_final_response(node_id node, const wire::reply& response, 
     resume_or_fail(response.attempt, std::move(entry), response.failed->code,
                    std::string(response.failed->message), now);
   } else {
+    hooks_.on_end(response.attempt, {.code = response.failed->code, .message = response.failed->message});
     fail_stream(entry, *response.failed);
   }
   return true;
@@ -259,9 +278,10 @@ void open_streams::expire_idle_streams(time_point now) {
   }
   for (const auto attempt : idle_attempts) {
     auto entry = std::move(streams_.extract(attempt.value).mapped());
-    hooks_.cancel_attempt(attempt, entry.node);
     const auto reason =
         "the stream received no item for " + format_duration(entry.call->traits.stream_idle_timeout);
+    report_loss(attempt, entry.can_resume() ? code::cancelled : code::deadline_exceeded, reason);
+    hooks_.cancel_attempt(attempt, entry.node);
     resume_or_fail(attempt, std::move(entry), code::deadline_exceeded, reason, now);
   }
 }
@@ -297,6 +317,7 @@ streaming::upload_state open_streams::stream::upload() const {
 void open_streams::resume_or_fail(attempt_id attempt, stream entry, code code, const std::string& reason,
                                   time_point now) {
   const auto [delay, explanation] = entry.policy.on_lost(entry.upload(), now);
+  report_loss(attempt, delay ? code::cancelled : code, reason);
   if (delay) return resume(attempt, std::move(entry), reason, *delay);
   fail_stream(entry, code, explanation.empty() ? reason : reason + "; " + std::string(explanation));
 }

@@ -28,6 +28,7 @@
 #include <troupe/detail/wire/call.hpp>
 #include <troupe/detail/wire/message.hpp>
 #include <troupe/detail/wire/stream.hpp>
+#include <troupe/router/core/call.hpp>
 #include <troupe/wire/frame.hpp>
 
 #include "streaming/rebalancer.hpp"
@@ -50,6 +51,12 @@ class open_streams {
     std::function<bool(node_id excluded, std::string_view service)> has_other_replica;
     std::function<bool(node_id source, identity target, std::string_view service)> can_move_stream;
     std::function<std::string(attempt_id attempt, node_id node)> describe_attempt;  // for display
+    /// Reports how a stream's attempt has ended. Not called if `cancel_attempt` has no error as its cause.
+    std::function<void(attempt_id attempt, const attempt_response& ending)> on_end = [](auto&&...) {};
+    /// Returns the size of the largest message that `node` accepts, in bytes.
+    std::function<std::uint64_t(node_id node)> max_message_size = [](node_id) {
+      return wire::frame_limits{}.max_message_size;
+    };
     identity self;  // the router's node, which is part of each call ID
   };
   /// `rebalance_window` is the period over which streams move to a newly added replica (the option
@@ -146,7 +153,11 @@ class open_streams {
 
   void send(const client_stream_writer& writer, attempt_id attempt, std::vector<std::byte> frame);
   result<void> on_credit(node_id node, const wire::message& message);
-  void begin_sending(stream& entry, client_stream_writer& writer, attempt_id attempt, std::size_t credit);
+  /// Fails if `node` would close the connection, and so fail all other calls on it, because of the frame's
+  /// size.
+  result<void> check_size(const std::vector<std::byte>& frame, node_id node) const;
+  result<void> begin_sending(stream& entry, client_stream_writer& writer, attempt_id attempt,
+                             std::size_t credit);
   void expire_idle_streams(time_point now);
   void run_planned_moves(time_point now);
   /// Starts a new call that continues the stream after `delay`. If `target` is set, the call is pinned to
@@ -156,6 +167,10 @@ class open_streams {
   void resume_or_fail(attempt_id attempt, stream entry, code code, const std::string& reason, time_point now);
   /// Fails an open stream with `reason` and cancels it at its replica.
   void cancel(attempt_id attempt, const error& reason);
+  /// Reports that an attempt has ended with an error that is not its handler's.
+  void report_loss(attempt_id attempt, code code, std::string_view reason) const {
+    hooks_.on_end(attempt, {.outcome = retry::attempt_outcome::lost, .code = code, .message = reason});
+  }
   void fail_stream(const stream& entry, const wire::failure& cause) const;
   void fail_stream(const stream& entry, code code, const std::string& reason) const {
     fail_stream(entry, {.code = code, .message = reason});

@@ -54,47 +54,60 @@ router_actor::router_actor(const runtime::node_context& context, net::event_loop
       core_(options, context.self.node(), context.zone, seed_, runtime::now(), loop.index(),
             std::move(make_budget)),
       connections_(context, loop, *this, *this),
-      streams_(
-          {.start_call = [this](call_ptr call, duration delay) { resume_stream(std::move(call), delay); },
-           .send_credit =
-               [this](wire::credit grant, node_id node) {
-                 wire::control_frame_builder credit(grant);
-                 send_control_frame(node, grant.attempt, credit);
-               },
-           .send_frames =
-               [this](attempt_id attempt, std::vector<std::byte> frames, node_id node) {
-                 if (node != node_context_.self.node()) {
-                   if (auto* const connection = connections_.connection_for(node, attempt))
-                     (void)connection->send_stream_frames(attempt.value, std::move(frames));
-                 } else if (local_requests_) {
-                   for (auto& frame : wire::frames_in(frames)) (void)local_requests_->put(frame);
-                 }
-               },
-           .cancel_attempt =
-               [this](attempt_id attempt, node_id node) {
-                 if (auto* const connection = connections_.connection_for(node, attempt))
-                   connection->drop_stream(attempt.value);
-                 perform(router::cancel_attempt{attempt, node});
-               },
-           .has_other_replica =
-               [this](node_id excluded, std::string_view service) {
-                 return core_.is_served_by_other(excluded, service);
-               },
-           .can_move_stream =
-               [this](node_id source, identity target, std::string_view service) {
-                 return core_.can_move_stream(source, target, service);
-               },
-           .describe_attempt =
-               [this](attempt_id attempt, node_id node) {
-                 return "call " + call_name(node_context_.self, router::router_core::call_of(attempt)) +
-                        " from " + connections_.label_of(node).name;
-               },
-           .self = context.self},
-          options.stream_rebalance_window, seed_) {
+      streams_(make_stream_hooks(), options.stream_rebalance_window, seed_) {
   timer_ = std::make_unique<net::timer>(loop_, [this] { on_timer(); });
 }
 
 router_actor::~router_actor() = default;
+
+open_streams::router_hooks router_actor::make_stream_hooks() {
+  return {
+      .start_call = [this](call_ptr call, duration delay) { resume_stream(std::move(call), delay); },
+      .send_credit =
+          [this](wire::credit grant, node_id node) {
+            wire::control_frame_builder credit(grant);
+            send_control_frame(node, grant.attempt, credit);
+          },
+      .send_frames =
+          [this](attempt_id attempt, std::vector<std::byte> frames, node_id node) {
+            if (node != node_context_.self.node()) {
+              if (auto* const connection = connections_.connection_for(node, attempt))
+                (void)connection->send_stream_frames(attempt.value, std::move(frames));
+            } else if (local_requests_) {
+              for (auto& frame : wire::frames_in(frames)) (void)local_requests_->put(frame);
+            }
+          },
+      .cancel_attempt =
+          [this](attempt_id attempt, node_id node) {
+            if (auto* const connection = connections_.connection_for(node, attempt))
+              connection->drop_stream(attempt.value);
+            perform(router::cancel_attempt{attempt, node});
+            core_.on_stream_end(attempt, {.outcome = retry::attempt_outcome::lost, .code = code::cancelled},
+                                runtime::now());
+          },
+      .has_other_replica =
+          [this](node_id excluded, std::string_view service) {
+            return core_.is_served_by_other(excluded, service);
+          },
+      .can_move_stream =
+          [this](node_id source, identity target, std::string_view service) {
+            return core_.can_move_stream(source, target, service);
+          },
+      .describe_attempt =
+          [this](attempt_id attempt, node_id node) {
+            return "call " + call_name(node_context_.self, router::router_core::call_of(attempt)) + " from " +
+                   connections_.label_of(node).name;
+          },
+      .on_end =
+          [this](attempt_id attempt, const router::attempt_response& ending) {
+            core_.on_stream_end(attempt, ending, runtime::now());
+          },
+      .max_message_size = [this](node_id node) -> std::uint64_t {
+        const auto target = connections_.find(node);
+        return target ? target->max_message_size : node_context_.connection_limits.frames.max_message_size;
+      },
+      .self = node_context_.self};
+}
 
 void router_actor::begin() {
   timer_->start();

@@ -138,6 +138,7 @@ class router_actor final : public runtime::pinned_actor,
   /// Sends a small frame on the connection that carries `attempt`. Drops the frame if there is no connection.
   void send_control_frame(node_id node, attempt_id attempt, capnp::MessageBuilder& message);
   /// Starts a call that resumes a stream, after `delay`.
+  open_streams::router_hooks make_stream_hooks();
   void resume_stream(call_ptr call, duration delay);
   /// Calls `callback` with the current time once `attempt` is an open stream on `node`, which may be at once.
   /// Drops `callback` if the attempt ends without opening a stream.

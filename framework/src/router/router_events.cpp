@@ -108,6 +108,7 @@ result<void> router_actor::on_response(node_id node, wire::message_ptr response,
   current_response_.results = parsed->results;
   current_response_.node = node;
   current_response_.stream_credit = parsed->opens_stream ? parsed->stream_credit : 0;
+  attempt_result.opens_stream = current_response_.stream_credit != 0 && !parsed->failed;
   core_.on_response(parsed->attempt, attempt_result, now, actions_);
   run_actions();
   current_response_.message.reset();

@@ -67,7 +67,12 @@ struct node_context {
     return mix(self.node().value ^ self.epoch().value ^ (std::uint64_t{loop.index()} << 56));
   }
   /// Returns the message with which this node starts a handshake.
-  wire::hello make_hello() const { return {.cluster = cluster, .from = self, .name = name}; }
+  wire::hello make_hello() const {
+    return {.cluster = cluster,
+            .from = self,
+            .name = name,
+            .max_message_size = connection_limits.frames.max_message_size};
+  }
 };
 
 using counters = troupe::event_counts;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
 #include <map>
 #include <memory>
 #include <string>
@@ -26,6 +27,7 @@ struct client_session {
   std::shared_ptr<const sender> caller;   // Null until the handshake completes.
   wire::feature_set features;             // Negotiated in the handshake.
   net::connection* connection = nullptr;  // Null for callers in this process.
+  std::uint64_t max_message_size = std::numeric_limits<std::uint64_t>::max();  // The client's limit in bytes.
   request_list requests;
   struct open_stream {
     incoming_request* request;

@@ -76,6 +76,7 @@ struct dispatch_state {
   memory_charge charge;      // The request's bytes, counted against its caller's memory budget.
   bool deferred = false;     // True while the request waits in the backpressure queue.
   bool is_stream = false;    // True once the request has opened a stream, and no longer counts as in flight.
+  code abort_status = code::cancelled;  // The status of a stream that ended before its handler did.
 };
 
 /// Receives a notification on the event loop when a request is cancelled.

@@ -289,6 +289,7 @@ result<void> ingress::read_hello(connection_id id, inbound_connection& peer, con
   caller.address = peer.address;
   peer.session.caller = std::make_shared<const sender>(std::move(caller));
   peer.session.features = *features;
+  peer.session.max_message_size = hello->max_message_size;
   connection.complete_handshake();
   connection.peer_name = hello->name;
   shared_.log->debug("accepted connection {} from {} at {} with features: {}", id, hello->name,

@@ -44,7 +44,7 @@ void record_metrics(const incoming_request& request, hosted_service& service, co
   caller.failed += status != code::ok;
   caller.cancelled += status == code::cancelled;
   if (!request.was_completed()) return;
-  const auto elapsed = request.completed() - request.arrived();
+  const auto elapsed = request.completed() - request.arrived();  // For a stream, the time until it opened.
   method.record_duration(elapsed);
   caller.total_duration += elapsed;
 }
@@ -229,6 +229,11 @@ void request_dispatcher::process_outbox() {
 void request_dispatcher::respond(std::unique_ptr<incoming_request> request) {
   if (request->is_deferred()) return defer(std::move(request));
   if (request->has_stream()) return end_stream(std::move(request));
+  // Do not count a request that was sent back unexecuted for the caller to resend to another replica.
+  const auto failure = request->failed() ? request->reply().failed() : std::nullopt;
+  if (request->dispatch.service != nullptr &&
+      (!failure || failure->status != wire::execution_status::redirected))
+    record_status(*request, failure ? failure->code : code::ok);
   record_completion(*request);
   auto* const session = request->dispatch.session;
   if (session == nullptr) return orphans_.remove(*request);
@@ -236,22 +241,25 @@ void request_dispatcher::respond(std::unique_ptr<incoming_request> request) {
   send(std::move(request), *session);
 }
 
+void request_dispatcher::record_status(incoming_request& request, code status) {
+  auto& service = *request.dispatch.service;
+  if (request.was_completed() && !observers_.empty()) notify_observers(observers_, request, status);
+  const auto guard = service.lock();
+  record_metrics(request, service, status);
+  if (request.has_stream() && status != code::ok && status != code::cancelled)
+    service.admission.count_failed_stream();
+}
+
 void request_dispatcher::record_completion(incoming_request& request) {
   auto* const service = request.dispatch.service;
   if (service == nullptr) return request.reply().set_load(admission_.empty_report());
-  const auto failure = request.failed() ? request.reply().failed() : std::nullopt;
-  const auto status = failure ? failure->code : code::ok;
-  if (request.was_completed() && !observers_.empty()) notify_observers(observers_, request, status);
   const auto guard = service->lock();
-  // Do not count a request that was sent back unexecuted for the caller to resend to another replica.
-  if (!failure || failure->status != wire::execution_status::redirected)
-    record_metrics(request, *service, status);
   if (const auto* const rejected = request.rejection()) service->admission.count_rejection(*rejected);
   // Write the load report while this request still counts as in flight, so that the report includes it.
   auto* const session = request.dispatch.session;
   auto* const session_load = session != nullptr ? &session->load_of(service) : nullptr;
   const auto& ticket = request.dispatch.ticket;
-  if (request.was_completed())
+  if (request.was_completed() && request.rejection() == nullptr)
     service->admission.record_times(ticket, request.timings(), request.failed(), request.completed());
   if (session_load != nullptr) write_load(request, *service, *session_load);
   if (!request.was_admitted()) return;
@@ -305,17 +313,16 @@ void request_dispatcher::send(std::unique_ptr<incoming_request> request,
                               const client_session& session) const {
   auto& envelope = request->reply().message();
   const auto words = wire::message_words(envelope);
-  const bool is_oversized = words > shared_.connection_limits.frames.max_message_words();
+  const auto oversize = check_size("the response size is", words, session);
   const bool is_chunked = session.connection != nullptr && net::connection::needs_chunking(words);
-  if (is_oversized || request->is_response_over_budget() || (!is_chunked && !may_copy(*request, words))) {
-    const auto cause = is_oversized ? oversize_error("the response size is", words)
-                                    : unread_responses_error(*request->budget());
+  if (oversize || request->is_response_over_budget() || (!is_chunked && !may_copy(*request, words))) {
+    const auto cause = oversize ? *oversize : unread_responses_error(*request->budget());
     wire::reply_envelope replacement;
     replacement.set_attempt_id(request->attempt());
     replacement.set_load(request->reply().load());
     // A response that was discarded for lack of memory is reported as `abandoned` (outcome unknown), so that
     // the caller may retry the call if it is idempotent.
-    const auto status = is_oversized ? wire::execution_status::executed : wire::execution_status::abandoned;
+    const auto status = oversize ? wire::execution_status::executed : wire::execution_status::abandoned;
     replacement.fail({.code = cause.code, .status = status, .message = cause.message});
     return send(replacement.message(), session);
   }
@@ -324,9 +331,14 @@ void request_dispatcher::send(std::unique_ptr<incoming_request> request,
   session.connection->send_chunked(envelope, std::shared_ptr<const void>(std::move(request)), attempt);
 }
 
-error request_dispatcher::oversize_error(std::string_view prefix, std::size_t words) const {
-  return {code::resource_exhausted,
-          std::string(prefix) + " " + wire::describe_oversize(words, shared_.connection_limits.frames)};
+std::optional<error> request_dispatcher::check_size(std::string_view prefix, std::size_t words,
+                                                    const client_session& session) const {
+  const std::uint64_t own_limit = shared_.connection_limits.frames.max_message_size;
+  const auto limit = std::min(own_limit, session.max_message_size);
+  if (words * sizeof(capnp::word) <= limit) return std::nullopt;
+  return error{code::resource_exhausted, std::string(prefix) + " " +
+                                             wire::describe_oversize(words, {.max_message_size = limit}) +
+                                             (limit < own_limit ? " of the caller" : "")};
 }
 
 void request_dispatcher::send(capnp::MessageBuilder& reply, const client_session& session) const {

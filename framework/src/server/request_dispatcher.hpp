@@ -4,8 +4,9 @@
 // an instance of its service or responds immediately. On the way out, it records metrics, attaches the load
 // report to the response, stops counting the request as in flight and sends the response.
 //
-// A streaming call counts as completed once its initial response is sent. The dispatcher then forwards the
-// stream's items to the caller until the handler finishes.
+// A streaming call stops counting as in flight once its initial response is sent. The dispatcher then
+// forwards the stream's items to the caller until the handler finishes, and records the call with its final
+// status.
 //
 // The network front end (`ingress`) looks up a request's client session and service before it calls the
 // dispatcher. Each event loop has its own dispatcher, which is used only on that loop.
@@ -126,19 +127,21 @@ class request_dispatcher {
   /// call, ends the stream instead. If the request was postponed because its caller has too many unread
   /// responses, passes it to `defer`.
   void respond(std::unique_ptr<incoming_request> request);
-  /// Updates the metrics, attaches the load report to the response, and stops counting the request as in
-  /// flight.
+  /// Attaches the load report to the response, and stops counting the request as in flight.
   void record_completion(incoming_request& request);
+  /// Adds the request to its service's metrics, and notifies the observers.
+  void record_status(incoming_request& request, code status);
   // The next two functions require the service's lock.
   void write_load(incoming_request& request, hosted_service& service, std::uint32_t session_load) const;
   void release_slot(const incoming_request& request, hosted_service& service);
   void release_if_overdue(incoming_request& request, time_point now) const;
   void send(std::unique_ptr<incoming_request> request, const client_session& session) const;
   void send(capnp::MessageBuilder& reply, const client_session& session) const;
-  /// Returns the error that is sent instead of a response or item that exceeds the maximum message size. The
-  /// message itself would make the peer close the connection, failing all its other calls. The error text
-  /// starts with `prefix`.
-  error oversize_error(std::string_view prefix, std::size_t words) const;
+  /// Returns the error to send instead of a message that exceeds the size limit of this node or of the
+  /// client. The message itself would make the client close the connection, failing all its other calls. The
+  /// error text starts with `prefix`.
+  std::optional<error> check_size(std::string_view prefix, std::size_t words,
+                                  const client_session& session) const;
 
   // Memory budgets (request_dispatcher_backpressure.cpp).
   /// Charges the request's memory to its caller's memory budget. If the request does not fit, rejects it and
@@ -160,7 +163,10 @@ class request_dispatcher {
   void send_head(const stream_part& part, const client_session& session) const;
   /// Returns the error that prevents the stream of `request` from opening, or nothing if it can open.
   /// `head_bytes` is the size of the initial response that precedes the stream's items.
-  std::optional<error> check_stream(incoming_request& request, std::size_t head_bytes) const;
+  std::optional<error> check_stream(incoming_request& request, const client_session& session,
+                                    std::size_t head_bytes) const;
+  /// Ends an open stream with `cause`, and cancels its handler.
+  void abort_stream(incoming_request& request, const error& cause, client_session& session);
   void end_stream(std::unique_ptr<incoming_request> request);
   void send_end(const incoming_request& request, const std::optional<wire::failure>& failure,
                 client_session& session) const;

@@ -23,12 +23,19 @@ void request_dispatcher::forward(stream_part part) {
   if (part.stalled) return defer_stream(part);
   auto* const session = part.request->dispatch.session;
   if (session == nullptr) return;
-  const auto words = part.frames.size() / sizeof(capnp::word);
-  if (words <= shared_.connection_limits.frames.max_message_words())
-    return send_on_stream(part.request->attempt(), std::move(part.frames), *session);
-  const auto cause = oversize_error("the stream item size is", words);
-  send_end(*part.request, executed_failure(cause), *session);
-  cancel(*session, part.request->attempt());
+  // The part may hold several items, so examine them only if their total is too large.
+  if (check_size({}, part.frames.size() / sizeof(capnp::word), *session))
+    for (const auto& item : wire::frames_in(part.frames))
+      if (const auto oversize = check_size("the stream item size is", item.words.size(), *session))
+        return abort_stream(*part.request, *oversize, *session);
+  send_on_stream(part.request->attempt(), std::move(part.frames), *session);
+}
+
+void request_dispatcher::abort_stream(incoming_request& request, const error& cause,
+                                      client_session& session) {
+  request.dispatch.abort_status = cause.code;
+  send_end(request, executed_failure(cause), session);
+  cancel(session, request.attempt());
 }
 
 void request_dispatcher::send_credit(const stream_part& part) const {
@@ -61,12 +68,12 @@ void request_dispatcher::open_stream(const stream_part& part) {
   // closes.
   orphaned_streams_ += session->detach_stream(request.attempt(), orphans_);
   session->streams.emplace(request.attempt().value, client_session::open_stream{&request, part.opened});
-  const auto failure = check_stream(request, head_charge.bytes());
+  const auto failure = check_stream(request, *session, head_charge.bytes());
   // The stream's initial response stays in memory until the stream ends, so keep counting it against the
   // caller's memory budget.
   request.dispatch.charge.set(request.dispatch.charge.bytes() + head_charge.bytes());
-  if (failure) send_end(request, executed_failure(*failure), *session);
-  if (failure || request.cancelled()) return cancel(*session, request.attempt());
+  if (failure) return abort_stream(request, *failure, *session);
+  if (request.cancelled()) return cancel(*session, request.attempt());
   send_head(part, *session);
   part.opened->on_credit(0);
 }
@@ -85,14 +92,14 @@ void request_dispatcher::send_head(const stream_part& part, const client_session
 }
 
 std::optional<error> request_dispatcher::check_stream(incoming_request& request,
+                                                      const client_session& session,
                                                       std::size_t head_bytes) const {
   if (usage_.streams > max_streams_)
     return error{code::resource_exhausted, "node " + shared_.name + " has reached its limit of " +
                                                std::to_string(max_streams_) +
                                                " open streams (server.max_streams)"};
   const auto words = wire::message_words(request.reply().message());
-  if (words > shared_.connection_limits.frames.max_message_words())
-    return oversize_error("the response size is", words);
+  if (auto oversize = check_size("the response size is", words, session)) return oversize;
   if (request.is_response_over_budget() || !may_copy(request, words))
     return unread_responses_error(*request.budget());
   if (head_bytes > 0 && !request.budget()->can_admit(head_bytes))
@@ -107,10 +114,12 @@ void request_dispatcher::end_stream(std::unique_ptr<incoming_request> request) {
   auto* const session = request->dispatch.session;
   if (session == nullptr) {
     --orphaned_streams_;
+    record_status(*request, request->dispatch.abort_status);
     return orphans_.remove(*request);
   }
   const auto entry = session->streams.extract(request->attempt().value);
   const auto failure = request->stream_failure();
+  record_status(*request, failure ? failure->code : code::ok);
   if (failure || entry.empty() || !entry.mapped().stream->sends_results_last())
     return send_end(*request, failure, *session);
   request->reply().set_load(make_load_report(*request->dispatch.service, *session, runtime::now()));
@@ -125,11 +134,9 @@ void request_dispatcher::send_end(const incoming_request& request,
   final_reply.set_load(make_load_report(*request.dispatch.service, session, runtime::now()));
   if (failure) final_reply.fail(*failure);
   // A long message or large error details may exceed a low size limit, which would close the connection.
-  if (const auto words = wire::message_words(final_reply.message());
-      words > shared_.connection_limits.frames.max_message_words()) {
-    const auto cause = oversize_error("the size of the stream's error is", words);
-    return send_end(request, executed_failure(cause), session);
-  }
+  const auto words = wire::message_words(final_reply.message());
+  if (const auto oversize = check_size("the size of the stream's error is", words, session))
+    return send_end(request, executed_failure(*oversize), session);
   send_on_stream(request.attempt(), final_reply.message(), session);
 }
 

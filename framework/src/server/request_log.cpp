@@ -7,6 +7,8 @@
 namespace troupe::server {
 
 void request_log::on_request_completed(incoming_request& request, std::string_view service, code status) {
+  // Closing a stream is how the reader normally ends a subscription.
+  if (status == code::cancelled && request.has_stream()) status = code::ok;
   const auto& trace = request.trace();
   if (!trace || (status == code::ok && !trace.is_sampled())) return;
   auto& entry = entries_.add();

@@ -61,6 +61,9 @@ result<hello> read(idl::Hello::Reader reader) {
   parsed.name = std::move(*name);
   parsed.from = read(reader.getFrom());
   if (!parsed.from.node) return protocol_error("the handshake request has no node id");
+  constexpr std::uint64_t min_message_size = 1024;  // the lowest value of the option, which fits any error
+  if (reader.getMaxMessageSize() > 0)
+    parsed.max_message_size = std::max(reader.getMaxMessageSize(), min_message_size);
   parsed.features = read_features(reader);
   return parsed;
 }
@@ -123,6 +126,7 @@ std::optional<error> check_certified_identity(const principal& certified, const 
 
 void write(capnp::MessageBuilder& builder, const hello& payload) {
   auto fields = builder.initRoot<idl::Frame>().initHello();
+  fields.setMaxMessageSize(payload.max_message_size);
   fields.setVersion(payload.version);
   fill(fields.initCluster(size_of(payload.cluster)), payload.cluster);
   fill(fields.initName(size_of(payload.name)), payload.name);

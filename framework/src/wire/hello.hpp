@@ -37,6 +37,7 @@ struct hello {
   identity from;        // The node id must not be 0.
   std::string name;
   feature_set features = feature_set::all();
+  std::uint64_t max_message_size = frame_limits{}.max_message_size;  // The sender's limit in bytes.
 };
 
 struct welcome {

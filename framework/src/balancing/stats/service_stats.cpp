@@ -86,12 +86,15 @@ void service_stats::on_attempt_end(replica_index replica, const attempt_result& 
   switch (attempt.outcome) {
     case outcome::success:
     case outcome::error:
-      return on_response(replica, method, attempt, now);
+    case outcome::opened:
+      record_latency(replica, method, attempt, now);
+      stats.has_responded = true;
+      // A stream may never end, so a replica passes its trial by opening one.
+      if (attempt.outcome == outcome::opened && !method.outliers().has_trial_in_flight(replica)) return;
+      return record_outcome(replica, attempt, now);
     case outcome::failure:
       record_silence(stats, attempt, now);
-      method.record_outcome(replica, outcome_counts::outcome_kind::failure, now_seconds);
-      method.outliers().on_failure(replica, attempt.started, now);
-      return;
+      return record_outcome(replica, attempt, now);
     case outcome::overloaded:
       // Reduce the replica's assumed capacity, unless its load report shows no overload. A replica that was
       // too busy only for this particular request may be idle a moment later.
@@ -111,15 +114,17 @@ void service_stats::on_attempt_end(replica_index replica, const attempt_result& 
   method.outliers().on_inconclusive(replica, attempt.started, now);
 }
 
-void service_stats::on_response(replica_index i, method_stats& method, const attempt_result& attempt,
-                                time_point now) {
+void service_stats::record_outcome(replica_index i, const attempt_result& attempt, time_point now) {
   replica_stats& stats = replicas_[i];
+  method_stats& method = get_or_create_group(attempt.group);
   const double now_seconds = seconds_at(now);
+  if (attempt.outcome == outcome::failure) {
+    method.record_outcome(i, outcome_counts::outcome_kind::failure, now_seconds);
+    return method.outliers().on_failure(i, attempt.started, now);
+  }
   const bool is_error = attempt.outcome == outcome::error;
-  record_latency(i, method, attempt, now);
   method.record_outcome(
       i, is_error ? outcome_counts::outcome_kind::error : outcome_counts::outcome_kind::success, now_seconds);
-  stats.has_responded = true;
   if (method.record_response(i, {is_error, attempt.key, seconds_at(attempt.started), now_seconds}))
     return method.outliers().on_error_streak(i, attempt.started, now);
   if (!method.outliers().on_success(i, attempt.started, now)) return;

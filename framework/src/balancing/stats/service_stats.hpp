@@ -44,6 +44,9 @@ class service_stats {
 
   void on_attempt_start(const picked_replica& picked, time_point now);
   void on_attempt_end(replica_index replica, const attempt_result& attempt, time_point now);
+  /// Counts a success, error or failure for the replica's health. `on_attempt_end` does this itself, except
+  /// for an attempt that has opened a stream.
+  void record_outcome(replica_index replica, const attempt_result& attempt, time_point now);
   /// Records a broken connection as one failure, regardless of how many attempts were lost with it.
   void on_connection_lost(replica_index replica, time_point now);
   /// Clears the replica's outcome counts when an unresponsive connection recovers, so that the calls that
@@ -92,7 +95,6 @@ class service_stats {
  private:
   void invalidate_medians();
   method_stats& get_or_create_group(std::uint32_t group);
-  void on_response(replica_index i, method_stats& method, const attempt_result& attempt, time_point now);
   void record_latency(replica_index i, method_stats& method, const attempt_result& attempt, time_point now);
   void record_silence(replica_stats& stats, const attempt_result& attempt, time_point now) const;
 

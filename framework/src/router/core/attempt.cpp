@@ -6,6 +6,26 @@
 
 namespace troupe::router {
 
+namespace {
+
+/// Returns true if the replica shed the request after its handler had started, for example at a semaphore.
+bool was_shed_in_handler(const attempt_response& response) {
+  return response.outcome == retry::attempt_outcome::responded && response.code == code::resource_exhausted &&
+         response.load != nullptr && response.load->has(rpc::load_flag::overloaded);
+}
+
+balancing::attempt_result result_of(const call_state& call, std::size_t attempt, balancing::outcome outcome,
+                                    const rpc::load_report* load) {
+  return {.group = call.group(),
+          .started = call.records[attempt].started,
+          .is_long_poll = call.states[attempt].picked.is_long_poll,
+          .outcome = outcome,
+          .load = load,
+          .key = call.spec.affinity};
+}
+
+}  // namespace
+
 std::uint32_t version_group_of(const call_state& call, const traffic_split& split) {
   return call.spec.affinity ? split.group_for_key(*call.spec.affinity) : split.group_for_call(call.id);
 }
@@ -58,21 +78,24 @@ void end_attempt(call_state& call, std::size_t attempt, balancing::outcome outco
   call.close_attempt(attempt, now);
   if (load != nullptr) call.states[attempt].time_at_replica = load->spent;
   const balancing::picked_replica& picked = call.states[attempt].picked;
-  balancing::attempt_result report;
-  report.group = call.group();
-  report.started = call.records[attempt].started;
-  report.is_long_poll = picked.is_long_poll;
-  report.outcome = outcome;
-  report.load = load;
-  report.key = call.spec.affinity;
-  service.replicas.on_attempt_end(picked.replica, picked.generation, report, now);
+  service.replicas.on_attempt_end(picked.replica, picked.generation, result_of(call, attempt, outcome, load),
+                                  now);
+}
+
+void end_stream(const call_state& call, std::size_t attempt, const attempt_response& ending,
+                service_state& service, time_point now) {
+  if (ending.outcome != retry::attempt_outcome::responded) return;
+  if (is_replica_present(call.states[attempt], service))
+    service.replicas.on_stream_end(call.states[attempt].picked.replica,
+                                   result_of(call, attempt, classify_response(ending), nullptr), now);
 }
 
 void record_overload(const call_state& call, std::size_t attempt, const attempt_response& response,
                      service_state& service, time_point now) {
-  const bool overloaded = response.outcome == retry::attempt_outcome::rejected &&
-                          response.code == code::resource_exhausted &&
-                          response.retry_after == duration::zero();
+  const bool overloaded =
+      was_shed_in_handler(response) ||
+      (response.outcome == retry::attempt_outcome::rejected && response.code == code::resource_exhausted &&
+       response.retry_after == duration::zero());
   if (overloaded && !call.is_pinned() && service.retry_options.throttle)
     service.throttle_for(call.spec).on_rejected(call.spec.traits.criticality_or_normal(),
                                                 call.records[attempt].started, now);
@@ -84,6 +107,7 @@ void record_overload(const call_state& call, std::size_t attempt, const attempt_
 
 balancing::outcome classify_response(const attempt_response& response) {
   if (response.outcome == retry::attempt_outcome::redirected) return balancing::outcome::redirected;
+  if (response.opens_stream) return balancing::outcome::opened;
   if (response.retry_after > duration::zero()) return balancing::outcome::rate_limited;
   // The replica does not own the virtual actor. Like an expired request, that is not a failure of the
   // replica.
@@ -96,7 +120,8 @@ balancing::outcome classify_response(const attempt_response& response) {
     case code::data_loss:
       return balancing::outcome::failure;
     case code::resource_exhausted:
-      return executed ? balancing::outcome::error : balancing::outcome::overloaded;
+      return executed && !was_shed_in_handler(response) ? balancing::outcome::error
+                                                        : balancing::outcome::overloaded;
     case code::deadline_exceeded:
       return executed ? balancing::outcome::error : balancing::outcome::expired;
     case code::ok:

@@ -33,6 +33,11 @@ std::size_t begin_attempt(call_state& call, const balancing::picked_replica& pic
 void end_attempt(call_state& call, std::size_t attempt, balancing::outcome outcome,
                  const rpc::load_report* load, service_state& service, time_point now);
 
+/// Counts the end of the attempt's stream for the replica's health, if its handler or its reader has ended
+/// it.
+void end_stream(const call_state& call, std::size_t attempt, const attempt_response& ending,
+                service_state& service, time_point now);
+
 /// Records whether a response shows that the replica is overloaded, so that the router can throttle new calls
 /// and stop hedging.
 void record_overload(const call_state& call, std::size_t attempt, const attempt_response& response,

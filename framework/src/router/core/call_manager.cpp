@@ -386,15 +386,22 @@ void call_manager::cancel(call_id id, time_point now, actions& out) {
     finish_call(*call, {}, cancelled_error(view_of(*call, now)), now, out);
 }
 
-void call_manager::record_finished_call(const call_state& call, attempt_id winner, const error& failure,
-                                        time_point now) {
+void call_manager::add_to_recent_calls(const call_state& call, attempt_id winner, const error& failure,
+                                       time_point now) {
   service_state& service = service_of(call);
   auto reason = reason_to_record(call, winner, failure.code, service, now);
   if (!reason && recent_.is_tapped(service.name, call.spec.method_name, now - call.started, now))
     reason = recent_call::reason::tapped;
   if (reason) record_call(recent_, *reason, call, winner, failure, service, peers_.nodes(), now);
-  service.metrics.record_call(call, winner ? call.records[call_state::index_of(winner)].code : failure.code,
-                              now);
+}
+
+void call_manager::await_stream_end(const call_state& call, attempt_id winner, time_point now) {
+  // Show a resumption at once, because the stream may stay open for days.
+  const bool is_resumed = !call.spec.resumption.empty();
+  if (is_resumed) add_to_recent_calls(call, winner, {}, now);
+  ++service_of(call).open_streams;
+  streams_.insert_or_assign(winner.value,
+                            streaming_call{call, std::string(call.spec.method_name), is_resumed});
 }
 
 void call_manager::finish_call(call_state& call, attempt_id winner, error failure, time_point now,
@@ -412,7 +419,13 @@ void call_manager::finish_call(call_state& call, attempt_id winner, error failur
   if (call.phase == phase::parked) unpark(call);
   --service.calls_in_flight;
   wheel_.disarm(call_slab::slot_of(call.id));
-  if (!call.spec.is_poll) record_finished_call(call, winner, failure, now);
+  if (std::exchange(call.has_stream, false)) {
+    await_stream_end(call, winner, now);
+  } else if (!call.spec.is_poll) {
+    add_to_recent_calls(call, winner, failure, now);
+    service.metrics.record_call(call, winner ? call.records[call_state::index_of(winner)].code : failure.code,
+                                now);
+  }
   slab_.release(call);
   auto& finished = std::get<finish>(out.emplace_back(std::in_place_type<finish>));
   finished.call = call.id;

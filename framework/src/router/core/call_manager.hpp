@@ -18,6 +18,7 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include <troupe/base/ids.hpp>
@@ -52,6 +53,7 @@ class call_manager {
   call_id begin(const call_spec& spec, time_point now, actions& out);
   void cancel(call_id id, time_point now, actions& out);
   void on_response(attempt_id attempt, const attempt_response& response, time_point now, actions& out);
+  void on_stream_end(attempt_id attempt, const attempt_response& ending, time_point now);
   void on_send_failed(attempt_id attempt, std::string_view reason, time_point now, actions& out);
   void on_request_too_large(attempt_id attempt, std::string_view reason, time_point now, actions& out);
   void on_probe_response(node_id node, service_ref service, const rpc::load_report& load, time_point now);
@@ -135,8 +137,10 @@ class call_manager {
   void expire(call_state& call, time_point now, actions& out);
   /// Ends the call: cancels its in-flight attempts, frees its state and appends a `finish` action to `out`.
   void finish_call(call_state& call, attempt_id winner, error failure, time_point now, actions& out);
-  /// Adds the call to its service's metrics and, if it is of interest, to the log of recent calls.
-  void record_finished_call(const call_state& call, attempt_id winner, const error& failure, time_point now);
+  /// Keeps what is needed to record the call when the stream that `winner` has opened ends.
+  void await_stream_end(const call_state& call, attempt_id winner, time_point now);
+  /// Adds the call to the log of recent calls, if it is of interest.
+  void add_to_recent_calls(const call_state& call, attempt_id winner, const error& failure, time_point now);
 
   // --- Hedging ----------------------------------------------------------------------------------------
   /// Handles a call whose attempts have gone unusually long without a response. Sends another attempt (a
@@ -172,6 +176,13 @@ class call_manager {
     return {call, services_, peers_.nodes(), now};
   }
 
+  /// A finished call whose final status is not known yet. It owns the name that `call.spec` refers to.
+  struct streaming_call {
+    call_state call;
+    std::string method_name;
+    bool is_resumed = false;  // if true, it was added to the recent calls when its stream opened
+  };
+
   const options& settings_;
   service_table& services_;
   peer_manager& peers_;
@@ -180,6 +191,7 @@ class call_manager {
   timer_wheel wheel_;              // one timer for each call in `slab_`
   std::size_t pending_bytes_ = 0;  // total parameter size of the calls waiting for send buffer space
   std::vector<std::uint32_t> due_slots_;
+  std::unordered_map<std::uint64_t, streaming_call> streams_;  // keyed by the attempt that opened the stream
   counters counters_;
   recent_calls recent_;
 };

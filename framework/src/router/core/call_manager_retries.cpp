@@ -77,6 +77,7 @@ void call_manager::on_response(attempt_id attempt, const attempt_response& respo
   end_attempt(*call, index, classify_response(effective), effective.load, service, now);
   if (record.outcome == retry::attempt_outcome::responded) {
     if (call->has_owner) service.owners->set_owner(*call->spec.affinity, record.node);
+    call->has_stream = response.opens_stream;
     if (record.code == code::ok) return finish_call(*call, attempt, {}, now, out);
     return finish_call(*call, attempt, {record.code, summarize_message(response.message)}, now, out);
   }
@@ -98,6 +99,28 @@ void call_manager::on_response(attempt_id attempt, const attempt_response& respo
   if (record.outcome == retry::attempt_outcome::redirected) call->redirected = true, ++counters_.redirects;
   if (effective.advice == rpc::retry_advice::do_not_retry) call->advice = effective.advice;
   on_attempt_failed(*call, index, now, out);
+}
+
+void call_manager::on_stream_end(attempt_id attempt, const attempt_response& ending, time_point now) {
+  auto entry = streams_.extract(attempt.value);
+  if (entry.empty()) return;
+  auto& [call, method_name, is_resumed] = entry.mapped();
+  call.spec.method_name = method_name;
+  call.spec.resumption = {};
+  const std::size_t index = call_state::index_of(attempt);
+  call.records[index].code = ending.code;
+  end_stream(call, index, ending, service_of(call), now);
+  // The call's latency is the time until its stream opened, because a stream lasts as long as its users want.
+  const time_point opened = call.records[index].ended;
+  service_state& service = service_of(call);
+  service.metrics.record_call(call, ending.code, opened);
+  --service.open_streams;
+  // For traces and recent calls, a stream that was closed or moved is no error.
+  const bool has_failed = ending.code != code::ok && ending.code != code::cancelled;
+  if (!has_failed) call.records[index].code = code::ok;
+  if (has_failed || !is_resumed)
+    add_to_recent_calls(call, attempt,
+                        has_failed ? error{ending.code, summarize_message(ending.message)} : error{}, opened);
 }
 
 void call_manager::on_send_failed(attempt_id attempt, std::string_view reason, time_point now, actions& out) {

@@ -60,6 +60,7 @@ struct call_state {
   bool redirected = false;              // a busy replica has returned the request unexecuted
   bool sampled = false;                 // the trace is sampled, so the call is always recorded
   bool has_owner = false;               // the call targets a virtual actor
+  bool has_stream = false;              // the response has opened a stream
   enum class free_retry_state : bool { unused, used } free_retry = free_retry_state::unused;
   enum class stall_hedge : std::uint8_t { none, needed, sent } stall_hedge = stall_hedge::none;
   enum class hedge : std::uint8_t { none, scheduled, decided } hedge = hedge::none;

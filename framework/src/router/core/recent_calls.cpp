@@ -110,7 +110,7 @@ std::vector<const recent_call*> recent_calls::collect(Predicate predicate) const
 
 const recent_call* recent_calls::find(call_id call) const {
   const auto found = collect([&](const recent_call& entry) { return entry.id == call; });
-  return found.empty() ? nullptr : found.front();
+  return found.empty() ? nullptr : found.back();  // A resumed stream that fails is recorded twice.
 }
 
 std::vector<const recent_call*> recent_calls::list(const call_filter& filter, std::size_t limit) const {

@@ -108,6 +108,11 @@ class router_core {
   void on_response(attempt_id attempt, const attempt_response& response, time_point now, actions& out) {
     calls_.on_response(attempt, response, advance_clock(now), out);
   }
+  /// Records the final status of a call whose `attempt` has opened a stream. Unless `ending.outcome` is
+  /// `responded`, the status does not count for the replica's health. Only the first report counts.
+  void on_stream_end(attempt_id attempt, const attempt_response& ending, time_point now) {
+    calls_.on_stream_end(attempt, ending, advance_clock(now));
+  }
   /// Records the response to a load probe. Ignored if the replica has been removed.
   void on_probe_response(node_id node, service_ref service, const rpc::load_report& load, time_point now) {
     calls_.on_probe_response(node, service, load, advance_clock(now));

@@ -129,6 +129,7 @@ struct service_state {
   }
   service_metrics metrics;
   std::uint32_t calls_in_flight = 0;
+  std::uint32_t open_streams = 0;
   std::uint32_t parked_calls = 0;  // calls waiting for a usable replica; included in `calls_in_flight`
 };
 

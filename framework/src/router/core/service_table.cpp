@@ -62,7 +62,7 @@ std::optional<service_ref> service_table::find_idle() {
   for (int i = 0; i < max_scan_steps; ++i) {
     idle_scan_cursor_ = (idle_scan_cursor_ + 1) % size();
     const auto& state = *states_[idle_scan_cursor_];
-    if (state.replica_count == 0 && state.calls_in_flight == 0 &&
+    if (state.replica_count == 0 && state.calls_in_flight == 0 && state.open_streams == 0 &&
         state.policy_source != balancing::policy_source::runtime_override)
       return idle_scan_cursor_;
   }

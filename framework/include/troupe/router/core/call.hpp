@@ -113,9 +113,10 @@ struct attempt_response {
   std::string_view message;              // the handler's error message, or the reason for a rejection
   const rpc::load_report* load = nullptr;
   rpc::retry_advice advice = rpc::retry_advice::may_retry;  // set by a rejection
-  node_id from{};           // the responding node, which must be the attempt's node; 0 disables that check
-  node_id owner{};          // if the wrong node got a virtual actor's call, the node that owns the actor
-  duration retry_after{0};  // positive if the replica's rate limit rejected the attempt
+  node_id from{};             // the responding node, which must be the attempt's node; 0 disables that check
+  node_id owner{};            // if the wrong node got a virtual actor's call, the node that owns the actor
+  duration retry_after{0};    // positive if the replica's rate limit rejected the attempt
+  bool opens_stream = false;  // if true, `router_core::on_stream_end` must report the call's final status
 };
 
 }  // namespace troupe::router
