@@ -372,7 +372,7 @@ struct ServiceInfo {
   actors @17 :ActorTotals;
   # Set only if the service consists of virtual actors.
   queued @18 :UInt32;
-  # The number of requests in flight that have not started.
+  # The number of requests in flight that wait to start, or for a semaphore or a thread pool.
   congested @19 :Bool;
   # True if overload control is acting on the queue.
   rejections @20 :List(Rejections);

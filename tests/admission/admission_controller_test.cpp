@@ -122,24 +122,29 @@ TEST_CASE("the memory limit is shared by all services of a node") {
 
 TEST_CASE("a request is redirected if the replica has reached the redirect threshold") {
   node_fixture node;
+  const time_point later{1s};
   for (int i = 0; i < 4; ++i) CHECK(node.admit().action == action::admit);
   SUBCASE("the request is admitted below the threshold") {
-    CHECK(node.admit({.redirect_threshold = 5}).action == action::admit);
+    CHECK(node.admit({.redirect_threshold = 5, .arrived = later}).action == action::admit);
   }
   SUBCASE("the request is redirected at the threshold") {
-    CHECK(node.admit({.redirect_threshold = 4}).action == action::redirect);
+    CHECK(node.admit({.redirect_threshold = 4, .arrived = later}).action == action::redirect);
     CHECK(node.service.in_flight() == 4);
     CHECK(node.service.counters().redirected == 1);
   }
   SUBCASE("long polls do not count toward the threshold") {
     CHECK(node.admit({.is_long_poll = true}).action == action::admit);
-    CHECK(node.admit({.redirect_threshold = 5}).action == action::admit);
-    CHECK(node.admit({.redirect_threshold = 5}).action == action::redirect);
+    CHECK(node.admit({.redirect_threshold = 5, .arrived = later}).action == action::admit);
+    CHECK(node.admit({.redirect_threshold = 5, .arrived = later + 1ms}).action == action::redirect);
+  }
+  SUBCASE("requests of the same burst do not count toward the threshold") {
+    for (int i = 0; i < 10; ++i)
+      CHECK(node.admit({.redirect_threshold = 5, .arrived = later}).action == action::admit);
   }
   SUBCASE("a redirect takes precedence over the in-flight limit") {
     node_fixture full_node({.max_in_flight = 1});
     CHECK(full_node.admit().action == action::admit);
-    CHECK(full_node.admit({.redirect_threshold = 1}).action == action::redirect);
+    CHECK(full_node.admit({.redirect_threshold = 1, .arrived = later}).action == action::redirect);
     CHECK(full_node.rejection_reason() == reject_reason::in_flight_limit);
   }
 }

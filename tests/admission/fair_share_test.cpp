@@ -8,9 +8,9 @@ using admission::fair_share;
 TEST_CASE("a flow may use the capacity that smaller flows leave unused") {
   fair_share flows;
   const time_point now{1000s};
-  flows.record_arrival(1, 10ms, now);
-  flows.record_arrival(2, 400ms, now);
-  flows.record_arrival(3, 9590ms, now);
+  flows.record_arrival(1, 10ms, .5, now);
+  flows.record_arrival(2, 400ms, .5, now);
+  flows.record_arrival(3, 9590ms, .5, now);
   flows.record_start(1s);
   flows.update();
   CHECK_FALSE(flows.is_exceeded_by(1));
@@ -24,21 +24,35 @@ TEST_CASE("a flow may use the capacity that smaller flows leave unused") {
   CHECK(flows.fraction_of(3) == doctest::Approx(0.959));
 }
 
-TEST_CASE("no flow exceeds its fair share if all arriving work is executed") {
+TEST_CASE("only the largest flow exceeds its fair share if all arriving work is executed") {
   fair_share flows;
   const time_point now{1000s};
-  flows.record_arrival(1, 1s, now);
-  flows.record_arrival(2, 8s, now);
+  flows.record_arrival(1, 1s, .5, now);
+  flows.record_arrival(2, 8s, .5, now);
   flows.record_start(9s);
   flows.update();
-  CHECK_FALSE(flows.is_exceeded_by(2));
+  CHECK_FALSE(flows.is_exceeded_by(1));
+  CHECK(flows.is_exceeded_by(2));
+}
+
+TEST_CASE("flows above the share have equal work above any fair priority") {
+  fair_share flows;
+  const time_point now{1000s};
+  flows.record_arrival(1, 1s, .5, now);
+  flows.record_arrival(2, 4s, .5, now);
+  flows.record_arrival(3, 2s, .75, now);  // like flow 2, but its caller has shed the lower half
+  flows.record_start(1s);
+  flows.update();
+  CHECK(flows.fair_priority(1, .6) == doctest::Approx(.9));
+  CHECK(flows.fair_priority(2, .9) == doctest::Approx(.9));
+  CHECK(flows.fair_priority(3, .9) == doctest::Approx(.9));
 }
 
 TEST_CASE("old traffic no longer counts toward a flow's share") {
   fair_share flows;
   const time_point now{1000s};
-  flows.record_arrival(1, 10s, now);
-  flows.record_arrival(2, 1s, now + 1min);
+  flows.record_arrival(1, 10s, .5, now);
+  flows.record_arrival(2, 1s, .5, now + 1min);
   flows.update();
   CHECK(flows.fraction_of(1) == 0);
 }

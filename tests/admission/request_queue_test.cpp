@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -41,7 +42,7 @@ struct call {
 // A replica with one worker, which executes `calls` in the order that its `request_queue` chooses.
 class worker {
  public:
-  explicit worker(const options& config = {}) : queue_(config) {}
+  explicit worker(const options& config = {}) : queue_(config), max_queue_delay_(config.max_queue_delay) {}
 
   void add_burst(int count, const call& prototype) {
     calls.insert(calls.end(), static_cast<std::size_t>(count), prototype);
@@ -101,7 +102,8 @@ class worker {
                  .shedding_priority = arrival.shedding_priority,
                  .arrived = to_time_point(arrival.arrival_time),
                  .chain_age = arrival.chain_age,
-                 .deadline = to_time_point(arrival.arrival_time + arrival.timeout)},
+                 .deadline = to_time_point(arrival.arrival_time + arrival.timeout),
+                 .max_queue_delay = max_queue_delay_},
                 to_time_point(now_));
   }
 
@@ -123,20 +125,24 @@ class worker {
 
   void start_next() {
     std::vector<request_queue::rejected_request> rejected;
-    const auto id = queue_.pop(to_time_point(now_), rejected);
+    if (to_time_point(now_) >= queue_.next_start() || queue_.empty())
+      queue_.record_work(std::exchange(last_start_, {}), to_time_point(now_));
+    const auto next = queue_.pop(to_time_point(now_), rejected);
     for (const auto& entry : rejected) {
       calls[entry.id].rejected = entry.rejection;
       replace_closed_loop_call(entry.id);
     }
-    if (!id) return;
-    auto& started = calls[*id];
+    if (!next) return;
+    last_start_ = *next;
+    auto& started = calls[next->id];
     if (now_ < started.arrival_time + started.timeout) {
-      start_order.push_back(*id);
+      start_order.push_back(next->id);
       started.queue_delay = now_ - started.arrival_time;
       now_ += started.work;
-      suspended_.emplace(now_ + started.await_time, *id);
+      suspended_.emplace(now_ + started.await_time, next->id);
     }
-    replace_closed_loop_call(*id);
+    replace_closed_loop_call(next->id);
+    if (queue_.empty()) queue_.record_work(std::exchange(last_start_, {}), to_time_point(now_));
   }
 
   void replace_closed_loop_call(std::uint32_t id) {
@@ -146,6 +152,8 @@ class worker {
   }
 
   request_queue queue_;
+  duration max_queue_delay_;
+  request_queue::start last_start_;
   std::multimap<duration, std::uint32_t> suspended_;  // call IDs, keyed by resume time
   random_source random_{5};
   duration now_{0};
@@ -349,4 +357,61 @@ TEST_CASE("a rejection message includes the measurements that caused it") {
         "expected further wait 190 ms, allowed wait 180 ms, expected execution time 10 ms); increase the "
         "timeout "
         "or add replicas");
+}
+
+TEST_CASE("a modest flow does not wait behind one that surges") {
+  for (const double modest_rate : {5.0, 20.0, 40.0}) {
+    CAPTURE(modest_rate);
+    worker replica;
+    replica.add_stream(110, 60s, {.timeout = 10s});
+    replica.add_stream(modest_rate, 60s, {.timeout = 10s, .flow = 2});
+    replica.run();
+    CHECK(replica.count([](const call& request) { return request.flow == 2 && !request.succeeded(); }) == 0);
+    // Until the queue sheds, a flow that needs over 20% of the capacity can be overtaken only in part.
+    const duration since = modest_rate <= 20 ? 0s : 30s;
+    CHECK(replica.count([&](const call& request) {
+      return request.flow == 2 && request.arrival_time >= since && request.queue_delay > 200ms;
+    }) == 0);
+  }
+}
+
+TEST_CASE("a modest flow does not wait behind a caller that keeps many calls in flight") {
+  worker replica;
+  replica.add_burst(100, {.timeout = 10s});
+  replica.add_stream(10, 20s, {.arrival_time = 2s, .timeout = 10s, .flow = 2});
+  replica.run(30s);
+  CHECK(replica.failures_since(0s) == 0);
+  CHECK(replica.count([](const call& request) { return request.flow == 2 && request.queue_delay > 20ms; }) ==
+        0);
+}
+
+TEST_CASE("flows that each want over half of the capacity get equal shares") {
+  worker replica;
+  replica.add_stream(80, 30s, {});
+  replica.add_stream(240, 30s, {.flow = 2});
+  replica.run();
+  const auto smaller =
+      replica.count([](const call& request) { return request.flow == 1 && request.succeeded(); });
+  CHECK(std::abs(100 * smaller / replica.successes() - 50) <= 3);
+}
+
+TEST_CASE("fair queuing causes no failure in a burst that FIFO order starts within 80% of its timeout") {
+  worker replica;
+  replica.add_burst(30, {.timeout = 10s});
+  replica.add_burst(770, {.arrival_time = 200ms, .timeout = 10s});
+  replica.add_stream(45, 8s, {.arrival_time = 201ms, .timeout = 60s, .flow = 2});
+  replica.run();
+  CHECK(replica.failures_since(0s) == 0);
+}
+
+TEST_CASE("only a request that is nested deeply enough starts at the concurrency limit") {
+  request_queue queue({});
+  std::vector<request_queue::rejected_request> rejected;
+  const time_point now{1000s};
+  for (std::uint32_t id = 0; id < 6; ++id)
+    queue.push({.id = id, .depth = static_cast<std::uint8_t>(id % 3), .arrived = now}, now);
+  CHECK_FALSE(queue.pop(now, rejected, 3));
+  for (const std::uint32_t id : {2, 5}) CHECK(queue.pop(now, rejected, 2)->id == id);
+  CHECK_FALSE(queue.pop(now, rejected, 2));
+  for (const std::uint32_t id : {0, 1, 3, 4}) CHECK(queue.pop(now, rejected)->id == id);
 }

@@ -158,6 +158,19 @@ TEST_CASE("async_mutex and async_semaphore limit the number of interleaved handl
   }
 }
 
+TEST_CASE("jobs of several instances that wait for a thread all run") {
+  auto options = lab::options_of("server");
+  options.server.max_blocking_threads = 2;
+  node server(options);
+  server.host<offloading_service>({.instances = 3}, std::make_shared<offload_state>());
+  std::atomic<int> succeeded{0};
+  for (int i = 0; i < 100; ++i)
+    for (const auto* scenario : {"thread", "pool"})
+      server.client<lab::Bench>().relay(scenario).timeout(1min).then(
+          [&](auto reply) { succeeded += static_cast<bool>(reply); });
+  CHECK(lab::eventually([&] { return succeeded == 200; }));
+}
+
 TEST_CASE("a spawned task outlives its handler and its exception does not affect the service") {
   offload_fixture fixture;
   CHECK(fixture.bench.relay("spawn").wait());
@@ -179,4 +192,20 @@ TEST_CASE("each instance of a service runs on its own thread") {
   CHECK(lab::eventually([&] { return state->running == 4; }));
   state->release = true;
   for (auto& promise : done) CHECK(promise.get_future().get());
+}
+
+TEST_CASE("no request waits behind a blocked instance while another is free") {
+  node server(lab::options_of("server"));
+  const auto state = std::make_shared<lab::bench_state>();
+  lab::host_bench(server, state, {.runs_on = placement::thread, .instances = 2});
+  CHECK(lab::eventually([&] { return state->constructed == 2; }));
+  const auto bench = server.client<lab::Bench>();
+  std::atomic<int> succeeded{0};
+  const auto count = [&](auto reply) { succeeded += static_cast<bool>(reply); };
+  bench.block(lab::bench::until_released).then(count);
+  REQUIRE(lab::eventually([&] { return state->running == 1; }));
+  for (int i = 0; i < 20; ++i) bench.block(1).then(count);
+  CHECK(lab::eventually([&] { return succeeded == 20; }));
+  state->release = true;
+  CHECK(lab::eventually([&] { return succeeded == 21; }));
 }

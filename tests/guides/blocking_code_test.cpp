@@ -70,7 +70,12 @@ class user_service final : public UsersService {
 
 TEST_CASE("blocking code: results and exceptions of offloaded work reach the caller") {
   troupe::testing::cluster cluster;
-  const auto users = cluster.host<user_service>(1, std::string("host=/nonexistent"));
+  const std::string uri = "host=/nonexistent";
+  cluster.add("users", 1, [&](troupe::node& node) {
+    // Run at most 16 handlers at once.
+    node.host<user_service>({.max_concurrency = 16}, uri);
+  });
+  const auto users = cluster.client<user_service::Interface>();
 
   for (int i = 0; i < 2; ++i) {  // the second call shows that the exception released the mutex
     const auto reply = users.name(7).wait();

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <functional>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -235,10 +236,19 @@ TEST_CASE("a request is redirected with a load report if the queue has reached i
     CHECK(reply.load.caller_in_flight == 2);
     return true;
   };
+  // Requests that have only just arrived do not count toward the threshold.
+  const auto end_burst = [&] {
+    capnp::MallocMessageBuilder ping;
+    ping.initRoot<wire::idl::Frame>().setPing(0);
+    caller.send(ping);
+    REQUIRE(caller.receive_message());
+    std::this_thread::sleep_for(1ms);
+  };
   SUBCASE("queued requests count toward the threshold") {
     send(1, 5, 1);  // The queue is still empty, so this blocking request is admitted.
     REQUIRE(eventually([&] { return fixture.bench_state->running == 1; }));
     send(2, 0, 3);
+    end_burst();
     send(3, 0, 2);
     CHECK(is_redirected(3));
     fixture.bench_state->release = true;
@@ -246,7 +256,9 @@ TEST_CASE("a request is redirected with a load report if the queue has reached i
     CHECK_FALSE(is_redirected(2));
   }
   SUBCASE("suspended handlers count toward the threshold") {
-    for (std::uint64_t attempt = 1; attempt <= 3; ++attempt) send(attempt, 4, 2);
+    for (std::uint64_t attempt = 1; attempt <= 2; ++attempt) send(attempt, 4, 2);
+    end_burst();
+    send(3, 4, 2);
     CHECK(is_redirected(3));
     fixture.bench_state->release = true;
   }

@@ -58,11 +58,8 @@ TEST_CASE("an uncaught exception on a framework thread is reported and aborts th
 
 TEST_CASE_FIXTURE(blocked_jobs,
                   "the thread pool rejects jobs while its threads and queue are full and then recovers") {
-  os::thread_pool pool({.max_threads = 3, .max_queue_size = 2});
+  os::thread_pool pool({.max_threads = 3});
   for (int i = 0; i < 5; ++i) CHECK(pool.submit(job()));
-  const auto rejected = pool.submit(job());
-  CHECK(rejected.error() ==
-        error{code::resource_exhausted, "all 3 threads are busy and the queue is full with 2 jobs"});
   CHECK(eventually([&] { return started == 3; }));
   released = true;
   CHECK(eventually([&] { return finished == 5; }));
@@ -71,7 +68,7 @@ TEST_CASE_FIXTURE(blocked_jobs,
 
 TEST_CASE_FIXTURE(blocked_jobs, "destroying the thread pool joins running jobs and discards queued ones") {
   {
-    os::thread_pool pool({.max_threads = 1, .max_queue_size = 1});
+    os::thread_pool pool({.max_threads = 1});
     CHECK(pool.submit(job()));
     CHECK(eventually([&] { return started == 1; }));
     // The pool's destructor discards the queued second job. That destroys this guard, which unblocks the
@@ -85,8 +82,7 @@ TEST_CASE_FIXTURE(blocked_jobs, "destroying the thread pool joins running jobs a
 
 TEST_CASE_FIXTURE(blocked_jobs, "the thread pool logs and survives a failure to create threads") {
   int logged = 0;
-  os::thread_pool pool(
-      {.max_threads = 4, .max_queue_size = 4, .log_error = [&](const std::string&) { ++logged; }});
+  os::thread_pool pool({.max_threads = 4, .log_error = [&](const std::string&) { ++logged; }});
   {
     const test::no_new_threads limit;
     CHECK(pool.submit(job()).error().message.starts_with("cannot start the thread for blocking work"));

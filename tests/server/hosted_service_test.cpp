@@ -1,9 +1,7 @@
-// Tests of `hosted_service`: status reports, lookup by name, and the choice among several instances.
+// Tests of `hosted_service`: status reports, lookup by name, and the queues of several instances.
 #include "server/hosted_service.hpp"
 
 #include <doctest/doctest.h>
-
-#include "runtime/actor_runtime.hpp"
 
 using namespace troupe;
 using namespace troupe::server;
@@ -44,13 +42,11 @@ TEST_CASE("a service is found by its exact name") {
   CHECK(find_service(table, "shop.Car") == nullptr);
 }
 
-TEST_CASE("the running instance with the fewest requests in flight gets the next request") {
-  hosted_service service({.name = "shop.Cart", .config = {.instances = 3}});
-  CHECK(service.admission.report(0, {}).workers == 3);
-  CHECK(&service.least_loaded_instance() == &service.instances[0]);  // No instance is running yet.
-  for (auto i : {1, 2})
-    service.instances[static_cast<std::size_t>(i)].actor = std::make_shared<runtime::pinned_actor>();
-  CHECK(&service.least_loaded_instance() == &service.instances[1]);
-  service.instances[1].in_flight = 2;
-  CHECK(&service.least_loaded_instance() == &service.instances[2]);
+TEST_CASE("instances share one queue unless each request belongs to a particular instance") {
+  const service_config config{.instances = 3};
+  const hosted_service shared({.name = "shop.Cart", .config = config});
+  CHECK(shared.admission.report(0, {}).workers == 3);
+  CHECK(shared.queues.size() == 1);
+  const hosted_service keyed({.config = config, .choose_instance = [](const auto&) { return 0u; }});
+  CHECK(keyed.queues.size() == 3);
 }

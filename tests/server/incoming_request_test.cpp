@@ -72,11 +72,11 @@ TEST_CASE("an admitted request returns to the server with its outcome wherever i
     SUBCASE("the node is stopping") { fixture.shared_state.stopping = true; }
     SUBCASE("the service has crashed") {}
     auto request = fixture.admit();
-    CHECK(request->try_start(nullptr, fixture.now + 1ms));
-    CHECK(fixture.shared_state.started.load() == 1);
+    CHECK(request->try_start({}, fixture.now + 1ms));
+    CHECK(fixture.shared_state.running.load() == 1);
     request.reset();
     REQUIRE(fixture.returned.size() == 1);
-    CHECK(fixture.shared_state.started.load() == 0);
+    CHECK(fixture.shared_state.running.load() == 0);
     CHECK(fixture.last().admission_outcome() == request_outcome::failed);
     CHECK_FALSE(fixture.last().was_completed());
     // A request that a shutdown interrupted is `abandoned`, so it may be retried on another replica. A
@@ -88,7 +88,7 @@ TEST_CASE("an admitted request returns to the server with its outcome wherever i
   }
   SUBCASE("it completes with results") {
     auto request = fixture.admit();
-    CHECK(request->try_start(nullptr, fixture.now + 2ms));
+    CHECK(request->try_start({}, fixture.now + 2ms));
     request->complete(request->execution_start(), fixture.now + 5ms);
     request.reset();
     CHECK(fixture.last().admission_outcome() == request_outcome::succeeded);
@@ -99,7 +99,7 @@ TEST_CASE("an admitted request returns to the server with its outcome wherever i
   }
   SUBCASE("it completes with an error") {
     auto request = fixture.admit();
-    CHECK(request->try_start(nullptr, fixture.now));
+    CHECK(request->try_start({}, fixture.now));
     request->fail(code::not_found, "no such cart", executed::yes);
     request->complete(request->execution_start(), fixture.now);
     request.reset();
@@ -108,8 +108,8 @@ TEST_CASE("an admitted request returns to the server with its outcome wherever i
   }
   SUBCASE("its deadline passes before execution") {
     auto request = fixture.admit();
-    CHECK_FALSE(request->try_start(nullptr, fixture.now + 3s));
-    CHECK(fixture.shared_state.started.load() == 0);
+    CHECK_FALSE(request->try_start({}, fixture.now + 3s));
+    CHECK(fixture.shared_state.running.load() == 0);
     request.reset();
     CHECK(fixture.last().admission_outcome() == request_outcome::expired);
     CHECK(failure_of(fixture.last()).code == code::deadline_exceeded);
@@ -120,14 +120,14 @@ TEST_CASE("an admitted request returns to the server with its outcome wherever i
 TEST_CASE("the time that a request is suspended is counted separately from its execution time") {
   admitted_request_fixture fixture;
   auto request = fixture.admit();
-  CHECK(request->try_start(nullptr, fixture.now + 2ms));
+  CHECK(request->try_start({}, fixture.now + 2ms));
   request->suspend(fixture.now + 5ms);
-  CHECK(fixture.shared_state.started.load() == 1);
+  CHECK(fixture.shared_state.running.load() == 1);
   request->complete(fixture.now + 90ms, fixture.now + 91ms);
   request.reset();
   CHECK(fixture.last().timings().executing == 4ms);
   CHECK(fixture.last().timings().suspended == 85ms);
-  CHECK(fixture.shared_state.started.load() == 0);
+  CHECK(fixture.shared_state.running.load() == 0);
 }
 
 TEST_CASE("a cancelled request is not executed and counts as timed out if it is near its deadline") {
@@ -135,7 +135,7 @@ TEST_CASE("a cancelled request is not executed and counts as timed out if it is 
   SUBCASE("the caller cancels it well before the deadline") {
     auto request = fixture.admit();
     request->cancel();
-    CHECK_FALSE(request->try_start(nullptr, fixture.now + request->timeout() / 2));
+    CHECK_FALSE(request->try_start({}, fixture.now + request->timeout() / 2));
     CHECK(failure_of(*request).code == code::cancelled);
     request.reset();
     CHECK(fixture.last().admission_outcome() == request_outcome::expired);
@@ -143,7 +143,7 @@ TEST_CASE("a cancelled request is not executed and counts as timed out if it is 
   SUBCASE("the caller times out first because its clock is slightly ahead") {
     auto request = fixture.admit();
     request->cancel();
-    CHECK_FALSE(request->try_start(nullptr, fixture.now + request->timeout() * 99 / 100));
+    CHECK_FALSE(request->try_start({}, fixture.now + request->timeout() * 99 / 100));
     CHECK(failure_of(*request).code == code::deadline_exceeded);
   }
 }

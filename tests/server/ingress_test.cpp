@@ -180,7 +180,7 @@ TEST_CASE("a request reaches its service's queue and the response returns on the
   CHECK(fixture.queued_requests[0]->caller_name() == "shop-1");
   CHECK(fixture.queued_requests[0]->caller() == valid_hello().from);
   fixture.io.on_loop([&] {
-    CHECK(fixture.queued_requests[0]->try_start(nullptr, runtime::now()));
+    CHECK(fixture.queued_requests[0]->try_start({}, runtime::now()));
     fixture.queued_requests[0]->complete(fixture.queued_requests[0]->execution_start(), runtime::now());
     fixture.queued_requests.clear();
   });

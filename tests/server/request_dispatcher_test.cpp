@@ -86,11 +86,11 @@ TEST_CASE("methods with the same sum of interface id and ordinal have separate s
       {{.interface_id = UINT64_MAX, .ordinal = 1, .name = "slow"}, {.name = "echo"}}};
   const auto& methods = fixture.echo.spec.authorizer;
   fixture.send();
-  CHECK(fixture.take_queued().at(0)->as_queued(0).method != methods.number_of(*methods.find(UINT64_MAX, 1)));
+  CHECK(fixture.take_queued().at(0)->as_queued().method != methods.number_of(*methods.find(UINT64_MAX, 1)));
 }
 
 TEST_CASE("a request that only a stuck instance could serve is rejected instead of queued") {
-  dispatcher_fixture fixture({.instances = 2});
+  dispatcher_fixture fixture;
   fixture.echo.spec.choose_instance = [](const incoming_request&) { return 0u; };
   fixture.echo.instances[0].stuck = true;
   fixture.send();
@@ -109,7 +109,7 @@ TEST_CASE("a queued request counts as in flight and its response carries a load 
   auto requests = fixture.take_queued();
   REQUIRE(requests.size() == 2);
   CHECK(requests[0]->caller_name() == "shop-1");
-  CHECK(requests[0]->try_start(nullptr, runtime::now()));
+  CHECK(requests[0]->try_start({}, runtime::now()));
   requests[0]->complete(requests[0]->execution_start(), runtime::now());
   requests[0].reset();
   REQUIRE(fixture.responses.size() == 1);
@@ -132,7 +132,7 @@ TEST_CASE("a long poll is in flight, but load reports leave it out") {
   fixture.send({.attempt = 4});
   CHECK(fixture.dispatcher.in_flight() == 2);
   auto requests = fixture.take_queued();
-  CHECK(requests.at(0)->try_start(nullptr, runtime::now()));
+  CHECK(requests.at(0)->try_start({}, runtime::now()));
   requests[0]->complete(requests[0]->execution_start(), runtime::now() + 1s);
   requests[0].reset();
   const auto load = fixture.last_reply().getLoad();
@@ -167,7 +167,8 @@ TEST_CASE("a request that is not admitted gets an immediate response with a load
   }
   SUBCASE("the queue has reached the request's redirect threshold") {
     fixture.send();
-    fixture.send({.redirect_threshold = 1});
+    fixture.dispatcher.on_request(make_request({.redirect_threshold = 1}, runtime::now() + 1ms),
+                                  fixture.local, &fixture.echo);
     CHECK(fixture.last_reply().getFailure().getRedirected());
     CHECK(fixture.last_reply().getLoad().getInFlight() == 1);
     CHECK(fixture.echo.admission.counters().redirected == 1);
@@ -206,7 +207,7 @@ TEST_CASE("a handler that overruns its deadline releases its in-flight slot and 
   fixture.send({.attempt = 1, .criticality = rpc::criticality::critical, .remaining = 1s});
   fixture.send({.attempt = 2, .criticality = rpc::criticality::critical, .remaining = 1h});
   auto requests = fixture.take_queued();
-  CHECK(requests.at(0)->try_start(nullptr, runtime::now()));
+  CHECK(requests.at(0)->try_start({}, runtime::now()));
   CHECK(is_full());
   // The first request is 500 ms past its deadline. It counts against `max_in_flight` until it is 1 s past.
   fixture.dispatcher.release_overdue_slots(fixture.local, runtime::now() + 1500ms);
@@ -250,7 +251,7 @@ TEST_CASE("an injected fault delays or fails requests") {
   {
     const auto delayed = fixture.take_queued();
     REQUIRE(delayed.size() == 1);
-    CHECK(delayed[0]->as_queued(0).arrived == delayed[0]->arrived() + 50ms);
+    CHECK(delayed[0]->as_queued().arrived == delayed[0]->arrived() + 50ms);
   }
   fixture.echo.admission.set_fault({.fail_percent = 100});
   fixture.send();
@@ -265,7 +266,7 @@ TEST_CASE("an injected delay is reported as suspension, so that callers learn to
   fixture.dispatcher.deliver_due(fixture.wake_time);
   const auto requests = fixture.take_queued();
   auto& request = *requests.at(0);
-  REQUIRE(request.try_start(nullptr, request.arrived() + 52ms));
+  REQUIRE(request.try_start({}, request.arrived() + 52ms));
   request.complete(request.execution_start(), request.execution_start() + 1ms);
   CHECK(request.timings().queued == 2ms);
   CHECK(request.timings().executing == 1ms);
@@ -277,7 +278,7 @@ TEST_CASE("results above the message size limit are replaced by an error") {
   fixture.shared.connection_limits.frames.max_message_size = 1u << 10;
   fixture.send({.attempt = 5});
   auto requests = fixture.take_queued();
-  CHECK(requests.at(0)->try_start(nullptr, runtime::now()));
+  CHECK(requests.at(0)->try_start({}, runtime::now()));
   requests[0]->results().initAs<capnp::Text>(2000);
   requests[0]->complete(requests[0]->execution_start(), runtime::now());
   requests.clear();
@@ -307,7 +308,7 @@ TEST_CASE("a request waits outside the in-flight limit while its caller has unre
   memory_charge unread(budget, memory_use::responses, 3u << 20);
   auto first = fixture.take_queued();
   const auto deadline = first.at(0)->deadline();
-  CHECK_FALSE(first[0]->try_start(nullptr, runtime::now()));
+  CHECK_FALSE(first[0]->try_start({}, runtime::now()));
   first.clear();
   CHECK(fixture.responses.empty());
   CHECK(fixture.echo.admission.in_flight() == 0);
@@ -320,7 +321,7 @@ TEST_CASE("a request waits outside the in-flight limit while its caller has unre
   auto second = fixture.take_queued();
   REQUIRE(second.size() == 1);
   CHECK(second[0]->deadline() == deadline);
-  REQUIRE(second[0]->try_start(nullptr, runtime::now()));
+  REQUIRE(second[0]->try_start({}, runtime::now()));
   second[0]->complete(runtime::now(), runtime::now());
   second.clear();
   CHECK(fixture.last_reply().isResults());
@@ -341,7 +342,7 @@ TEST_CASE("the error for a caller over its memory budget names the option") {
   SUBCASE("the response of a handler that was already running is discarded") {
     fixture.send({.remaining = 60s});
     auto running = fixture.take_queued();
-    REQUIRE(running.at(0)->try_start(nullptr, runtime::now()));
+    REQUIRE(running.at(0)->try_start({}, runtime::now()));
     const memory_charge unread(budget, memory_use::responses, 9u << 20);
     running[0]->results().initAs<capnp::Data>(100'000);
     running[0]->complete(runtime::now(), runtime::now());
@@ -370,7 +371,7 @@ TEST_CASE("a stream pauses while its client has unread responses even if it has 
   const auto budget = limit_caller(fixture);
   fixture.send({.remaining = 60s});
   auto running = fixture.take_queued();
-  REQUIRE(running.at(0)->try_start(nullptr, runtime::now()));
+  REQUIRE(running.at(0)->try_start({}, runtime::now()));
   const auto handler_queue = std::make_shared<runtime::run_queue>();
   const runtime::run_queue::scope handler(handler_queue);
   const auto run_continuations = [&] {
@@ -409,7 +410,7 @@ TEST_CASE("reusing an attempt id cancels its open stream and neither stream outl
     fixture.dispatcher.on_request(make_request({.attempt = 5, .remaining = 60s}, runtime::now()), *session,
                                   &fixture.echo);
     auto& request = *requests.emplace_back(std::move(fixture.take_queued().at(0)));
-    REQUIRE(request.try_start(nullptr, runtime::now()));
+    REQUIRE(request.try_start({}, runtime::now()));
     streams.push_back(std::make_shared<result_stream>(request));
     streams.back()->enable_items();
     streams.back()->open();

@@ -17,6 +17,7 @@ namespace {
 bool fits_fifo_servers(scenario workload, std::uint64_t seed) {
   // Make the servers ignore deadlines, so that they reject no request.
   workload.servers.expired = server_model::expired_handling::served;
+  workload.servers.admission.fair_queuing = false;
   // Remove the overload phase that precedes some workloads, because FIFO servers would still be working
   // through its backlog when the measurement starts.
   const auto start = workload.find_window("judged")->from;

@@ -7,6 +7,7 @@ troupe_skip_optimization(troupe_tested_shop)
 troupe_add_test(testing
   SOURCES
     actor_turns_test.cpp
+    bottleneck_test.cpp
     cluster_test.cpp
     lifecycle_test.cpp
     planted_bugs_test.cpp
@@ -14,7 +15,7 @@ troupe_add_test(testing
     store_health_test.cpp
   LINKS troupe_tested_shop troupe_static_testing
   SECONDS 300)
-troupe_add_idl(troupe_test_testing lifecycle.capnp)
+troupe_add_idl(troupe_test_testing bottleneck.capnp lifecycle.capnp)
 
 # Tests the integration with a third-party test framework if it is installed. `tools/test --all` installs them.
 function(troupe_try_test_library name target)

@@ -5,24 +5,27 @@
 //   troupe::async_mutex stock_mutex_;                  // a member of the service
 //   const auto guard = co_await stock_mutex_.lock();   // unlocks when `guard` is destroyed
 //
-// Waiters are served in FIFO order. These classes are not thread-safe: use each object from the handlers of
-// one service instance only.
+// Waiting for a permit is queue time. Waiters are served in FIFO order while the queue is short. In a long
+// queue, they are reordered and shed like requests; see framework/docs/concepts/overload-control.md. Both
+// classes are thread-safe, so several instances or services may share one object.
 #pragma once
 
 #include <cstddef>
 #include <memory>
 #include <utility>
 
-#include <troupe/detail/api/permit_pool.hpp>
-#include <troupe/detail/runtime/run_queue.hpp>
+#include <troupe/task.hpp>
 
 namespace troupe {
+
+namespace runtime {
+class semaphore;
+}
 
 /// A counting semaphore that lets at most `permits` handlers proceed at a time.
 class async_semaphore {
  public:
-  explicit async_semaphore(std::size_t permits)
-      : permits_(std::make_shared<internal::permit_pool>(permits)) {}
+  explicit async_semaphore(std::size_t permits);
   // Copies share the permits. There are no move operations, so an object that was "moved from" stays valid.
   async_semaphore(const async_semaphore&) = default;
   async_semaphore& operator=(const async_semaphore&) = default;
@@ -30,46 +33,33 @@ class async_semaphore {
   /// Holds one permit. The destructor releases it, and may run on any thread.
   class permit {
    public:
-    explicit permit(std::shared_ptr<internal::permit_pool> pool) : pool_(std::move(pool)) {}
+    explicit permit(std::shared_ptr<const void> held) : held_(std::move(held)) {}
     permit(permit&&) noexcept = default;
     permit& operator=(permit&&) = delete;
-    ~permit() {
-      if (!pool_) return;
-      if (owner_ == runtime::run_queue::current())
-        pool_->release();
-      else
-        owner_->post([pool = std::move(pool_)] { pool->release(); });
-    }
+    ~permit() = default;
 
    private:
-    std::shared_ptr<internal::permit_pool> pool_;
-    std::shared_ptr<runtime::run_queue> owner_ = runtime::run_queue::current();
+    std::shared_ptr<const void> held_;
   };
 
-  /// Returns an awaitable that yields a `permit` as soon as one is available. Throws `std::logic_error` if
-  /// called outside a handler. Awaiting it throws `operation_cancelled` if the request is cancelled first.
-  auto acquire() {
-    (void)runtime::run_queue::require_current("an async_mutex or async_semaphore");
-    struct awaiter : internal::permit_awaiter {
-      using permit_awaiter::permit_awaiter;
-      permit await_resume() {
-        permit_awaiter::await_resume();
-        return permit(pool_);
-      }
-    };
-    return awaiter(permits_);
-  }
+  /// Returns a task that yields a `permit` as soon as one is available. Throws `std::logic_error` if called
+  /// outside a handler.
+  ///
+  /// Awaiting it throws `operation_cancelled` if the request is cancelled first. It throws
+  /// `application_error` with RESOURCE_EXHAUSTED if the request is shed, or with DEADLINE_EXCEEDED if its
+  /// deadline passes in the queue. Inside `uninterruptible`, it throws none of these.
+  task<permit> acquire();
 
  private:
-  std::shared_ptr<internal::permit_pool> permits_;
+  std::shared_ptr<runtime::semaphore> permits_;
 };
 
 /// A mutex for coroutines. It is not recursive.
 class async_mutex {
  public:
-  /// Returns an awaitable that yields a guard, which unlocks the mutex when it is destroyed. Throws
-  /// as `async_semaphore::acquire` does.
-  auto lock() { return semaphore_.acquire(); }
+  /// Returns a task that yields a guard, which unlocks the mutex when it is destroyed. Throws as
+  /// `async_semaphore::acquire` does.
+  task<async_semaphore::permit> lock() { return semaphore_.acquire(); }
 
  private:
   async_semaphore semaphore_{1};

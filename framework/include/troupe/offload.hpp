@@ -165,53 +165,59 @@ auto bind_arguments(Work&& work, Arguments&&... arguments) {
       };
 }
 
-/// Runs `work` on another thread and returns its result. `submit` hands a job to that thread.
-template <class Work, class Submit>
-task<std::invoke_result_t<Work&>> offload(Work work, Submit submit) {
+/// A job for another thread. If the argument is set, no thread could be started, and the job must only report
+/// that exception.
+using offloaded_job = std::function<void(std::exception_ptr)>;
+
+/// Waits for a thread of `pool`, and starts `job` on it. If the task throws, the job never runs.
+task<> start_job(std::shared_ptr<const runtime::job_pool> pool, offloaded_job job);
+
+/// Runs `work` on a thread of `pool`, and returns its result.
+template <class Work>
+task<std::invoke_result_t<Work&>> offload(
+    Work work, std::shared_ptr<const runtime::job_pool> runtime::run_queue::*pool) {
   using outcome = work_outcome<Work>;
+  const oneshot<typename outcome::outcome_type> done;
+  offloaded_job job = [done,
+                       shared_work = std::make_shared<Work>(std::move(work))](std::exception_ptr failure) {
+    done.set(failure ? typename outcome::outcome_type(std::in_place_index<0>, std::move(failure))
+                     : outcome::run(*shared_work));
+  };
+  auto started = start_job((*runtime::run_queue::current()).*pool, std::move(job));
+  co_await std::move(started);
   // The job cannot be stopped, and the handler may hold a lock on its behalf, so wait for it to end.
   co_await detach_from_cancellation();
-  const oneshot<typename outcome::outcome_type> done;
-  const auto shared_work = std::make_shared<Work>(std::move(work));
-  submit([done, shared_work] { done.set(outcome::run(*shared_work)); });
   co_return outcome::unwrap(co_await done);
-}
-
-inline void submit_blocking(std::function<void()> job) {
-  if (const auto queued = runtime::run_queue::current()->run_blocking(std::move(job)); !queued)
-    throw framework_error(queued.error().code,
-                          "on_thread cannot take more work (server.max_blocking_threads, "
-                          "server.max_blocking_queue_size): " +
-                              queued.error().message);
 }
 
 }  // namespace internal
 
 /// Runs `work(arguments...)` on the node's thread pool for blocking work, with copies of the arguments.
-/// Awaiting the returned task yields the result or rethrows the exception. It waits for the job even if the
-/// request is cancelled.
+/// Awaiting the returned task yields the result or rethrows the exception. Once the job has started, the task
+/// waits for it even if the request is cancelled.
 ///
-/// If all `server.max_blocking_threads` threads are busy, the job waits in a queue of up to
-/// `server.max_blocking_queue_size` jobs. If the queue is full, awaiting throws `application_error` with
-/// RESOURCE_EXHAUSTED. A stopping node waits for running jobs and discards queued ones.
+/// If all `server.max_blocking_threads` threads are busy, the job waits for one as for a permit of an
+/// `async_semaphore`. If that wait throws, the job has not run. It also throws `application_error` with
+/// RESOURCE_EXHAUSTED if `server.max_blocking_queue_size` jobs are waiting. A stopping node waits for running
+/// jobs and discards queued ones.
 /// REQUIRES: called from a handler.
 template <class Work, class... Arguments>
 auto on_thread(Work&& work, Arguments&&... arguments) {
   static_assert(internal::is_safe_in_co_await<Work>, TROUPE_CAPTURES_AS_ARGUMENTS);
   return internal::offload(
       internal::bind_arguments(std::forward<Work>(work), std::forward<Arguments>(arguments)...),
-      internal::submit_blocking);
+      &runtime::run_queue::blocking_pool);
 }
 
 /// Like `on_thread`, but runs CPU-bound work on the node's worker pool. That pool has only `pool_threads`
-/// threads, so `work` must not block. A stopping node waits for the work to finish.
+/// threads, so `work` must not block.
 /// REQUIRES: called from a handler.
 template <class Work, class... Arguments>
 auto on_pool(Work&& work, Arguments&&... arguments) {
   static_assert(internal::is_safe_in_co_await<Work>, TROUPE_CAPTURES_AS_ARGUMENTS);
   return internal::offload(
       internal::bind_arguments(std::forward<Work>(work), std::forward<Arguments>(arguments)...),
-      [](auto job) { runtime::run_queue::current()->run_on_pool(std::move(job)); });
+      &runtime::run_queue::worker_pool);
 }
 
 }  // namespace troupe

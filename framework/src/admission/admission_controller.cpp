@@ -16,7 +16,8 @@ std::optional<reject_reason> admission_controller::unavailable_reason(
 
 admission_decision admission_controller::admit(service_admission& service, const arriving_request& request) {
   if (const auto reason = unavailable_reason(service)) return reject({.reason = *reason});
-  if (request.redirect_threshold > 0 && service.load() >= request.redirect_threshold) {
+  if (request.redirect_threshold > 0 &&
+      service.load_before_burst(request.arrived) >= request.redirect_threshold) {
     ++service.counters_.redirected;
     return {.action = admission_decision::kind::redirect};
   }
@@ -41,6 +42,7 @@ admission_decision admission_controller::admit(service_admission& service, const
 
   const ticket admitted{.bytes = request.bytes, .concurrency = request.is_long_poll ? 0 : service.load() + 1};
   service.resume(admitted);
+  service.record_arrival(admitted, request.arrived);
   ++service.counters_.requests;
   ++in_flight_;
   request_bytes_ += request.bytes;

@@ -30,11 +30,11 @@ struct arriving_request {
   bool is_reentrant = false;
   bool is_long_poll = false;
   /// If the service already has this many requests in flight, this request is redirected: returned
-  /// unexecuted, so that the caller can try a less loaded replica. 0 disables redirects.
+  /// unexecuted, so that the caller can try a less loaded replica. 0 disables redirects. See
+  /// `service_admission::load_before_burst`.
   std::uint32_t redirect_threshold = 0;
   std::size_t bytes = 0;
-  /// The caller whose token bucket pays for the request, and the arrival time. Both are needed only if the
-  /// service has a rate limit.
+  /// The caller whose token bucket pays for the request. Needed only if the service has a rate limit.
   std::string_view caller{};
   time_point arrived{};
   /// The total size of the requests in flight on the node's other event loops.

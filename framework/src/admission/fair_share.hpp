@@ -4,7 +4,11 @@
 // amount that every flow could be given without exceeding what the replica executes. A flow that sends less
 // leaves the rest to the others. All totals are halved at a fixed interval, so old traffic is forgotten.
 //
-// Source: Bertsekas and Gallager, "Data Networks" (1992), section 6.5.2.
+// Flows above the share lose requests until each gets the same amount of work, as in core-stateless fair
+// queuing. The random number that decides about a request is its shedding priority.
+//
+// Sources: Bertsekas and Gallager, "Data Networks" (1992), section 6.5.2; Stoica, Shenker and Zhang,
+// "Core-Stateless Fair Queueing" (SIGCOMM 1998).
 #pragma once
 
 #include <cstddef>
@@ -24,7 +28,7 @@ class fair_share {
  public:
   static constexpr duration half_life = std::chrono::seconds(2);
 
-  void record_arrival(flow_id flow, duration work, time_point now);
+  void record_arrival(flow_id flow, duration work, double shedding_priority, time_point now);
   void record_start(duration work) { started_work_ += to_seconds(work); }
 
   /// Returns the number of flows (pairs of original caller and method) that have sent requests recently.
@@ -32,8 +36,14 @@ class fair_share {
   /// Recomputes how much work each flow (one caller and method) may fairly send, in O(n log n) for n flows.
   /// `is_exceeded_by` and `fraction_of` use the share and the total work that were computed by the last
   /// update.
+  ///
+  /// The largest of several flows always exceeds the share. Its callers may be sending no more than the
+  /// replica executes only because they wait for each response.
   void update();
   bool is_exceeded_by(flow_id flow) const { return demand_of(flow) > share_; }
+  /// Returns a request's shedding priority, raised so that all flows above the share have the same amount of
+  /// work above any given priority. The result is in [0, 1], and unchanged for the largest flow.
+  double fair_priority(flow_id flow, double shedding_priority) const;
   /// Returns the fraction of all arriving work, from 0 to 1, that comes from `flow` (one pair of original
   /// caller and method).
   double fraction_of(flow_id flow) const { return total_demand_ > 0 ? demand_of(flow) / total_demand_ : 0; }
@@ -44,14 +54,23 @@ class fair_share {
   }
 
  private:
+  struct demand {
+    double work = 0;
+    double work_by_rank = 0;  // the same, with each request weighted by 1 minus its shedding priority
+    /// Returns the work per unit of shedding priority. It is above `work` if the flow's lowest priorities
+    /// were already shed, by client-side throttling or by an upstream service.
+    double density() const;
+  };
+
   double demand_of(flow_id flow) const;
 
   // Amounts of work, in seconds of worker time. `demands_` holds the work that each flow (one caller calling
   // one method) has sent recently.
-  std::unordered_map<flow_id, double> demands_;
+  std::unordered_map<flow_id, demand> demands_;
   double started_work_ = 0;
   double share_ = 0;
   double total_demand_ = 0;
+  double max_density_ = 0;  // of the flows that exceed the share
   time_point last_decay_{};
   std::optional<flow_id> last_flow_;
   time_point several_flows_until_{};

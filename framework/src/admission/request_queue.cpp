@@ -5,6 +5,8 @@
 #include <queue>
 #include <tuple>
 
+#include "admission/concurrency_limit.hpp"
+
 namespace troupe::admission {
 
 namespace {
@@ -14,6 +16,9 @@ constexpr double margin = 0.2;
 /// The queue stays in the `congested` or `shedding` state for this long after it last saw a reason for that
 /// state.
 constexpr duration state_hold_time = 1s;
+/// Fair queuing applies once a request has waited this long. Like CoDel's interval, this separates a standing
+/// queue from a short burst.
+constexpr duration standing_delay = 100ms;
 /// The interval between overload checks grows by this much for each entry that a check has to examine. This
 /// limits the checks to a few percent of a core.
 constexpr duration check_interval_per_entry = 2us;
@@ -23,6 +28,8 @@ constexpr int pacing_burst = 16;
 /// The minimum worker time that fair queuing charges for a request. It matters while the cost of that kind of
 /// request has not been measured yet.
 constexpr duration min_work = 1us;
+
+constexpr std::uint8_t unsheddable_tier = 255;
 
 duration scaled(duration time, double factor) {
   return duration(static_cast<duration::rep>(static_cast<double>(time.count()) * factor));
@@ -56,6 +63,10 @@ class request_queue::checker {
     duration work_ahead{0};
     for (std::size_t i = 0; i < entries_.size(); ++i) {
       auto& request = entries_[i];
+      if (!request.is_sheddable) {
+        work_ahead += work_of(request);
+        continue;
+      }
       if (!request.kind->late_since)
         candidates_.push(&request);
       else if (is_hopeless(i))
@@ -82,8 +93,7 @@ class request_queue::checker {
  private:
   struct higher_priority {
     bool operator()(const entry* a, const entry* b) const {
-      return std::tie(a->tier, a->shedding_priority, b->sequence) >
-             std::tie(b->tier, b->shedding_priority, a->sequence);
+      return std::tie(a->tier, a->priority, b->sequence) > std::tie(b->tier, b->priority, a->sequence);
     }
   };
 
@@ -110,7 +120,7 @@ class request_queue::checker {
   bool is_hopeless(std::size_t index) const {
     const auto& request = entries_[index];
     const bool is_last_of_tier = index + 1 == entries_.size() || entries_[index + 1].tier != request.tier;
-    return is_last_of_tier ? now_ - request.arrived >= queue_.max_wait(request)
+    return is_last_of_tier ? now_ - request.arrived >= max_wait(request)
                            : allowed_wait(request) < duration::zero();
   }
 
@@ -130,8 +140,8 @@ class request_queue::checker {
   }
 
   bool exceeds_queue_delay(const entry& request, duration further_wait) const {
-    return options_.max_queue_delay > duration::zero() &&
-           now_ - request.arrived + further_wait >= options_.max_queue_delay;
+    return request.max_queue_delay > duration::zero() &&
+           now_ - request.arrived + further_wait >= request.max_queue_delay;
   }
   reject_reason lateness_reason(const entry& request, duration further_wait) const {
     if (exceeds_queue_delay(request, further_wait)) return reject_reason::queue_delay_limit;
@@ -177,9 +187,9 @@ request_queue::estimates& request_queue::estimates_for(const queued_request& req
   return estimates_[{request.method, std::ilogb(1 + timeout * 1000) / 2}];
 }
 
-duration request_queue::max_wait(const queued_request& request) const {
-  if (options_.max_queue_delay == duration::zero()) return timeout_of(request);
-  return std::min(timeout_of(request), options_.max_queue_delay);
+duration request_queue::max_wait(const queued_request& request) {
+  if (request.max_queue_delay == duration::zero()) return timeout_of(request);
+  return std::min(timeout_of(request), request.max_queue_delay);
 }
 
 duration request_queue::execution_time(const entry& request) const {
@@ -193,70 +203,130 @@ duration request_queue::longest_useful_wait(const entry& request) const {
   return std::min(timeout_of(request) - execution_time(request), max_wait(request));
 }
 
-time_point request_queue::late_at(const queued_request& request) const {
+time_point request_queue::late_at(const queued_request& request) {
   return request.arrived + scaled(max_wait(request), 1 - margin);
+}
+
+void request_queue::update_estimates(estimates& kind, time_point now) const {
+  kind.execution_time = kind.execution_times.p90(now);
+  kind.work_after_start = kind.resumed_work.mean(now) / options_.workers;
+  kind.work = std::max(kind.worker_times.mean(now) / options_.workers, kind.work_after_start);
+  if (options_.max_concurrency > 0 && kind.counts_toward_limit)
+    kind.work = std::max(kind.work, kind.execution_times.mean(now) / options_.max_concurrency);
+}
+
+bool request_queue::may_overtake(const entry& request) const {
+  return request.kind->work > duration::zero() && !flows_.is_exceeded_by(request.flow);
+}
+
+bool request_queue::should_yield(const entry& request) const {
+  if (has_shed_) return flows_.is_exceeded_by(request.flow);
+  if (may_overtake(request) || !request.joined_standing_queue) return false;
+  // A request that FIFO order would start within 80% of its timeout must still start in time.
+  return overtaking_work_ - request.overtaking_before + largest_overtaker_ <
+         scaled(max_wait(request), margin);
 }
 
 void request_queue::set_order(entry& request) const {
   request.tier = 0;
-  request.order_time = state_ == state::normal ? request.arrived - request.chain_age : request.deadline;
-  if (state_ != state::shedding) return;
-  if (options_.priority_shedding) {
+  request.priority = request.shedding_priority;
+  request.order_time = request.is_ordered_by_chain ? request.arrived - request.chain_age : request.arrived;
+  if (state_ != state::normal && !request.is_sheddable) {
+    request.tier = unsheddable_tier;
+    return;
+  }
+  if (state_ != state::normal) request.order_time = request.deadline;
+  if (state_ == state::shedding && options_.fair_queuing)
+    request.priority = static_cast<float>(flows_.fair_priority(request.flow, request.shedding_priority));
+  if (state_ == state::shedding && options_.priority_shedding) {
     const auto rank =
         request.is_reentrant ? rpc::criticality_count : static_cast<std::size_t>(request.criticality);
     request.tier = static_cast<std::uint8_t>(2 * rank);
-    // Sort requests that should be shed last (high `shedding_priority`) as if their deadline were earlier.
-    // Compared with an average request, a deadline moves by at most the fraction `margin` of the timeout, so
-    // requests with that much time to spare still meet their deadlines.
-    const double priority = arrived_in_overload(request) ? request.shedding_priority : 1;
+    // Sort requests that should be shed last (high `priority`) as if their deadline were earlier. Compared
+    // with an average request, a deadline moves by at most the fraction `margin` of the timeout, so requests
+    // with that much time to spare still meet their deadlines.
+    const double priority = arrived_in_overload(request) ? request.priority : 1;
     const double advance = request.kind->late_since ? 2 * margin * priority : 0;
     request.order_time -= scaled(timeout_of(request), advance) + scaled(request.chain_age, advance);
   }
-  if (options_.fair_queuing && !flows_.is_exceeded_by(request.flow)) ++request.tier;
+  const bool is_fair = state_ == state::shedding ? options_.fair_queuing : is_fair_;
+  if (is_fair && !should_yield(request)) ++request.tier;
 }
 
 void request_queue::push(const queued_request& request, time_point now) {
-  if (state_ != state::normal && heap_.empty() && request.arrived > congested_until_) enter(state::normal);
-  entry added{request, &estimates_for(request), next_sequence_++};
-  flows_.record_arrival(request.flow, std::max(added.kind->work, min_work), now);
+  if (heap_.empty()) {
+    is_fair_ = has_shed_ = false;
+    if (state_ != state::normal && request.arrived > congested_until_) enter(state::normal);
+  }
+  entry added{request, &estimates_for(request), next_sequence_++, overtaking_work_};
+  added.joined_standing_queue =
+      is_fair_ || (!heap_.empty() && request.arrived - heap_.front().arrived >= standing_delay);
+  added.kind->counts_toward_limit = request.depth != concurrency_limit::exempt;
+  flows_.record_arrival(request.flow, std::max(added.kind->work, min_work), request.shedding_priority, now);
   earliest_late_ = std::min(earliest_late_, late_at(request));
+  max_depth_ = std::max(max_depth_, request.depth);
   set_order(added);
   heap_.push_back(added);
   std::push_heap(heap_.begin(), heap_.end(), runs_after);
 }
 
-std::optional<std::uint32_t> request_queue::pop(time_point now, std::vector<rejected_request>& rejected) {
-  const bool is_paced = now < next_start_;
-  if (!is_paced) record_start_interval(now);
-  if (heap_.empty()) return std::nullopt;
-  const bool needs_check = state_ == state::normal
-                               ? now <= congested_until_ || heap_.size() > capacity() || has_late_request(now)
-                               : now >= next_check_;
-  if (needs_check) check(now, rejected);
-  if (heap_.empty()) last_start_.reset();
-  if (heap_.empty() || is_paced) return std::nullopt;
-
-  std::pop_heap(heap_.begin(), heap_.end(), runs_after);
-  const entry next = heap_.back();
-  heap_.pop_back();
-  flows_.record_start(std::max(next.kind->work, min_work));
-  if (now >= next.deadline) return next.id;
-  if (!heap_.empty()) last_start_ = start{next.kind, now};
-  if (state_ != state::normal && options_.deadline_check) {
-    const auto spacing = next.kind->work_after_start;
-    next_start_ = std::max(next_start_, now - pacing_burst * spacing) + spacing;
-  }
-  return next.id;
+bool request_queue::needs_check(time_point now) {
+  if (state_ != state::normal) return now >= next_check_;
+  if (now <= congested_until_ || heap_.size() > capacity() || has_late_request(now)) return true;
+  const bool is_standing = is_fair_ || now - heap_.front().arrived >= standing_delay;
+  return is_standing && options_.fair_queuing && flows_.size() > 1 && now >= next_check_;
 }
 
-void request_queue::record_start_interval(time_point now) {
-  if (!last_start_) return;
-  auto& kind = *last_start_->kind;
-  kind.start_intervals.add(now - last_start_->time, now);
-  // Set the first estimate of the work per request now. Fair queuing needs the estimate before the queue
-  // becomes congested, which is when `check` runs.
-  if (kind.work == duration::zero()) kind.work = kind.start_intervals.mean(now);
-  last_start_.reset();
+void request_queue::shed(time_point now, std::vector<rejected_request>& rejected) {
+  if (!heap_.empty() && needs_check(now)) check(now, rejected);
+}
+
+std::optional<request_queue::entry> request_queue::take_first(std::uint8_t min_depth) {
+  if (heap_.empty() || min_depth > max_depth_) return std::nullopt;
+  auto first = heap_.begin();
+  if (first->depth < min_depth) {
+    max_depth_ = 0;
+    for (auto other = heap_.begin(); other != heap_.end(); ++other) {
+      max_depth_ = std::max(max_depth_, other->depth);
+      if (other->depth >= min_depth && (first->depth < min_depth || runs_before(*other, *first)))
+        first = other;
+    }
+    if (first->depth < min_depth) return std::nullopt;
+  }
+  const entry taken = *first;
+  if (first == heap_.begin()) {
+    std::pop_heap(heap_.begin(), heap_.end(), runs_after);
+    heap_.pop_back();
+  } else {
+    heap_.erase(first);
+    std::make_heap(heap_.begin(), heap_.end(), runs_after);
+  }
+  return taken;
+}
+
+std::optional<request_queue::start> request_queue::pop(time_point now,
+                                                       std::vector<rejected_request>& rejected,
+                                                       std::uint8_t min_depth) {
+  shed(now, rejected);
+  if (now < next_start_) return std::nullopt;
+  const auto next = take_first(min_depth);
+  if (!next) return std::nullopt;
+  flows_.record_start(std::max(next->kind->work, min_work));
+  if (now >= next->deadline) return start{next->id};
+  if (state_ != state::normal && options_.deadline_check) {
+    const auto spacing = next->kind->work_after_start;
+    next_start_ = std::max(next_start_, now - pacing_burst * spacing) + spacing;
+  }
+  return start{next->id, next->kind, now, is_fair_ && may_overtake(*next)};
+}
+
+void request_queue::record_work(const start& started, time_point now) {
+  if (started.kind == nullptr) return;
+  auto& kind = *started.kind;
+  kind.worker_times.add(now - started.time, now);
+  // Set the first estimate now, because fair queuing needs it before `check` runs.
+  if (kind.work == duration::zero()) update_estimates(kind, now);
+  if (started.has_overtaken) overtaking_work_ += std::max((now - started.time) / options_.workers, kind.work);
 }
 
 bool request_queue::has_late_request(time_point now) {
@@ -283,8 +353,24 @@ void request_queue::update_congestion(time_point now) {
   if (heap_.size() > capacity() || now < next_start_) congested_until_ = now + state_hold_time;
 }
 
+void request_queue::update_fairness(time_point now) {
+  if (now >= next_flow_update_) {
+    flows_.update();
+    next_flow_update_ = now + check_interval_per_entry * static_cast<duration::rep>(flows_.size());
+  }
+  is_fair_ = false;
+  largest_overtaker_ = duration::zero();
+  if (!options_.fair_queuing || flows_.size() < 2) return;
+  for (const auto& request : heap_) {
+    is_fair_ |= now - request.arrived >= standing_delay;
+    if (request.kind->work > largest_overtaker_ && may_overtake(request))
+      largest_overtaker_ = request.kind->work;
+  }
+}
+
 void request_queue::enter(state next) {
   state_ = next;
+  has_shed_ = next == state::shedding || (has_shed_ && is_fair_);
   if (next == state::normal)
     for (auto& [key, kind] : estimates_) kind.late_since.reset();
   for (auto& request : heap_) set_order(request);
@@ -292,17 +378,12 @@ void request_queue::enter(state next) {
 }
 
 void request_queue::check(time_point now, std::vector<rejected_request>& rejected) {
-  for (auto& [key, kind] : estimates_) {
-    kind.execution_time = kind.execution_times.p90(now);
-    kind.work_after_start = kind.resumed_work.mean(now);
-    kind.work = std::max(kind.start_intervals.mean(now), kind.work_after_start);
-  }
-  update_congestion(now);
+  for (auto& [key, kind] : estimates_) update_estimates(kind, now);
+  if (state_ != state::normal || now <= congested_until_ || heap_.size() > capacity() ||
+      has_late_request(now))
+    update_congestion(now);
+  update_fairness(now);
   next_check_ = now + check_interval_per_entry * std::ssize(heap_);
-  if (now >= next_flow_update_) {
-    flows_.update();
-    next_flow_update_ = now + check_interval_per_entry * static_cast<duration::rep>(flows_.size());
-  }
   if (now > congested_until_) return enter(state::normal);
   enter(now > shedding_until_ ? state::congested : state::shedding);
 
@@ -332,13 +413,9 @@ void request_queue::record_execution(const queued_request& request, time_point s
   if (now > request.deadline && waited_long) mark_late(kind, now);
 }
 
-std::vector<std::uint32_t> request_queue::take_all() {
-  std::vector<std::uint32_t> ids;
-  ids.reserve(heap_.size());
-  for (const auto& request : heap_) ids.push_back(request.id);
-  heap_.clear();
-  last_start_.reset();
-  return ids;
+void request_queue::remove_if(const std::function<bool(std::uint32_t)>& should_remove) {
+  std::erase_if(heap_, [&](const entry& request) { return should_remove(request.id); });
+  std::make_heap(heap_.begin(), heap_.end(), runs_after);
 }
 
 }  // namespace troupe::admission

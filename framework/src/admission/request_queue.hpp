@@ -1,4 +1,5 @@
-// Deadline-aware request queue with load shedding. It holds the admitted requests that are waiting to start.
+// Deadline-aware fair queue with load shedding. It holds the requests that wait for one resource: for their
+// handlers to start, or for a permit of a semaphore or a thread pool.
 //
 // The queue has three states:
 //
@@ -7,9 +8,13 @@
 // - Congested: a request has waited for 80% of its timeout, or has missed its deadline after a long wait. The
 //   earliest deadline goes first, and the queue predicts when each request would start.
 // - Shedding: some request was predicted to start too late. Requests are ordered by criticality, then by
-//   whether their caller stays within its fair share (fair queuing), then by deadline and shedding priority.
-//   A request with too little time left is rejected (deadline check). The lowest-priority requests are
-//   rejected until all others can start within 80% of their timeout (priority shedding).
+//   fair share, then by deadline and shedding priority. A request with too little time left is rejected
+//   (deadline check). The lowest-priority requests are rejected until all others can start within 80% of
+//   their timeout (priority shedding).
+//
+// Fair queuing applies in every state. If a flow above its fair share adds requests to a queue in which a
+// request has waited for 100 ms (a standing queue), other flows overtake them. Until the queue has had to
+// shed, that delays no request by more than 20% of its timeout.
 //
 // framework/docs/concepts/overload-control.md describes the whole pipeline. The queue does no I/O and is not
 // thread-safe.
@@ -20,6 +25,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <utility>
@@ -41,6 +47,11 @@ struct queued_request {
   rpc::criticality criticality = rpc::criticality::normal;
   /// True if a request that was already admitted is waiting for this one. Such requests are shed last.
   bool is_reentrant = false;
+  /// If false, the request is never rejected, and goes first in a congested queue.
+  bool is_sheddable = true;
+  /// If false, FIFO order ignores `chain_age`. The waiters of a mutex expect their order of arrival.
+  bool is_ordered_by_chain = true;
+  std::uint8_t depth = 0;  // see `concurrency_limit`
   flow_id flow = 0;
   float shedding_priority = 1;  // 0 to 1; lower values are shed first
   time_point arrived{};
@@ -48,10 +59,20 @@ struct queued_request {
   /// FIFO order, requests are sorted by the start of their top-level call, not by their own arrival time.
   duration chain_age{0};
   time_point deadline = never;
+  duration max_queue_delay{0};  // see `options::max_queue_delay`
 };
 
 class request_queue {
+  struct estimates;
+
  public:
+  /// A request that has left the queue for a worker. It must not outlive the queue.
+  struct start {
+    std::uint32_t id = 0;
+    estimates* kind = nullptr;  // null if the request has expired
+    time_point time{};
+    bool has_overtaken = false;  // true if fair queuing moved the request forward
+  };
   struct rejected_request {
     std::uint32_t id = 0;
     admission::rejection rejection;
@@ -68,12 +89,18 @@ class request_queue {
 
   /// Adds a request in O(log n), even if the queue is full. The next `pop` rejects any excess requests.
   void push(const queued_request& request, time_point now);
-  /// Dequeues the request that should start next, and returns its id. Call it when a worker is free. Requests
-  /// that were shed are appended to `rejected`. The returned request may already be past its deadline.
+  /// Sheds the requests that cannot start in time, and appends them to `rejected`. Takes O(1), plus a
+  /// periodic O(n log n) check while requests wait for long.
+  void shed(time_point now, std::vector<rejected_request>& rejected);
+  /// Calls `shed`, and then dequeues the request that should start next. Call it when a worker is free. The
+  /// request may already be past its deadline. Takes O(log n), or O(n) if `min_depth` rules out some
+  /// requests.
   ///
-  /// If the result is `nullopt` although the queue is not empty, call again at the time that `next_start`
-  /// returns. Takes O(log n), plus a periodic O(n log n) check while the queue is congested.
-  std::optional<std::uint32_t> pop(time_point now, std::vector<rejected_request>& rejected);
+  /// If the result is `nullopt` although a request could start, call again at `next_start`.
+  std::optional<start> pop(time_point now, std::vector<rejected_request>& rejected,
+                           std::uint8_t min_depth = 0);
+  /// Records that the worker that took `started` is free again, to estimate the work of similar requests.
+  void record_work(const start& started, time_point now);
   /// Returns the earliest time at which `pop` will return another request. A congested queue spaces out the
   /// starts of handlers that await first and compute afterwards. Such handlers free their worker at once, so
   /// the queue would otherwise start more of them than the workers can finish.
@@ -84,8 +111,8 @@ class request_queue {
   /// at which its handler first suspended to await something, or `now` if it never did.
   void record_execution(const queued_request& request, time_point started, time_point suspended,
                         time_point now);
-  /// Removes all requests, and returns their ids.
-  std::vector<std::uint32_t> take_all();
+  /// Removes the requests for whose ids `should_remove` returns true. It is called once for each request.
+  void remove_if(const std::function<bool(std::uint32_t)>& should_remove);
 
  private:
   enum class state : std::uint8_t { normal, congested, shedding };
@@ -94,14 +121,14 @@ class request_queue {
   /// with similar timeouts (within a factor of four), because very different timeouts usually mean different
   /// amounts of work.
   struct estimates {
-    // Samples of the time from starting a request of this kind to starting the next request, taken while
-    // requests are waiting.
-    sample_window start_intervals;
+    // Samples of the time for which a request of this kind occupies a worker.
+    sample_window worker_times;
     sample_window execution_times;
     // Worker time that a request of this kind uses after its handler first suspends.
     sample_window resumed_work;
-    // Estimates that each call to `check` derives from the samples above. `work` is the worker time per
-    // request, and `work_after_start` is the part of it that follows the handler's first suspension.
+    bool counts_toward_limit = true;  // of `options::max_concurrency`
+    // Estimates that each call to `check` derives from the samples above. `work` is how long a request delays
+    // those behind it, and `work_after_start` is the part of it that follows the handler's first suspension.
     duration work{0};
     duration execution_time{0};
     duration work_after_start{0};
@@ -114,14 +141,13 @@ class request_queue {
   struct entry : queued_request {
     estimates* kind = nullptr;
     std::uint64_t sequence = 0;
+    duration overtaking_before{0};  // the value of `overtaking_work_` when the request arrived
+    float priority = 1;             // `shedding_priority`, adjusted by fair queuing
+    bool joined_standing_queue = false;
     // The sort key: the highest `tier` runs first, then the earliest `order_time`.
     std::uint8_t tier = 0;
     bool is_rejected = false;
     time_point order_time{};
-  };
-  struct start {
-    estimates* kind;
-    time_point time;
   };
   class checker;
 
@@ -132,13 +158,13 @@ class request_queue {
   std::size_t capacity() const { return options_.max_queue_size + std::size_t{1}; }
   estimates& estimates_for(const queued_request& request);
   /// Returns the request's timeout, or `max_queue_delay` if that is shorter.
-  duration max_wait(const queued_request& request) const;
+  static duration max_wait(const queued_request& request);
   duration execution_time(const entry& request) const;
   /// Returns the longest total wait after which the request is still expected to finish in time.
   duration longest_useful_wait(const entry& request) const;
   /// Returns the time after which the request counts as late: when it has waited for 80% of `max_wait`.
-  time_point late_at(const queued_request& request) const;
-  void record_start_interval(time_point now);
+  static time_point late_at(const queued_request& request);
+  void update_estimates(estimates& kind, time_point now) const;
   /// Returns true if the request arrived after similar requests had begun to run late. Only such requests are
   /// ordered by shedding priority, and only they are shed so that requests start with 20% of their timeout to
   /// spare. A one-off burst that is slightly too large therefore loses only the requests that do not fit.
@@ -146,9 +172,17 @@ class request_queue {
     return request.kind->late_since && request.sequence >= *request.kind->late_since;
   }
   void mark_late(estimates& kind, time_point now);
+  /// Returns true if the request's flow is within its fair share, and the delay that it causes is known.
+  bool may_overtake(const entry& request) const;
+  /// Returns true if fair queuing may delay the request further.
+  bool should_yield(const entry& request) const;
   void set_order(entry& request) const;
+  /// Removes and returns the first request with at least this depth.
+  std::optional<entry> take_first(std::uint8_t min_depth);
+  bool needs_check(time_point now);
   bool has_late_request(time_point now);
   void update_congestion(time_point now);
+  void update_fairness(time_point now);
   /// Switches to the state `next` and re-sorts the queue for it.
   void enter(state next);
   void check(time_point now, std::vector<rejected_request>& rejected);
@@ -158,8 +192,11 @@ class request_queue {
   std::uint64_t next_sequence_ = 0;
   std::map<std::pair<std::uint32_t, int>, estimates> estimates_;
   fair_share flows_;
-  /// The request that started most recently. Set only if other requests were still waiting at that time.
-  std::optional<start> last_start_;
+  bool is_fair_ = false;           // true while fair queuing orders a queue that is not shedding
+  bool has_shed_ = false;          // true from the start of shedding until no request waits for long
+  duration overtaking_work_{0};    // the total work of the requests that fair queuing has moved forward
+  duration largest_overtaker_{0};  // the largest work that one of the queued requests would add to that total
+  std::uint8_t max_depth_ = 0;     // an upper bound on the depth of the queued requests
 
   state state_ = state::normal;
   time_point congested_until_{};

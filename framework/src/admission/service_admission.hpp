@@ -3,6 +3,7 @@
 // Requests are admitted and released through `admission_controller`. Not thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 
@@ -33,6 +34,11 @@ class service_admission {
   std::uint32_t in_flight() const { return in_flight_; }
   /// Returns the number of requests in flight that are not long polls.
   std::uint32_t load() const { return load_; }
+  /// Returns `load` without the requests that have arrived within the last 250 us or less. Such a burst
+  /// probably reaches the other replicas too, so it is no reason to redirect a request to them.
+  std::uint32_t load_before_burst(time_point now) const {
+    return load_ - (now < burst_end_ ? std::min(burst_size_, load_) : 0);
+  }
   /// Returns the number of requests that are still executing long after their deadline. They do not count as
   /// in flight.
   std::uint32_t overdue() const { return overdue_; }
@@ -74,6 +80,13 @@ class service_admission {
  private:
   friend class admission_controller;
 
+  void record_arrival(const ticket& admitted, time_point now) {
+    if (now >= burst_end_) burst_end_ = now + burst_window, burst_size_ = 0;
+    burst_size_ += admitted.is_load();
+  }
+
+  static constexpr duration burst_window = std::chrono::microseconds(250);
+
   options options_;
   service_lifecycle lifecycle_;
   ready_state readiness_ = ready_state::ready;
@@ -82,6 +95,8 @@ class service_admission {
   std::uint32_t in_flight_ = 0;
   std::uint32_t load_ = 0;
   std::uint32_t overdue_ = 0;
+  std::uint32_t burst_size_ = 0;
+  time_point burst_end_{};
   request_times times_;
   admission_counters counters_;
 };

@@ -25,7 +25,7 @@ void permit_pool::set_unlimited(bool unlimited) {
 }
 
 permit_pool::waiter& permit_pool::wake_first() {
-  const auto& queue = runtime::run_queue::require_current("an event, channel, mutex or semaphore");
+  const auto& queue = runtime::run_queue::require_current("an async_event or async_channel");
   auto first = std::move(waiters_.front());
   waiters_.pop_front();
   first->is_queued = false;
@@ -41,7 +41,7 @@ permit_awaiter::~permit_awaiter() {
 }
 
 void permit_awaiter::await_suspend(awaiting_coroutine coroutine) {
-  (void)runtime::run_queue::require_current("an event, channel, mutex or semaphore");
+  (void)runtime::run_queue::require_current("an async_event or async_channel");
   waiter_ = std::make_shared<permit_pool::waiter>();
   position_ = pool_->waiters_.insert(pool_->waiters_.end(), waiter_);
   suspend_interruptibly(waiter_, coroutine);

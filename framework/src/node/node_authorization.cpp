@@ -65,7 +65,8 @@ result<security::authorizer> node_authorization::authorizer_for(const std::strin
   bool has_rules = false;
   for (const auto& method : interface.methods) {
     methods.push_back({method.interface_id, method.ordinal, method.name, method.allow,
-                       method.traits.criticality_or_normal(), method.traits.is_long_poll});
+                       method.traits.criticality_or_normal(), method.traits.is_long_poll,
+                       method.is_streaming});
     // Ignore the built-in annotations of troupe.Admin when deciding whether to warn. Every node hosts that
     // service, so otherwise every node without a certificate would warn that its rules are not enforced.
     const auto annotations = service == security::admin_service_name ? std::string_view() : method.allow;

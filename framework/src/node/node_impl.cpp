@@ -156,6 +156,7 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
       runtime::runtime_options{.event_loops = *options.event_loops,
                                .pool_threads = options.pool_threads,
                                .blocking = blocking_pool_options(),
+                               .max_blocking_queue_size = options.server.max_blocking_queue_size,
                                .configure_caf = options.configure_caf});
   tls_ = std::make_unique<tls_contexts>(*runtime_, *keys, *credentials, options.trust.tls);
   shared = std::make_unique<runtime::node_context>(runtime::node_context{
@@ -200,7 +201,6 @@ void node_impl::host_admin_service() {
 
 os::thread_pool::options node_impl::blocking_pool_options() {
   return {.max_threads = options.server.max_blocking_threads,
-          .max_queue_size = options.server.max_blocking_queue_size,
           .log_error = [this](const std::string& message) { shared->log->error(message); }};
 }
 

@@ -90,6 +90,11 @@ result<void> virtual_actor_registry::host(node_impl& host_node, const interface_
         name +
             ": hosting.runs_on cannot be per_loop for virtual actors, because all calls for a key must "
             "reach the same instance; to use more cores, use the pool and raise hosting.instances"};
+  if (config.max_concurrency > 0)
+    return error{code::invalid_argument,
+                 name +
+                     ": hosting.max_concurrency does not apply to virtual actors, because calls that wait "
+                     "for one actor could block all others; use an async_semaphore"};
   if (config.canary_percent)
     return error{code::invalid_argument,
                  name +

@@ -40,7 +40,7 @@ thread_pool::thread_pool(options config) : state_(std::make_shared<state>()) {
   state_->config = std::move(config);
 }
 
-thread_pool::~thread_pool() {
+void thread_pool::stop() {
   std::deque<std::function<void()>> discarded;
   {
     const std::lock_guard lock(state_->mutex);
@@ -49,7 +49,7 @@ thread_pool::~thread_pool() {
   }
   discarded.clear();
   state_->work_available.notify_all();
-  for (auto& thread : state_->threads)
+  for (auto& thread : std::exchange(state_->threads, {}))
     thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
 }
 
@@ -57,12 +57,9 @@ result<void> thread_pool::submit(std::function<void()> job) {
   auto& pool = *state_;
   {
     const std::lock_guard lock(pool.mutex);
+    if (pool.stopping) return error{code::unavailable, "the node is stopping"};
     if (pool.unfinished_jobs >= pool.threads.size() && pool.threads.size() < pool.config.max_threads)
       if (auto added = add_thread(); !added && pool.threads.empty()) return added;
-    if (pool.unfinished_jobs >= pool.threads.size() + pool.config.max_queue_size)
-      return error{code::resource_exhausted, "all " + std::to_string(pool.threads.size()) +
-                                                 " threads are busy and the queue is full with " +
-                                                 std::to_string(pool.config.max_queue_size) + " jobs"};
     pool.queue.push_back(std::move(job));
     ++pool.unfinished_jobs;
   }

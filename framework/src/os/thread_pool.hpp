@@ -1,4 +1,4 @@
-// A bounded thread pool with a bounded queue, for jobs that block.
+// A bounded thread pool for jobs that block.
 #pragma once
 
 #include <cstddef>
@@ -11,12 +11,11 @@
 namespace troupe::os {
 
 /// A bounded thread pool for jobs that block. A new thread is started only if no thread is idle, and it lives
-/// until the pool is destroyed. Jobs start in FIFO order. Thread-safe.
+/// until the pool is destroyed. Jobs start in FIFO order, and the caller limits their number. Thread-safe.
 class thread_pool {
  public:
   struct options {
-    std::size_t max_threads = 1;     // at least 1
-    std::size_t max_queue_size = 0;  // jobs that may wait while all threads are busy
+    std::size_t max_threads = 1;  // at least 1
     /// Called if a thread cannot be created. Consecutive failures are reported only once. Must not call into
     /// the pool.
     std::function<void(const std::string&)> log_error;
@@ -25,11 +24,13 @@ class thread_pool {
   explicit thread_pool(options config);
   thread_pool(const thread_pool&) = delete;
   thread_pool& operator=(const thread_pool&) = delete;
+  ~thread_pool() { stop(); }
+
   /// Discards the jobs that have not started, and waits for the running ones. May be called from a job.
-  ~thread_pool();
+  void stop();
 
   /// Queues `job` without blocking. An exception that escapes from `job` aborts the process. Returns
-  /// `resource_exhausted` if the queue is full, or if the pool has no thread and cannot create one.
+  /// `resource_exhausted` if the pool has no thread and cannot create one, and `unavailable` after `stop`.
   result<void> submit(std::function<void()> job);
 
  private:

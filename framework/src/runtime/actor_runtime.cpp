@@ -36,7 +36,17 @@ actor_runtime::actor_runtime(runtime_options options)
                       ? nullptr
                       : std::make_unique<actor_system>(options.pool_threads, options.configure_caf)),
       system_(own_system_ ? *own_system_ : current_simulation()->actors()),
-      blocking_pool_(std::make_unique<os::thread_pool>(std::move(options.blocking))) {
+      blocking_threads_(options.blocking) {
+  const auto submit_to_workers = [this](std::function<void()> job) {
+    run_on_pool(std::move(job));
+    return result<void>();
+  };
+  const auto submit_blocking = [this](std::function<void()> job) { return run_blocking(std::move(job)); };
+  worker_pool_ = std::make_shared<job_pool>(
+      job_pool{std::make_shared<semaphore>(options.pool_threads), submit_to_workers});
+  blocking_pool_ =
+      std::make_shared<job_pool>(job_pool{std::make_shared<semaphore>(options.blocking.max_threads),
+                                          submit_blocking, options.max_blocking_queue_size});
   const auto done = std::make_shared<std::promise<void>>();
   work_done_ = done->get_future();
   weak_work_token_ = work_token_ = std::shared_ptr<void>(this, [done](void*) { done->set_value(); });
@@ -69,20 +79,20 @@ void actor_runtime::run_on_pool(std::function<void()> work) {
 }
 
 result<void> actor_runtime::run_blocking(std::function<void()> work) {
-  if (has_threads()) return blocking_pool_->submit(std::move(work));
+  if (has_threads()) return blocking_threads_.submit(std::move(work));
   loop().post(std::move(work));
   return {};
 }
 
 std::shared_ptr<run_queue> actor_runtime::make_run_queue() {
   auto queue = std::make_shared<run_queue>(run_queue_count_++ % loops_.size());
-  queue->set_pool_executor([this](std::function<void()> work) { run_on_pool(std::move(work)); });
-  queue->set_blocking_executor([this](std::function<void()> work) { return run_blocking(std::move(work)); });
+  queue->worker_pool = worker_pool_;
+  queue->blocking_pool = blocking_pool_;
   return queue;
 }
 
 void actor_runtime::stop() {
-  blocking_pool_.reset();
+  blocking_threads_.stop();
   work_token_.reset();
   if (work_done_.valid()) block_on(std::move(work_done_));
   for (const auto& stopping_loop : loops_) stopping_loop->stop();

@@ -16,6 +16,7 @@
 #include "net/os_interface.hpp"
 #include "os/thread_pool.hpp"
 #include "runtime/caf/actor_system.hpp"
+#include "runtime/job_pool.hpp"
 #include "runtime/pinned_actor.hpp"
 #include "runtime/scheduler_lag_monitor.hpp"
 
@@ -36,9 +37,10 @@ simulated_os* current_simulation();
 inline constexpr std::size_t max_event_loops = 64;
 
 struct runtime_options {
-  std::size_t event_loops = 1;        // 1 to `max_event_loops`
-  std::size_t pool_threads = 1;       // at least 1
-  os::thread_pool::options blocking;  // for `run_blocking`
+  std::size_t event_loops = 1;              // 1 to `max_event_loops`
+  std::size_t pool_threads = 1;             // at least 1
+  os::thread_pool::options blocking;        // for `run_blocking`
+  std::size_t max_blocking_queue_size = 0;  // jobs of `on_thread` that may wait for a thread
   actor_system::configurator configure_caf;
 };
 
@@ -103,7 +105,8 @@ class actor_runtime {
   std::unique_ptr<actor_system> own_system_;  // null in a simulation
   actor_system& system_;
   scheduler_lag_monitor lag_monitor_;
-  std::unique_ptr<os::thread_pool> blocking_pool_;
+  os::thread_pool blocking_threads_;
+  std::shared_ptr<const job_pool> worker_pool_, blocking_pool_;
   std::atomic<std::size_t> run_queue_count_{0};
 
   /// Each actor and each `run_on_pool` job holds a copy of `work_token_`, which it gets from

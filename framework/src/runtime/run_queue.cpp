@@ -20,12 +20,6 @@ const std::shared_ptr<run_queue>& run_queue::require_current(const char* operati
   throw std::logic_error(std::string(operation) + " was used outside of a service; use it in a handler");
 }
 
-result<void> run_queue::run_blocking(std::function<void()> work) const {
-  if (blocking_executor_) return blocking_executor_(std::move(work));
-  work();
-  return {};
-}
-
 run_queue::scope::scope(std::shared_ptr<run_queue> self)
     : previous_(std::exchange(current_queue, std::move(self))) {}
 

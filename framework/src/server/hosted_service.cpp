@@ -1,7 +1,6 @@
 #include "server/hosted_service.hpp"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
 #include "base/merge.hpp"
@@ -12,7 +11,14 @@ hosted_service::hosted_service(service_spec specification, std::size_t loop_coun
     : spec(std::move(specification)),
       admission(spec.config.admission_options()),
       instances(spec.config.instances),
-      mutex_(loop_count > 1 ? std::make_shared<runtime::adaptive_mutex>() : nullptr) {}
+      mutex_(loop_count > 1 ? std::make_shared<runtime::adaptive_mutex>() : nullptr) {
+  auto options = spec.config.admission_options();
+  if (spec.choose_instance) options.workers = 1;
+  for (std::size_t i = 0; i < instances.size(); ++i) {
+    if (i % options.workers == 0) queues.emplace_back(options, shared_state);
+    instances[i].requests = {&queues.back(), i % options.workers};
+  }
+}
 
 void hosted_service::share_rate_limit_with(hosted_service& other) {
   if (!admission.has_rate_limit()) return;
@@ -24,17 +30,6 @@ void hosted_service::share_rate_limit_with(hosted_service& other) {
 bool hosted_service::is_serving() const {
   const auto guard = lock();
   return admission.lifecycle().current_phase() == admission::service_lifecycle::phase::serving;
-}
-
-service_instance& hosted_service::least_loaded_instance() {
-  auto* best = &instances.front();
-  if (instances.size() == 1) return *best;
-  const auto rank = [](const service_instance& instance) {
-    return std::tuple(instance.status.state != ready_state::ready, instance.stuck, instance.in_flight);
-  };
-  for (auto& instance : instances)
-    if (instance.actor && (!best->actor || rank(instance) < rank(*best))) best = &instance;
-  return *best;
 }
 
 readiness_status hosted_service::combined_status() const {
@@ -59,6 +54,8 @@ service_report make_report(const hosted_service& service, time_point now) {
   const auto guard = service.lock();
   const auto recent = service.admission.report(0, now).recent;
   const auto unfinished = service.admission.in_flight() + service.admission.overdue();
+  const auto running =
+      static_cast<std::uint32_t>(service.shared_state.running.load(std::memory_order_relaxed));
   std::uint32_t restarts = 0;
   for (const auto& instance : service.instances) restarts += instance.lifecycle.restarts();
   return {.name = service.spec.name,
@@ -68,8 +65,7 @@ service_report make_report(const hosted_service& service, time_point now) {
           .overdue = service.admission.overdue(),
           .streams = service.shared_state.streams,
           .limit = service.spec.config.max_in_flight,
-          .queued =
-              unfinished - std::min(unfinished, service.shared_state.started.load(std::memory_order_relaxed)),
+          .queued = unfinished - std::min(unfinished, running),
           .congested = now <= service.shared_state.congested_until.load(std::memory_order_relaxed),
           .counters = service.admission.counters(),
           .restarts = restarts,

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -26,6 +27,7 @@
 #include "security/authorization/authorizer.hpp"
 #include "server/caller_metrics.hpp"
 #include "server/request_handler.hpp"
+#include "server/service_queue.hpp"
 #include "server/service_shared_state.hpp"
 
 namespace troupe::server {
@@ -46,7 +48,7 @@ struct service_spec {
   request_handler_factory make_handler;
   security::authorizer authorizer;  // Knows the service's methods; requests for others are rejected.
   bool has_start_hook = false;
-  instance_chooser choose_instance;  // If null, the least loaded instance gets each request.
+  instance_chooser choose_instance;  // If null, the instances share one queue.
 };
 
 /// One instance of a service: an actor that runs the service's handlers, never more than one at a time.
@@ -54,8 +56,8 @@ struct service_instance {
   std::unique_ptr<runtime::dedicated_thread> thread;  // Set only for `placement::thread`.
   std::shared_ptr<runtime::pinned_actor> actor;       // Null while the instance is down.
   std::shared_ptr<runtime::run_queue> queue;          // The actor's pending work. Replaced on every restart.
+  queue_consumer requests;  // The instance's place in one of `hosted_service::queues`.
   admission::service_lifecycle lifecycle;
-  std::uint32_t in_flight = 0;  // Requests delivered to this instance and not yet completed.
   admission::stuck_detector progress;
   bool stuck = false;
   readiness_status status;
@@ -63,8 +65,8 @@ struct service_instance {
   request_handler* handler = nullptr;
 };
 
-/// Hold `lock()` to use the members, except `spec` and `shared_state`. The supervisor may also read without
-/// it those members that only the supervisor writes.
+/// Hold `lock()` to use the members, except `spec`, `shared_state` and `queues`. The supervisor may also read
+/// without it those members that only the supervisor writes.
 struct hosted_service {
   /// `loop_count` is the number of event loops that deliver requests to this record.
   explicit hosted_service(service_spec specification, std::size_t loop_count = 1);
@@ -78,9 +80,6 @@ struct hosted_service {
   }
   /// Returns false while the service is starting, restarting or stopping. Takes the lock itself.
   bool is_serving() const;
-  /// Returns the running instance with the fewest requests in flight. Prefers instances that are ready, and
-  /// among those, instances that are not stuck. If none is running, returns the first one.
-  service_instance& least_loaded_instance();
   /// Returns the readiness of the service as a whole, which is ready if at least one running instance is.
   readiness_status combined_status() const;
 
@@ -88,6 +87,8 @@ struct hosted_service {
   admission::service_admission admission;
   service_shared_state shared_state;
 
+  std::deque<service_queue>
+      queues;  // One for all instances, or one for each if `spec.choose_instance` is set.
   std::vector<service_instance> instances;  // Never empty.
   method_metrics method_stats;              // Keyed by `incoming_request::method_number`.
   server::caller_metrics_table callers;
@@ -114,7 +115,7 @@ struct service_report {
   std::uint32_t overdue = 0;  // Requests still running after their deadline. Not in `in_flight`.
   std::uint32_t streams = 0;  // Open streams. Not included in `in_flight`.
   std::uint32_t limit = 0;
-  std::uint32_t queued = 0;  // Admitted, but not yet started.
+  std::uint32_t queued = 0;  // Waiting to start, or for a semaphore or a thread pool.
   bool congested = false;
   admission::admission_counters counters;
   std::uint32_t restarts = 0;

@@ -6,8 +6,10 @@
 #include <troupe/base/hash.hpp>
 #include <troupe/detail/server/result_stream.hpp>
 
+#include "rpc/call_chain.hpp"
 #include "runtime/clock.hpp"
 #include "server/outbox.hpp"
+#include "server/service_queue.hpp"
 
 namespace troupe::server {
 
@@ -38,17 +40,65 @@ admission::flow_id incoming_request::flow() const {
                                          nonzero_bit);
 }
 
-admission::queued_request incoming_request::as_queued(std::uint32_t id) const {
-  return {.id = id,
-          .method = method_number(),
-          .criticality = criticality(),
-          .is_reentrant = head_.attempt.admit_cycle,
-          .flow = flow(),
-          .shedding_priority = static_cast<float>(
-              rpc::effective_shedding_priority(head_.shedding_priority, trace(), runtime::wall_seconds())),
+std::uint8_t incoming_request::depth() const {
+  if (is_long_poll_ || is_streaming_ || head_.attempt.admit_cycle)
+    return admission::concurrency_limit::exempt;
+  return chain().empty()
+             ? 0
+             : static_cast<std::uint8_t>(std::min(rpc::chain_length(chain()), rpc::max_chain_length));
+}
+
+admission::queued_request incoming_request::timing_key() const {
+  return {.method = method_number(),
           .arrived = arrived_ + injected_delay_,
           .chain_age = head_.attempt.chain_age + injected_delay_,
           .deadline = deadline()};
+}
+
+admission::queued_request incoming_request::as_queued() const {
+  auto entry = timing_key();
+  entry.criticality = criticality();
+  entry.is_reentrant = head_.attempt.admit_cycle;
+  entry.depth = depth();
+  entry.flow = flow();
+  entry.shedding_priority = static_cast<float>(
+      rpc::effective_shedding_priority(head_.shedding_priority, trace(), runtime::wall_seconds()));
+  return entry;
+}
+
+admission::queued_request incoming_request::as_waiter(time_point now) const {
+  const auto options = consumer_.queue != nullptr ? consumer_.queue->options() : admission::options();
+  if (!options.deadline_check && !options.priority_shedding) return {.is_sheddable = false, .arrived = now};
+  auto entry = as_queued();
+  // Services share the thread pools, and `method_number` is unique only within a service.
+  entry.method = static_cast<std::uint32_t>(mix(method().interface_id) + method().ordinal);
+  entry.is_ordered_by_chain = false;
+  entry.arrived = now;
+  entry.chain_age = now - chain_start();
+  entry.max_queue_delay = options.max_queue_delay;
+  return entry;
+}
+
+void incoming_request::begin_wait(time_point now) {
+  const bool was_running = is_running();
+  if (open_waits_++ == 0) waiting_since_ = now;
+  count_running(was_running);
+}
+
+void incoming_request::end_wait(time_point now) {
+  const bool was_running = is_running();
+  // After the stream has opened, the event loop may be reading the timings.
+  if (--open_waits_ == 0 && !was_completed()) wait_time_ += std::max(now - waiting_since_, duration::zero());
+  count_running(was_running);
+}
+
+void incoming_request::count_running(bool was_running) const {
+  if (shared_state_ == nullptr || is_running() == was_running) return;
+  shared_state_->running.fetch_add(was_running ? -1 : 1, std::memory_order_relaxed);
+}
+
+void incoming_request::note_shed(const admission::rejection& rejected) {
+  if (!was_completed()) rejection_ = std::make_unique<admission::rejection>(rejected);
 }
 
 void incoming_request::reset_priority(rpc::criticality declared, rpc::assigned_priority priority) {
@@ -70,7 +120,7 @@ void incoming_request::cancel() {
   if (auto* const listener = listener_.load()) listener->on_cancelled(*this);
 }
 
-bool incoming_request::try_start(admission::request_queue* queue, time_point now) {
+bool incoming_request::try_start(queue_consumer consumer, time_point now) {
   if (now >= deadline()) return expire(), false;
   if (cancelled()) {
     if (has_caller_timed_out(now)) return expire(), false;
@@ -81,8 +131,8 @@ bool incoming_request::try_start(admission::request_queue* queue, time_point now
     return false;
   }
   execution_start_ = now;
-  queue_ = queue;
-  if (shared_state_ != nullptr) shared_state_->started.fetch_add(1, std::memory_order_relaxed);
+  consumer_ = consumer;
+  count_running(false);
   return true;
 }
 
@@ -123,14 +173,11 @@ void incoming_request::reject(const admission::rejection& rejected) {
 }
 
 void incoming_request::finish_execution(time_point now) {
+  const bool was_running = is_running();
   completed_ = now;
-  if (shared_state_ != nullptr) shared_state_->started.fetch_sub(1, std::memory_order_relaxed);
-  if (queue_ == nullptr) return;
-  queue_->record_execution({.method = method_number(),
-                            .arrived = arrived_ + injected_delay_,
-                            .chain_age = head_.attempt.chain_age + injected_delay_,
-                            .deadline = deadline()},
-                           execution_start_, first_suspension_.value_or(now), now);
+  count_running(was_running);
+  if (!failed()) rejection_.reset();  // The handler has recovered from a wait that was shed.
+  if (consumer_.queue != nullptr) consumer_.queue->on_finished(*this, now);
 }
 
 void incoming_request::redirect_for_load() {
@@ -221,7 +268,8 @@ void incoming_request::return_to_server() noexcept {
   std::unique_ptr<incoming_request> owned(this);
   if (!outbox_) return;
   const auto has_started = execution_start_ != time_point{};
-  if (has_started && !was_completed()) shared_state_->started.fetch_sub(1, std::memory_order_relaxed);
+  if (is_running()) shared_state_->running.fetch_sub(1, std::memory_order_relaxed);
+  if (consumer_.queue != nullptr && !was_completed()) consumer_.queue->on_finished(*this, runtime::now());
   if (outcome_ == outcome::pending) {
     // If the service crashed while the request was running, report the request as executed. It may have
     // caused the crash, so it must not be retried on another replica.

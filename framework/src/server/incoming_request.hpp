@@ -47,7 +47,7 @@ class outbox;
 struct client_session;
 struct hosted_service;
 struct stream_part;
-struct service_instance;
+class service_queue;
 
 /// An owning pointer whose deleter hands the request back to the server actor, which then sends the response.
 using request_ptr = std::unique_ptr<incoming_request, runtime::request_returner>;
@@ -69,7 +69,6 @@ struct sender {
 struct dispatch_state {
   client_session* session = nullptr;     // Null once the client has disconnected or cancelled the stream.
   hosted_service* service = nullptr;     // Null if this node does not host the service.
-  service_instance* instance = nullptr;  // Null until the request is delivered to an instance.
   incoming_request* previous = nullptr;  // Intrusive links for `request_list`.
   incoming_request* next = nullptr;
   admission::ticket ticket;  // Set once the request is admitted.
@@ -77,6 +76,12 @@ struct dispatch_state {
   bool deferred = false;     // True while the request waits in the backpressure queue.
   bool is_stream = false;    // True once the request has opened a stream, and no longer counts as in flight.
   code abort_status = code::cancelled;  // The status of a stream that ended before its handler did.
+};
+
+/// Identifies one instance of a service by the queue from which it takes requests, and its index there.
+struct queue_consumer {
+  service_queue* queue = nullptr;
+  std::size_t instance = 0;
 };
 
 /// Receives a notification on the event loop when a request is cancelled.
@@ -109,8 +114,8 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   /// A number that identifies the method within its service, assigned by the service's `authorizer`. It is 0
   /// until the dispatcher has looked up the method.
   std::uint32_t method_number() const { return method_number_; }
-  void set_method(std::uint32_t number, bool is_long_poll) {
-    method_number_ = number, is_long_poll_ = is_long_poll;
+  void set_method(std::uint32_t number, bool is_long_poll, bool is_streaming) {
+    method_number_ = number, is_long_poll_ = is_long_poll, is_streaming_ = is_streaming;
   }
   capnp::AnyPointer::Reader params() const { return head_.params; }
   attempt_id attempt() const { return head_.attempt.attempt; }
@@ -123,6 +128,9 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   rpc::criticality criticality() const { return head_.attempt.criticality; }
   /// The services whose handlers made the nested calls that led to this request; see rpc/call_chain.hpp.
   std::string_view chain() const { return head_.chain; }
+  /// The request's depth for `admission::concurrency_limit`. Long polls, streaming methods and calls that
+  /// return to a service earlier in their chain are exempt from the limit.
+  std::uint8_t depth() const;
   const rpc::trace_context& trace() const { return head_.trace; }
   /// When the top-level call that led to this request started, ignoring network latency.
   time_point chain_start() const { return arrived_ - head_.attempt.chain_age; }
@@ -142,7 +150,8 @@ class incoming_request final : public runtime::queued_request, public wire::pool
             .is_reentrant = head_.attempt.admit_cycle,
             .is_long_poll = is_long_poll_,
             .redirect_threshold = head_.attempt.redirect_threshold,
-            .bytes = bytes()};
+            .bytes = bytes(),
+            .arrived = arrived_};
   }
   /// The next six accessors describe the caller. REQUIRES: `set_sender` has been called.
   const identity& caller() const { return sender_->id; }
@@ -194,12 +203,14 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   void set_injected_delay(duration delay) { injected_delay_ = delay; }
   /// Returns the entry that represents this request in the request queue. REQUIRES: `set_sender` has been
   /// called.
-  admission::queued_request as_queued(std::uint32_t id) const;
+  admission::queued_request as_queued() const;
+  /// Returns only those fields of `as_queued` by which the queue groups its timing estimates.
+  admission::queued_request timing_key() const;
   /// Marks the request as started; the service's actor calls this just before it runs the handler. Returns
   /// false if the handler must not run because the request has expired, was cancelled, or must wait (see
-  /// `is_deferred`). If `queue` is not null, it must outlive the handler, because the execution time is later
-  /// recorded there.
-  bool try_start(admission::request_queue* queue, time_point now);
+  /// `is_deferred`). The consumer's queue, if it is not null, is notified when the handler finishes.
+  bool try_start(queue_consumer consumer, time_point now);
+  const queue_consumer& started_by() const { return consumer_; }
   /// Returns true if `try_start` postponed the request because its caller has too many unread responses. The
   /// server actor then keeps the request and delivers it to the service again later.
   bool is_deferred() const { return outcome_ == outcome::deferred; }
@@ -208,6 +219,15 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   void reset_arrival(time_point now);
   /// Records that the handler has suspended at a `co_await` for the first time.
   void suspend(time_point now);
+  std::optional<time_point> first_suspension() const { return first_suspension_; }
+  /// Returns the entry for a wait that the handler begins at `now`, such as for a semaphore. Like a nested
+  /// call, the wait has the remaining time as its timeout.
+  admission::queued_request as_waiter(time_point now) const;
+  /// The time during which the handler has at least one such wait counts as queue time.
+  void begin_wait(time_point now);
+  void end_wait(time_point now);
+  /// Records that such a wait was shed. If the request then fails, it counts as rejected.
+  void note_shed(const admission::rejection& rejected);
   /// Records that the handler has finished. `turn_start` is when it was last started or resumed.
   void complete(time_point turn_start, time_point now);
   /// When the handler started to run.
@@ -269,13 +289,13 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   /// Returns true if the handler ran to completion or opened a stream.
   bool was_completed() const { return completed_ != time_point{}; }
   /// Splits the request's time into queueing, execution and suspension. Execution covers the handler's run up
-  /// to its first suspension and its run after the last one. Everything in between counts as suspension,
-  /// and so does an injected delay.
+  /// to its first suspension and its run after the last one. The time in between counts as suspension,
+  /// except for the waits that `begin_wait` records. An injected delay is suspension too.
   /// REQUIRES: `was_completed()`.
   rpc::time_spent timings() const {
-    return {.queued = queue_time(),
-            .executing = execution_time_,
-            .suspended = completed_ - arrived_ - queue_time() - execution_time_};
+    const auto other = completed_ - arrived_ - execution_time_;
+    const auto queued = std::min(queue_time(), other);
+    return {.queued = queued, .executing = execution_time_, .suspended = other - queued};
   }
   time_point completed() const { return completed_; }
   /// Returns the error that ended the stream, or nothing if it ended normally. REQUIRES: `has_stream()`, and
@@ -292,10 +312,13 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   enum class outcome : std::uint8_t { pending, deferred, succeeded, failed };
   enum class stream : std::uint8_t { none, open, ended, failed };
 
-  /// Returns how long the request waited for its handler to start, not counting an injected delay.
+  /// Returns how long the request waited in queues, not counting an injected delay.
   duration queue_time() const {
-    return std::max(execution_start_ - arrived_ - injected_delay_, duration::zero());
+    return std::max(execution_start_ - arrived_ - injected_delay_, duration::zero()) + wait_time_;
   }
+  /// Returns true if the handler has started, has not finished or opened a stream, and is not in a queue.
+  bool is_running() const { return execution_start_ != time_point{} && !was_completed() && open_waits_ == 0; }
+  void count_running(bool was_running) const;
   void finish_execution(time_point now);
   /// Counts the response against the caller's memory budget. This runs on the handler's thread rather than
   /// the event loop, so that backpressure already applies to the next request that the service starts.
@@ -315,8 +338,12 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   outcome outcome_ = outcome::pending;
   executed executed_ = executed::no;
   std::unique_ptr<admission::rejection> rejection_;
-  admission::request_queue* queue_ = nullptr;
+  queue_consumer consumer_;
+  std::uint32_t open_waits_ = 0;
+  time_point waiting_since_{};
+  duration wait_time_{0};
   bool is_long_poll_ = false;
+  bool is_streaming_ = false;
   stream stream_ = stream::none;
   std::uint32_t params_credit_ = streaming::stream_window::default_initial_size;
   std::uint32_t method_number_ = 0;

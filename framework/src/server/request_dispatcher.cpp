@@ -142,7 +142,7 @@ bool request_dispatcher::authorize(incoming_request& request, const sender& call
                  incoming_request::executed::no);
     return false;
   }
-  request.set_method(authorizer.number_of(*method), method->is_long_poll);
+  request.set_method(authorizer.number_of(*method), method->is_long_poll, method->is_streaming);
   const auto allowed = request.claims_user() || !request.on_behalf_of().empty()
                            ? authorize_delegated(request, caller, authorizer, *method, shared_.cluster)
                            : authorizer.authorize(*method, caller.peer, {});
@@ -181,11 +181,15 @@ void request_dispatcher::admit(std::unique_ptr<incoming_request> request,
 
 void request_dispatcher::deliver(std::unique_ptr<incoming_request> request) {
   auto& service = *request->dispatch.service;
+  if (auto& queue = service.queues.front(); queue.is_shared()) {
+    request_ptr admitted(request.release());
+    if (!queue.push(admitted, runtime::now())) admitted->reject({admission::reject_reason::starting});
+    return;  // Destroying a rejected request sends its response.
+  }
   const auto& choose_instance = service.spec.choose_instance;
   auto* instance =
-      choose_instance ? &service.instances[choose_instance(*request) % service.instances.size()] : nullptr;
+      &service.instances[choose_instance ? choose_instance(*request) % service.instances.size() : 0];
   auto guard = service.lock();
-  if (instance == nullptr) instance = &service.least_loaded_instance();
   if (!instance->queue || instance->status.state == ready_state::starting) {
     guard = {};
     request->reject({admission::reject_reason::starting});
@@ -199,8 +203,6 @@ void request_dispatcher::deliver(std::unique_ptr<incoming_request> request) {
                   incoming_request::executed::no);
     return respond(std::move(request));
   }
-  ++instance->in_flight;
-  request->dispatch.instance = instance;
   runtime::run_queue::item item = request_ptr(request.release());
   // If the actor has just crashed, its queue is closed and `put` fails. Destroying `item` then fails the
   // request as not executed and sends the response, so the lock must be released first.
@@ -272,13 +274,14 @@ void request_dispatcher::write_load(incoming_request& request, hosted_service& s
   const auto now = request.was_completed() ? request.completed() : runtime::now();
   auto load = admission_.report(service.admission, session_load, now);
   if (request.was_completed()) load.spent = request.timings();
+  // If the handler has run, only this flag tells the caller that the error is not the handler's own.
   if (const auto* const rejected = request.rejection())
-    load.flags = load.flags | admission::load_flag_for(rejected->reason);
+    load.flags = load.flags | (request.was_completed() ? rpc::load_flag::overloaded
+                                                       : admission::load_flag_for(rejected->reason));
   request.reply().set_load(load);
 }
 
 void request_dispatcher::release_slot(const incoming_request& request, hosted_service& service) {
-  if (request.dispatch.instance != nullptr) --request.dispatch.instance->in_flight;
   admission_.release(service.admission, request.dispatch.ticket, request.admission_outcome());
   request_bytes_.set(admission_.request_bytes());
 }

@@ -45,7 +45,6 @@ void request_dispatcher::defer(std::unique_ptr<incoming_request> request) {
   if (state.session != nullptr) state.session->load_of(state.service) -= state.ticket.is_load();
   {
     const auto guard = state.service->lock();
-    --std::exchange(state.instance, nullptr)->in_flight;
     state.service->admission.defer(state.ticket);
   }
   const auto budget = request->budget();

@@ -20,17 +20,20 @@ using queued_request = std::unique_ptr<runtime::queued_request, runtime::request
 
 }  // namespace
 
-service_actor::service_actor(handler_factory make_handler, const admission::options& options,
-                             service_shared_state& shared_state, std::shared_ptr<runtime::run_queue> queue,
-                             net::event_loop* loop)
+service_actor::service_actor(handler_factory make_handler, queue_consumer requests,
+                             std::shared_ptr<runtime::run_queue> queue, net::event_loop* loop)
     : make_handler_(std::move(make_handler)),
-      shared_state_(shared_state),
+      requests_(*requests.queue),
+      index_(requests.instance),
       queue_(std::move(queue)),
-      loop_(loop),
-      requests_(options) {}
+      loop_(loop) {}
 
 void service_actor::begin() {
   const runtime::run_queue::scope queue_scope(queue_);
+  requests_.attach(index_, [queue = queue_, wake = make_waker()] {
+    queue->set_active(true);  // An instance that then gets no thread counts as stuck.
+    wake();
+  });
   handler_ = make_handler_();
   finish_step();
   queue_->set_active(false);
@@ -40,26 +43,9 @@ void service_actor::begin() {
 void service_actor::turn() {
   const runtime::run_queue::scope queue_scope(queue_);
   queue_->set_active(true);
-  queue_->items().take(batch_);
-  auto now = runtime::now();
-  for (auto& item : batch_) now = resume_item(item, now);
-  const auto turn_end = now + max_turn_duration;
-  for (auto& item : batch_)
-    if (auto* const queued = std::get_if<queued_request>(&item))
-      add_to_queue(request_ptr(static_cast<incoming_request*>(queued->release())), now);
-  batch_.clear();
-  while (!requests_.empty()) {
-    now = start_next(now);
-    if (now >= turn_end || now < requests_.next_start()) break;
-  }
-  const bool can_continue = !requests_.empty() && now >= requests_.next_start();
+  const bool can_continue = start_requests(run_batch());
   queue_->set_active(can_continue);
-  if (can_continue) {
-    request_turn();
-  } else if (!requests_.empty() && wake_at_ != requests_.next_start()) {
-    wake_at_ = requests_.next_start();
-    handler_->wake_after(wake_at_ - now);
-  }
+  if (can_continue) request_turn();
   if (loop_ != nullptr) loop_->flush();
 }
 
@@ -72,8 +58,22 @@ void service_actor::finish_step() {
   queue_->count_step();
 }
 
-time_point service_actor::resume_item(runtime::run_queue::item& item, time_point now) {
-  if (std::holds_alternative<queued_request>(item)) return now;
+time_point service_actor::run_batch() {
+  queue_->items().take(batch_);
+  if (!batch_.empty()) requests_.set_busy(index_);
+  auto now = runtime::now();
+  for (auto& item : batch_)
+    if (!std::holds_alternative<queued_request>(item)) now = resume(item, now);
+  for (auto& item : batch_)
+    if (auto* const queued = std::get_if<queued_request>(&item)) {
+      request_ptr request(static_cast<incoming_request*>(queued->release()));
+      (void)requests_.push(request, now);
+    }
+  batch_.clear();
+  return now;
+}
+
+time_point service_actor::resume(runtime::run_queue::item& item, time_point now) {
   try {
     runtime::run_queue::run_continuation(item);
   } catch (...) {
@@ -86,50 +86,31 @@ time_point service_actor::resume_item(runtime::run_queue::item& item, time_point
   return after;
 }
 
-void service_actor::add_to_queue(request_ptr request, time_point now) {
-  if (free_ids_.empty()) {
-    free_ids_.push_back(static_cast<std::uint32_t>(waiting_.size()));
-    waiting_.emplace_back();
-  }
-  const auto id = free_ids_.back();
-  free_ids_.pop_back();
-  waiting_[id] = std::move(request);
-  requests_.push(waiting_[id]->as_queued(id), now);
-}
-
-request_ptr service_actor::take_waiting(std::uint32_t id) {
-  free_ids_.push_back(id);
-  return std::move(waiting_[id]);
-}
-
-time_point service_actor::start_next(time_point now) {
-  const auto next = requests_.pop(now, rejected_);
-  if (now <= requests_.congested_until())
-    shared_state_.congested_until.store(requests_.congested_until(), std::memory_order_relaxed);
-  // Each request is dropped at the end of its iteration. That hands it back to the server actor, which sends
-  // the response.
-  for (const auto& rejected : rejected_) {
-    const auto request = take_waiting(rejected.id);
-    if (now >= request->deadline())
-      request->expire();
-    else
-      request->reject(rejected.rejection);
-  }
-  rejected_.clear();
-  if (auto request = next ? take_waiting(*next) : nullptr; request && request->try_start(&requests_, now))
+bool service_actor::start_requests(time_point now) {
+  for (const auto turn_end = now + max_turn_duration; now < turn_end || requests_.empty();) {
+    auto [request, retry_at] = requests_.pop(index_, now, dropped_);
+    if (!dropped_.empty()) queue_->count_step();
+    dropped_.clear();  // This hands the requests back to the server actor, which sends their responses.
+    if (!request) {
+      if (retry_at != never && std::exchange(wake_at_, retry_at) != retry_at)
+        handler_->wake_after(retry_at - now);
+      return false;
+    }
     now = handler_->start(std::move(request));
-  finish_step();
-  return now;
+    finish_step();
+  }
+  return true;
 }
 
 void service_actor::on_exit() {
   const runtime::run_queue::scope queue_scope(queue_);
   // The order matters: first fail the queued requests as not executed, then destroy the suspended handlers.
-  waiting_.clear();
+  requests_.detach(index_).clear();
   auto undelivered = queue_->items().close();
   undelivered.clear();
   batch_.clear();
   handler_.reset();
+  (void)requests_.detach(index_);  // Wakes another instance, because the handlers have freed their slots.
   if (loop_ != nullptr) loop_->flush();
 }
 

@@ -32,9 +32,13 @@ constexpr std::array hosting_option_table = {
     option_of<&service_config::max_in_flight>("max_in_flight", between(1, 1'000'000).with_unit("requests"),
                                               "The maximum number of requests that are queued, running or "
                                               "suspended. Further requests are rejected."),
+    option_of<&service_config::max_concurrency>(
+        "max_concurrency", between(0, 1'000'000).with_unit("handlers"),
+        "The maximum number of handlers that have started and not finished. Further requests wait in the "
+        "queue. Streaming methods and declared long polls are exempt. 0 means no limit."),
     option_of<&service_config::max_queue_size>(
         "max_queue_size", between(0, 1'000'000).with_unit("requests"),
-        "The maximum number of requests that wait to start, per instance. Above it, the requests with the "
+        "The maximum number of requests that wait to start. Above it, the requests with the "
         "lowest priority are rejected."),
     option_of<&service_config::max_queue_delay>("max_queue_delay", between(0s, 24h),
                                                 "Reject requests instead of queueing them for longer than "
@@ -46,9 +50,9 @@ constexpr std::array hosting_option_table = {
     option_of<&service_config::priority_shedding>(
         "priority_shedding", any_value(),
         "Whether a congested queue runs critical requests first and rejects the lowest priorities first."),
-    option_of<&service_config::fair_queuing>(
-        "fair_queuing", any_value(),
-        "Whether a congested queue prefers callers that send no more than their fair share of the work."),
+    option_of<&service_config::fair_queuing>("fair_queuing", any_value(),
+                                             "Whether a long queue prefers callers and methods that cause no "
+                                             "more than their fair share of the work."),
     option_of<&service_config::rate_limit>(
         "rate_limit", between(0, 1'000'000).with_unit("requests per second"),
         "The rate at which each caller may make requests to this replica. Further requests are rejected and "
@@ -142,6 +146,7 @@ std::string_view to_string(placement value) {
 
 admission::options service_config::admission_options() const {
   return {.max_in_flight = max_in_flight,
+          .max_concurrency = max_concurrency,
           .max_queue_size = max_queue_size,
           .max_queue_delay = max_queue_delay,
           .deadline_check = deadline_check,

@@ -10,8 +10,9 @@
 namespace troupe::server {
 
 struct service_shared_state {
-  /// The number of requests whose handlers have started, and have neither finished nor opened a stream.
-  std::atomic<std::uint32_t> started{0};
+  /// The number of requests whose handlers have started, have neither finished nor opened a stream, and are
+  /// not waiting for a semaphore or a thread pool.
+  std::atomic<std::int32_t> running{0};
   /// The service counts as congested until this time. Written by any instance whose request queue is
   /// congested.
   std::atomic<time_point> congested_until{};

@@ -61,9 +61,9 @@ void supervisor::launch(hosted_service& service, service_instance& instance) {
     }
     executor = instance.thread.get();
   }
-  auto actor = std::make_shared<service_actor>(make_factory(service, instance),
-                                               service.spec.config.admission_options(), service.shared_state,
-                                               queue, loop);
+  instance.requests.queue->set_readiness(instance.requests.instance, instance.status.state);
+  auto actor =
+      std::make_shared<service_actor>(make_factory(service, instance), instance.requests, queue, loop);
   {
     const auto guard = service.lock();
     instance.queue = queue;
@@ -212,6 +212,7 @@ void supervisor::on_readiness_changed(const std::string& name, service_instance&
     const auto guard = service->lock();
     instance.status = std::move(status);
   }
+  instance.requests.queue->set_readiness(instance.requests.instance, instance.status.state);
   update_health(*service, runtime::now());
 }
 

@@ -17,6 +17,7 @@
 #include <troupe/rpc/idempotency.hpp>
 
 #include "admission/admission_decision.hpp"
+#include "admission/request_queue.hpp"
 #include "policy.hpp"
 #include "scenario.hpp"
 
@@ -55,6 +56,7 @@ struct attempt {
   time_point sent_at{}, deadline{};
   time_point arrived{}, started{};  // when the server admitted the attempt and began executing it
   admission::ticket ticket;
+  admission::request_queue::start start;
   rpc::time_spent spent;  // time spent at the server
   std::uint32_t request = 0;
   std::uint32_t generation = 0;

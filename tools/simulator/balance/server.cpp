@@ -52,7 +52,8 @@ admission::admission_decision server::admit(std::uint32_t slot, time_point now) 
   const request& call = requests_->request_of(entry);
   const auto decision = controller_.admit(service_, {.criticality = call.criticality,
                                                      .is_long_poll = call.is_long_poll,
-                                                     .redirect_threshold = entry.redirect_threshold});
+                                                     .redirect_threshold = entry.redirect_threshold,
+                                                     .arrived = now});
   if (decision.action != admission::admission_decision::kind::admit) return decision;
   entry.arrived = now;
   entry.is_in_flight = true;
@@ -77,7 +78,9 @@ admission::queued_request server::as_queued(std::uint32_t slot) const {
               mix(mix(call.method) ^ (call.router / model_->routers_per_caller))),
           .shedding_priority = static_cast<float>(call.shedding_priority),
           .arrived = entry.arrived,
-          .deadline = drops_expired() ? entry.deadline : never};
+          .chain_age = entry.sent_at - call.arrived,
+          .deadline = drops_expired() ? entry.deadline : never,
+          .max_queue_delay = model_->admission.max_queue_delay};
 }
 
 void server::dispatch(time_point now) {
@@ -87,19 +90,20 @@ void server::dispatch(time_point now) {
     produce_item(stream_index, now);
   }
   while (!frozen_ && busy_workers_ < workers_ && !queue_.empty()) {
-    const auto slot = queue_.pop(now, rejected_);
+    const auto next = queue_.pop(now, rejected_);
     for (const auto& rejected : rejected_) {
       release(rejected.id, admission::request_outcome::rejected);
       events_->push(now, {balance_event::kind::attempt_rejected, rejected.id,
                           static_cast<std::uint32_t>(rejected.rejection.reason)});
     }
     rejected_.clear();
-    if (!slot) return;
-    if (should_drop(requests_->attempt(*slot), now)) {
-      release(*slot, admission::request_outcome::expired);
-      requests_->close_attempt(*slot);
+    if (!next) return;
+    if (should_drop(requests_->attempt(next->id), now)) {
+      release(next->id, admission::request_outcome::expired);
+      requests_->close_attempt(next->id);
     } else {
-      start(*slot, now);
+      requests_->attempt(next->id).start = *next;
+      start(next->id, now);
     }
   }
 }
@@ -127,6 +131,7 @@ bool server::finish(std::uint32_t slot, time_point now) {
     complete(slot, now);
     return true;
   }
+  queue_.record_work(requests_->attempt(slot).start, now);
   const bool done = finish_work(slot, now);
   --busy_workers_;
   swap_remove(running_, slot);
@@ -290,7 +295,7 @@ void server::crash(std::vector<std::uint32_t>& lost) {
       requests_->close_attempt(slot);
     }
   };
-  for (const auto slot : queue_.take_all()) abandon(slot);
+  queue_.remove_if([&](std::uint32_t slot) { return abandon(slot), true; });
   for (const auto slot : running_) abandon(slot);
   for (const auto slot : suspended_) abandon(slot);
   for (const auto& share : shares_) abandon(share.attempt);

@@ -12,7 +12,9 @@ struct options {
   /// The limit on admitted requests that have not finished, including those that are queued or awaiting
   /// something.
   std::uint32_t max_in_flight = 20'000;
-  /// The limit on requests that are waiting to start, per service instance.
+  /// The limit on handlers that have started and not finished. Further requests wait. 0 means no limit.
+  std::uint32_t max_concurrency = 0;
+  /// The limit on requests that are waiting to start.
   std::uint32_t max_queue_size = 10'000;
   /// Requests are rejected instead of being queued for longer than this. 0 means no limit.
   duration max_queue_delay{0};
@@ -20,7 +22,7 @@ struct options {
   bool deadline_check = true;
   /// Under overload, rejects the requests with the lowest priority first.
   bool priority_shedding = true;
-  /// Under overload, prefers callers that send no more than their fair share of the work.
+  /// While requests wait, prefers callers that send no more than their fair share of the work.
   bool fair_queuing = true;
   /// The number of requests that can execute in parallel. Must be at least 1.
   std::uint32_t workers = 1;

@@ -42,20 +42,26 @@ struct service_config {
   /// `RESOURCE_EXHAUSTED` without being executed. With `priority_shedding`, normal requests may use 90% of
   /// the limit and sheddable requests 70%.
   std::uint32_t max_in_flight = admission::options{}.max_in_flight;
-  /// The maximum number of requests that wait to start, per instance. Above it, the requests with the lowest
+  /// The maximum number of handlers that have started and not finished, or 0 for no limit. Further requests
+  /// wait in the queue, where they can be shed. Set it to the concurrency of a backend whose own queue Troupe
+  /// cannot see, such as a database server. Streaming methods and declared long polls are exempt. It is not
+  /// available for virtual actors. To prevent deadlocks, one more handler may start if its call is nested
+  /// more deeply than all running ones.
+  std::uint32_t max_concurrency = 0;
+  /// The maximum number of requests that wait to start. Above it, the requests with the lowest
   /// priority are rejected.
   std::uint32_t max_queue_size = admission::options{}.max_queue_size;
   /// Requests are rejected rather than queued for longer than this. If it is 0, only their deadlines limit
   /// the wait.
   duration max_queue_delay{0};
-  // These three flags enable the stages of overload control, which act while the queue is congested. See
+  // These three flags enable the stages of overload control. See
   // framework/docs/concepts/overload-control.md.
   /// Rejects requests that would miss their deadlines, judging by measured execution times.
   bool deadline_check = true;
   /// Runs critical requests first, and sheds the lowest priorities first.
   bool priority_shedding = true;
-  /// While the queue is congested, prefers requests from callers that send no more than their fair share of
-  /// the work.
+  /// While requests wait for over 100 ms, prefers callers and methods that cause no more than their fair
+  /// share of the work.
   bool fair_queuing = true;
   /// The number of requests per second that each caller may make to this replica, or 0 for no limit. Further
   /// requests fail with `RESOURCE_EXHAUSTED`, and are neither executed nor retried. See
@@ -64,7 +70,7 @@ struct service_config {
   /// The number of requests that a caller may make at once after a pause. 0 means `rate_limit`, rounded up.
   std::uint32_t rate_limit_burst = 0;
   /// The number of service objects that run concurrently, from 1 to 256. Each has its own state, and its
-  /// handlers never run in parallel. A request goes to the instance with the fewest requests in flight. Raise
+  /// handlers never run in parallel. They take requests from one shared queue. Raise
   /// it to use several cores of the pool, or several dedicated threads, for a service that needs no shared
   /// state.
   std::uint32_t instances = 1;

@@ -28,7 +28,7 @@ authorizer::authorizer(std::shared_ptr<const authorization_policy> policy, std::
     const auto full_name = std::string(service) + "." + std::string(declaration.name);
     methods_.push_back({declaration.interface_id, declaration.ordinal, full_name,
                         policy_->policy_for(full_name, declaration.annotations), declaration.criticality,
-                        declaration.is_long_poll});
+                        declaration.is_long_poll, declaration.is_streaming});
   }
 }
 

@@ -46,6 +46,7 @@ class authorizer {
     std::string_view annotations;
     rpc::criticality criticality = rpc::criticality::normal;
     bool is_long_poll = false;
+    bool is_streaming = false;
   };
   struct method {
     std::uint64_t interface_id = 0;
@@ -54,6 +55,7 @@ class authorizer {
     method_policy policy;
     rpc::criticality criticality = rpc::criticality::normal;
     bool is_long_poll = false;
+    bool is_streaming = false;
   };
 
   /// Creates an authorizer with no methods, so that every request is rejected.

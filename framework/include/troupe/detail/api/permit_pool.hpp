@@ -1,5 +1,5 @@
-// A counter of permits with a FIFO queue of waiting coroutines. It is the basis of `async_semaphore`,
-// `async_event` and `async_channel`. Only one actor may use a pool.
+// A counter of permits with a FIFO queue of waiting coroutines. It is the basis of `async_event`
+// and `async_channel`. Only one actor may use a pool.
 #pragma once
 
 #include <cstddef>

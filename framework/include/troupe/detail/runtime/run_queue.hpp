@@ -11,11 +11,12 @@
 #include <utility>
 #include <variant>
 
-#include <troupe/base/result.hpp>
 #include <troupe/detail/runtime/inbox.hpp>
 #include <troupe/detail/runtime/timer_table.hpp>
 
 namespace troupe::runtime {
+
+struct job_pool;
 
 /// A queued request whose handler has not started yet. Instead of deleting a request, the queue hands it back
 /// to the node's server actor, which sends an error response if the request has no response yet.
@@ -66,19 +67,9 @@ class run_queue {
     }
   }
 
-  /// Runs `work` on the node's worker pool, or inline if no pool executor was set before the actor started.
-  void run_on_pool(std::function<void()> work) const {
-    pool_executor_ ? pool_executor_(std::move(work)) : work();
-  }
-  void set_pool_executor(std::function<void(std::function<void()>)> executor) {
-    pool_executor_ = std::move(executor);
-  }
-
-  /// Submits `work`, which may block, to the thread pool for blocking work, and returns an error if the pool
-  /// rejects it. Runs `work` inline if `set_blocking_executor` was not called before the actor started.
-  result<void> run_blocking(std::function<void()> work) const;
-  using blocking_executor = std::function<result<void>(std::function<void()>)>;
-  void set_blocking_executor(blocking_executor executor) { blocking_executor_ = std::move(executor); }
+  /// The node's pools for `on_pool` and `on_thread`. They are null if the actor belongs to no node, and jobs
+  /// then run inline. Set them before the actor starts.
+  std::shared_ptr<const job_pool> worker_pool, blocking_pool;
 
   // Progress indicators. A service that has work but whose step count does not advance is stuck. The actor
   // writes these values, and any thread may read them.
@@ -111,8 +102,6 @@ class run_queue {
   const std::size_t loop_index_;
   inbox<item> inbox_;
   timer_table timers_;
-  std::function<void(std::function<void()>)> pool_executor_;
-  blocking_executor blocking_executor_;
   std::atomic<std::uint64_t> steps_{0};
   std::atomic<bool> active_{true};
 };

@@ -1,0 +1,153 @@
+#include "server/service_queue.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::server {
+
+service_queue::service_queue(const admission::options& options, service_shared_state& shared_state)
+    : options_(options),
+      shared_state_(shared_state),
+      instances_(options.workers),
+      queue_(options),
+      limit_(options.max_concurrency) {}
+
+bool service_queue::push(request_ptr& request, time_point now) {
+  auto entry = request->as_queued();
+  entry.max_queue_delay = options_.max_queue_delay;
+  const auto guard = lock();
+  if (is_shared() && !has_running_instance()) return false;
+  entry.id = requests_.add(std::move(request));
+  queue_.push(entry, now);
+  wake_instance();
+  return true;
+}
+
+bool service_queue::empty() const {
+  const auto guard = lock();
+  return queue_.empty();
+}
+
+// --- Instances -----------------------------------------------------------------------------------------
+
+void service_queue::set_readiness(std::size_t instance, ready_state state) {
+  if (!is_shared()) return;
+  const auto guard = lock();
+  if (std::exchange(instances_[instance].readiness, state) != state) wake_instance();
+}
+
+void service_queue::attach(std::size_t instance, std::function<void()> wake) {
+  const auto guard = lock();
+  instances_[instance].phase = phase::busy;
+  instances_[instance].wake = std::move(wake);
+}
+
+std::vector<request_ptr> service_queue::detach(std::size_t instance) {
+  std::vector<request_ptr> stranded;
+  const auto guard = lock();
+  instances_[instance].phase = phase::down;
+  instances_[instance].last_start = {};
+  if (!has_running_instance())
+    queue_.remove_if([&](std::uint32_t id) {
+      stranded.push_back(requests_.take(id));
+      return true;
+    });
+  wake_instance();
+  return stranded;
+}
+
+void service_queue::set_busy(std::size_t instance) {
+  const auto guard = lock();
+  instances_[instance].phase = phase::busy;
+  wake_instance();
+}
+
+bool service_queue::has_running_instance() const {
+  return std::ranges::any_of(instances_, &instance_state::is_up);
+}
+
+bool service_queue::may_take_requests(const instance_state& instance) const {
+  return instance.is_ready() ||
+         (instance.is_up() && std::ranges::none_of(instances_, &instance_state::is_ready));
+}
+
+bool service_queue::should_leave_requests(const instance_state& instance) const {
+  if (!may_take_requests(instance)) return true;
+  std::size_t room = 0;
+  for (const auto& other : instances_)
+    if (other.phase != phase::busy && other.unfinished < instance.unfinished && may_take_requests(other))
+      room += instance.unfinished - other.unfinished;
+  return room >= queue_.size();
+}
+
+void service_queue::wake_instance() {
+  if (!is_shared() || queue_.empty()) return;
+  instance_state* best = nullptr;
+  std::size_t waking = 0;
+  for (auto& instance : instances_) {
+    waking += instance.phase == phase::waking;
+    if (instance.phase == phase::idle && (best == nullptr || instance.unfinished < best->unfinished) &&
+        may_take_requests(instance))
+      best = &instance;
+  }
+  if (best == nullptr || waking >= queue_.size()) return;
+  best->phase = phase::waking;
+  best->wake();
+}
+
+// --- Starting and finishing ----------------------------------------------------------------------------
+
+service_queue::next_request service_queue::pop(std::size_t instance, time_point now,
+                                               std::vector<request_ptr>& dropped) {
+  const auto guard = lock();
+  auto& self = instances_[instance];
+  self.phase = phase::busy;
+  if (now >= queue_.next_start() || queue_.empty())
+    queue_.record_work(std::exchange(self.last_start, {}), now);
+  const bool leaves_requests = queue_.empty() || (is_shared() && should_leave_requests(self));
+  auto request = leaves_requests ? nullptr : start_next(instance, now, dropped);
+  if (request || leaves_requests) wake_instance();
+  if (request) return {std::move(request)};
+  self.phase = phase::idle;
+  return {nullptr, !queue_.empty() && now < queue_.next_start() ? queue_.next_start() : never};
+}
+
+request_ptr service_queue::start_next(std::size_t instance, time_point now,
+                                      std::vector<request_ptr>& dropped) {
+  for (;;) {
+    const auto next = queue_.pop(now, rejected_, limit_.min_depth());
+    if (now <= queue_.congested_until())
+      shared_state_.congested_until.store(queue_.congested_until(), std::memory_order_relaxed);
+    for (const auto& [id, rejection] : rejected_) {
+      auto& shed = *dropped.emplace_back(requests_.take(id));
+      now >= shed.deadline() ? shed.expire() : shed.reject(rejection);
+    }
+    rejected_.clear();
+    if (!next) return nullptr;
+    auto request = requests_.take(next->id);
+    if (!request->try_start({this, instance}, now)) {
+      dropped.push_back(std::move(request));
+      continue;
+    }
+    instances_[instance].last_start = *next;
+    ++instances_[instance].unfinished;
+    limit_.on_start(request->depth());
+    return request;
+  }
+}
+
+void service_queue::record_resumed_work(duration work) {
+  const auto guard = lock();
+  queue_.record_resumed_work(work);
+}
+
+void service_queue::on_finished(const incoming_request& request, time_point now) {
+  const auto guard = lock();
+  --instances_[request.started_by().instance].unfinished;
+  limit_.on_finish(request.depth());
+  if (request.was_completed())
+    queue_.record_execution(request.timing_key(), request.execution_start(),
+                            request.first_suspension().value_or(now), now);
+}
+
+}  // namespace troupe::server
