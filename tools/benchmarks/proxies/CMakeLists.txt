@@ -1,0 +1,3 @@
+troupe_add_tool(bench_proxies_node SOURCES bench_proxies_node.cpp LINKS troupe_static_troupe troupe_load)
+troupe_add_idl(bench_proxies_node proxies.capnp)
+add_dependencies(benchmarks bench_proxies_node)
