@@ -150,8 +150,8 @@ struct Request {
   params @10 :AnyPointer;
   redirectThreshold @11 :UInt32;
   # The load at which another replica would be the better choice. If the service has at least this many requests in
-  # flight and some of them are queued, the server returns the request unexecuted (`Failure.redirected`). 0 disables
-  # the redirect.
+  # flight, not counting a burst that has just arrived, the server returns the request unexecuted
+  # (`Failure.redirected`). 0 disables the redirect.
   sentMicros @12 :UInt32;
   # The send time on the sender's clock, modulo 2^32. A busy server reads many requests at once, and uses the
   # differences between their send times to estimate how long each has waited. 0 means that the time is unknown.

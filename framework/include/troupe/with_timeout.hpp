@@ -6,7 +6,7 @@
 //
 // An operation that times out is abandoned. A task is destroyed at the `co_await` where it is suspended: the
 // destructors of its local variables run, and the rest of its code does not. A `readOnly` call is cancelled.
-// Any other call, and work that was handed to another thread, runs to its end, and its result is discarded.
+// Any other call, and a job that has started on another thread, runs to its end, and its result is discarded.
 // See framework/docs/guides/coroutines.md.
 #pragma once
 

@@ -274,7 +274,7 @@ void request_dispatcher::write_load(incoming_request& request, hosted_service& s
   const auto now = request.was_completed() ? request.completed() : runtime::now();
   auto load = admission_.report(service.admission, session_load, now);
   if (request.was_completed()) load.spent = request.timings();
-  // If the handler has run, only this flag tells the caller that the error is not the handler's own.
+  // If the handler has run, the caller needs this flag to distinguish shedding from a handler's error.
   if (const auto* const rejected = request.rejection())
     load.flags = load.flags | (request.was_completed() ? rpc::load_flag::overloaded
                                                        : admission::load_flag_for(rejected->reason));
