@@ -321,9 +321,8 @@ TEST_CASE("rejections of one flow do not throttle another caller or another meth
   auto other_caller = greedy;
   other_caller.origin = 7;
   CHECK(is_sent(other_caller));
-  auto other_method = greedy;
-  ++other_method.method.ordinal;
-  CHECK(is_sent(other_method));
+  // Some of these methods share the counts of the throttled one.
+  for (auto other_method = greedy; ++other_method.method.ordinal < 500;) REQUIRE(is_sent(other_method));
 }
 
 TEST_CASE("the client throttle is not triggered by lost connections, timeouts or restarting replicas") {

@@ -97,8 +97,7 @@ void record_overload(const call_state& call, std::size_t attempt, const attempt_
       (response.outcome == retry::attempt_outcome::rejected && response.code == code::resource_exhausted &&
        response.retry_after == duration::zero());
   if (overloaded && !call.is_pinned() && service.retry_options.throttle)
-    service.throttle_for(call.spec).on_rejected(call.spec.traits.criticality_or_normal(),
-                                                call.records[attempt].started, now);
+    service.record_rejection(call.spec, call.records[attempt].started, now);
   if (!is_replica_present(call.states[attempt], service)) return;
   rpc::load_report load = response.load != nullptr ? *response.load : rpc::load_report{};
   if (overloaded) load.flags = rpc::load_flag::overloaded;

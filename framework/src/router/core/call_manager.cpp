@@ -89,8 +89,9 @@ call_id call_manager::begin(const call_spec& spec, time_point now, actions& out)
   } else if (service.usage == service_state::use::never_called) {
     peers_.subsets().activate(spec.service, out);
   }
-  if (!call->is_pinned() && service.throttle_for(spec).should_reject(spec.traits.criticality_or_normal(),
-                                                                     spec.shedding_priority, now)) {
+  if (!call->is_pinned() && service.may_throttle(spec) &&
+      service.throttle_for(spec).should_reject(spec.traits.criticality_or_normal(), spec.shedding_priority,
+                                               now)) {
     ++counters_.throttled;
     service.metrics.record_throttled_call();
     call->advice = rpc::retry_advice::do_not_retry;

@@ -24,7 +24,8 @@ constexpr duration poison_call_pause = 500ms;
 bool is_service_overloaded(const call_state& call, const attempt_record& last, service_state& service,
                            random_source& random, time_point now) {
   const auto is_throttling = [&] {
-    return service.throttle_for(call.spec).probability(call.spec.traits.criticality_or_normal(), now) > 0;
+    return service.may_throttle(call.spec) &&
+           service.throttle_for(call.spec).probability(call.spec.traits.criticality_or_normal(), now) > 0;
   };
   const auto has_tried_all = [&] {
     return !pick_replica(call, balancing::pick_args::reuse_policy::no, service, random, now);

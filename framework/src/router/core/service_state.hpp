@@ -73,7 +73,7 @@ struct service_state {
         retry_options(settings.retry_options_of(name)),
         budget(make_budget(name, retry_options.retry_budget(), now)),
         hedges(retry_options.hedge_budget(), now),
-        throttles(throttle_count, retry::throttle(now)) {
+        throttles(throttle_count, {retry::throttle(now)}) {
     if (settings.has_own_policy(name)) policy_source = balancing::policy_source::options;
   }
 
@@ -85,12 +85,26 @@ struct service_state {
     hedges = hedge_gate(settings.hedge_budget(), now);
   }
 
-  /// The number of client-side throttles per service. Each pair of original caller and method is hashed to
-  /// one of them, so that rejections caused by one heavy caller do not throttle the other callers.
+  /// Each flow (a pair of original caller and method) is hashed to one of these throttles. Flows may share
+  /// the counts, but a throttle rejects only the calls of the flow that a replica rejected last.
+  struct throttle_slot {
+    retry::throttle throttle;
+    std::uint64_t rejected_flow = 0;
+  };
   static constexpr std::size_t throttle_count = 128;
+  static std::uint64_t flow_of(const call_spec& call) {
+    return mix(call.origin ^ mix(mix(call.method.interface_id) + call.method.ordinal));
+  }
   retry::throttle& throttle_for(const call_spec& call) {
-    return throttles[mix(call.origin ^ mix(mix(call.method.interface_id) + call.method.ordinal)) %
-                     throttle_count];
+    return throttles[flow_of(call) % throttle_count].throttle;
+  }
+  bool may_throttle(const call_spec& call) const {
+    return throttles[flow_of(call) % throttle_count].rejected_flow == flow_of(call);
+  }
+  void record_rejection(const call_spec& call, time_point sent_at, time_point now) {
+    auto& slot = throttles[flow_of(call) % throttle_count];
+    slot.rejected_flow = flow_of(call);
+    slot.throttle.on_rejected(call.traits.criticality_or_normal(), sent_at, now);
   }
 
   std::string name;
@@ -108,7 +122,7 @@ struct service_state {
   retry::options retry_options;
   std::unique_ptr<retry::budget_handle> budget;
   hedge_gate hedges;
-  std::vector<retry::throttle> throttles;
+  std::vector<throttle_slot> throttles;
   /// Whether this node has called the service yet. The router connects to the replicas only on the first
   /// call.
   enum class use : bool { never_called, called } usage = use::never_called;
