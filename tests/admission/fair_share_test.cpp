@@ -5,12 +5,22 @@
 using namespace troupe;
 using admission::fair_share;
 
+namespace {
+
+constexpr time_point start_time{1000s};
+
+/// Records `work` as requests of 10 ms each.
+void send(fair_share& flows, admission::flow_id flow, duration work, double shedding_priority = .5) {
+  for (; work > 0s; work -= 10ms) flows.record_arrival(flow, 10ms, shedding_priority, start_time);
+}
+
+}  // namespace
+
 TEST_CASE("a flow may use the capacity that smaller flows leave unused") {
   fair_share flows;
-  const time_point now{1000s};
-  flows.record_arrival(1, 10ms, .5, now);
-  flows.record_arrival(2, 400ms, .5, now);
-  flows.record_arrival(3, 9590ms, .5, now);
+  send(flows, 1, 10ms);
+  send(flows, 2, 400ms);
+  send(flows, 3, 9590ms);
   flows.record_start(1s);
   flows.update();
   CHECK_FALSE(flows.is_exceeded_by(1));
@@ -19,28 +29,46 @@ TEST_CASE("a flow may use the capacity that smaller flows leave unused") {
   CHECK_FALSE(flows.is_exceeded_by(2));
   CHECK(flows.is_exceeded_by(3));
   CHECK_FALSE(flows.is_exceeded_by(4));
-  CHECK(flows.is_dominant(3, now));
-  CHECK_FALSE(flows.is_dominant(3, now + 3s));  // the other callers, 1 and 2, have been idle for 3 s
+  CHECK(flows.is_dominant(3, start_time));
+  CHECK_FALSE(flows.is_dominant(3, start_time + 3s));  // the other callers, 1 and 2, have been idle for 3 s
   CHECK(flows.fraction_of(3) == doctest::Approx(0.959));
 }
 
-TEST_CASE("only the largest flow exceeds its fair share if all arriving work is executed") {
+TEST_CASE("only the flow with the most waiting work exceeds its share if all arriving work is executed") {
   fair_share flows;
-  const time_point now{1000s};
-  flows.record_arrival(1, 1s, .5, now);
-  flows.record_arrival(2, 8s, .5, now);
+  send(flows, 1, 8s);
+  send(flows, 2, 1s);
   flows.record_start(9s);
+  flows.record_waiting(1, 10ms);
+  flows.record_waiting(2, 500ms);
   flows.update();
   CHECK_FALSE(flows.is_exceeded_by(1));
   CHECK(flows.is_exceeded_by(2));
 }
 
+TEST_CASE("random variation around the share does not change whether a flow exceeds it") {
+  fair_share flows;
+  send(flows, 1, 550ms);
+  send(flows, 2, 5s);
+  flows.record_start(1s);
+  flows.update();
+  CHECK_FALSE(flows.is_exceeded_by(1));
+  send(flows, 1, 250ms);
+  flows.update();
+  CHECK(flows.is_exceeded_by(1));
+  flows.record_start(500ms);
+  flows.update();
+  CHECK(flows.is_exceeded_by(1));
+  flows.record_start(500ms);
+  flows.update();
+  CHECK_FALSE(flows.is_exceeded_by(1));
+}
+
 TEST_CASE("flows above the share have equal work above any fair priority") {
   fair_share flows;
-  const time_point now{1000s};
-  flows.record_arrival(1, 1s, .5, now);
-  flows.record_arrival(2, 4s, .5, now);
-  flows.record_arrival(3, 2s, .75, now);  // like flow 2, but its caller has shed the lower half
+  send(flows, 1, 1s);
+  send(flows, 2, 4s);
+  send(flows, 3, 2s, .75);  // like flow 2, but its caller has shed the lower half
   flows.record_start(1s);
   flows.update();
   CHECK(flows.fair_priority(1, .6) == doctest::Approx(.9));
@@ -50,9 +78,8 @@ TEST_CASE("flows above the share have equal work above any fair priority") {
 
 TEST_CASE("old traffic no longer counts toward a flow's share") {
   fair_share flows;
-  const time_point now{1000s};
-  flows.record_arrival(1, 10s, .5, now);
-  flows.record_arrival(2, 1s, .5, now + 1min);
+  send(flows, 1, 10s);
+  flows.record_arrival(2, 1s, .5, start_time + 1min);
   flows.update();
   CHECK(flows.fraction_of(1) == 0);
 }

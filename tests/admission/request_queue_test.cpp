@@ -367,8 +367,8 @@ TEST_CASE("a modest flow does not wait behind one that surges") {
     replica.add_stream(modest_rate, 60s, {.timeout = 10s, .flow = 2});
     replica.run();
     CHECK(replica.count([](const call& request) { return request.flow == 2 && !request.succeeded(); }) == 0);
-    // Until the queue sheds, a flow that needs over 20% of the capacity can be overtaken only in part.
-    const duration since = modest_rate <= 20 ? 0s : 30s;
+    // For one timeout, a flow that needs over 20% of the capacity can overtake only in part.
+    const duration since = modest_rate <= 20 ? 0s : 11s;
     CHECK(replica.count([&](const call& request) {
       return request.flow == 2 && request.arrival_time >= since && request.queue_delay > 200ms;
     }) == 0);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cmath>
-#include <numeric>
 #include <vector>
 
 namespace troupe::admission {
@@ -14,7 +13,11 @@ void fair_share::record_arrival(flow_id flow, duration work, double shedding_pri
     const double decay = std::exp2(-to_seconds(now - last_decay_) / to_seconds(half_life));
     last_decay_ = now;
     started_work_ *= decay;
-    for (auto& [id, sent] : demands_) sent = {sent.work * decay, sent.work_by_rank * decay};
+    for (auto& [id, sent] : demands_) {
+      sent.work *= decay;
+      sent.work_by_rank *= decay;
+      sent.variance *= decay * decay;
+    }
     std::erase_if(demands_, [](const auto& entry) { return entry.second.work < negligible_seconds; });
   }
   if (last_flow_ && *last_flow_ != flow) several_flows_until_ = now + half_life;
@@ -22,25 +25,45 @@ void fair_share::record_arrival(flow_id flow, duration work, double shedding_pri
   demand& sent = demands_[flow];
   sent.work += to_seconds(work);
   sent.work_by_rank += to_seconds(work) * (1 - shedding_priority);
+  sent.variance += to_seconds(work) * to_seconds(work);
 }
 
-void fair_share::update() {
+void fair_share::record_waiting(flow_id flow, duration work) {
+  if (const auto found = demands_.find(flow); found != demands_.end()) found->second.waiting += work;
+}
+
+double fair_share::compute_share() const {
   std::vector<double> sorted_demands;
   sorted_demands.reserve(demands_.size());
   for (const auto& entry : demands_) sorted_demands.push_back(entry.second.work);
   std::sort(sorted_demands.begin(), sorted_demands.end());
-  total_demand_ = std::accumulate(sorted_demands.begin(), sorted_demands.end(), 0.0);
 
-  double capacity = started_work_;
+  double capacity = started_work_, share = 0;
   for (std::size_t i = 0; i < sorted_demands.size(); ++i) {
-    share_ = capacity / static_cast<double>(sorted_demands.size() - i);
-    if (i > 0 && i + 1 == sorted_demands.size()) share_ = sorted_demands[i - 1];
-    if (sorted_demands[i] > share_) break;
+    share = capacity / static_cast<double>(sorted_demands.size() - i);
+    if (sorted_demands[i] > share) break;
     capacity -= sorted_demands[i];
   }
-  max_density_ = 0;
-  for (const auto& [id, sent] : demands_)
-    if (sent.work > share_) max_density_ = std::max(max_density_, sent.density());
+  return share;
+}
+
+void fair_share::update() {
+  const double share = compute_share();
+  const auto longest = std::ranges::max_element(demands_, {}, [](auto& flow) { return flow.second.waiting; });
+  total_demand_ = max_density_ = 0;
+  for (auto& [id, sent] : demands_) {
+    const double tolerance = sent.exceeds_share ? 0 : 2 * std::sqrt(sent.variance);
+    const bool has_longest_backlog = id == longest->first && sent.waiting > duration::zero();
+    sent.exceeds_share = sent.work > share + tolerance || has_longest_backlog;
+    sent.waiting = duration::zero();
+    total_demand_ += sent.work;
+    if (sent.exceeds_share) max_density_ = std::max(max_density_, sent.density());
+  }
+}
+
+bool fair_share::is_exceeded_by(flow_id flow) const {
+  const auto found = demands_.find(flow);
+  return found != demands_.end() && found->second.exceeds_share;
 }
 
 double fair_share::demand::density() const {
@@ -50,10 +73,8 @@ double fair_share::demand::density() const {
 }
 
 double fair_share::fair_priority(flow_id flow, double shedding_priority) const {
-  const auto found = demands_.find(flow);
-  if (demands_.size() < 2 || found == demands_.end() || found->second.work <= share_)
-    return shedding_priority;
-  const double density = found->second.density();
+  if (demands_.size() < 2 || !is_exceeded_by(flow)) return shedding_priority;
+  const double density = demands_.at(flow).density();
   return 1 - (1 - shedding_priority) * density / std::max(max_density_, density);
 }
 

@@ -33,14 +33,17 @@ class fair_share {
 
   /// Returns the number of flows (pairs of original caller and method) that have sent requests recently.
   std::size_t size() const { return demands_.size(); }
-  /// Recomputes how much work each flow (one caller and method) may fairly send, in O(n log n) for n flows.
-  /// `is_exceeded_by` and `fraction_of` use the share and the total work that were computed by the last
-  /// update.
+  /// Reports a queued request to the next `update`.
+  void record_waiting(flow_id flow, duration work);
+  /// Decides which flows exceed their share, in O(n log n) for n flows. The functions below use the result.
   ///
-  /// The largest of several flows always exceeds the share. Its callers may be sending no more than the
-  /// replica executes only because they wait for each response.
+  /// A flow starts to exceed its share when it sends two standard deviations more, and stops when it sends
+  /// less than the share. Random variation thus does not put a flow that is near its share behind a surge.
+  ///
+  /// The flow with the most waiting work always exceeds its share. Its callers may be sending no more than
+  /// the replica executes only because they wait for each response.
   void update();
-  bool is_exceeded_by(flow_id flow) const { return demand_of(flow) > share_; }
+  bool is_exceeded_by(flow_id flow) const;
   /// Returns a request's shedding priority, raised so that all flows above the share have the same amount of
   /// work above any given priority. The result is in [0, 1], and unchanged for the largest flow.
   double fair_priority(flow_id flow, double shedding_priority) const;
@@ -57,18 +60,21 @@ class fair_share {
   struct demand {
     double work = 0;
     double work_by_rank = 0;  // the same, with each request weighted by 1 minus its shedding priority
+    double variance = 0;      // of `work`, if requests arrive at random
+    duration waiting{0};
+    bool exceeds_share = false;
     /// Returns the work per unit of shedding priority. It is above `work` if the flow's lowest priorities
     /// were already shed, by client-side throttling or by an upstream service.
     double density() const;
   };
 
   double demand_of(flow_id flow) const;
+  double compute_share() const;
 
   // Amounts of work, in seconds of worker time. `demands_` holds the work that each flow (one caller calling
   // one method) has sent recently.
   std::unordered_map<flow_id, demand> demands_;
   double started_work_ = 0;
-  double share_ = 0;
   double total_demand_ = 0;
   double max_density_ = 0;  // of the flows that exceed the share
   time_point last_decay_{};

@@ -220,7 +220,8 @@ bool request_queue::may_overtake(const entry& request) const {
 }
 
 bool request_queue::should_yield(const entry& request) const {
-  if (has_shed_) return flows_.is_exceeded_by(request.flow);
+  if (state_ == state::shedding || (is_fair_ && fair_for_ > max_wait(request)))
+    return flows_.is_exceeded_by(request.flow);
   if (may_overtake(request) || !request.joined_standing_queue) return false;
   // A request that FIFO order would start within 80% of its timeout must still start in time.
   return overtaking_work_ - request.overtaking_before + largest_overtaker_ <
@@ -255,7 +256,7 @@ void request_queue::set_order(entry& request) const {
 
 void request_queue::push(const queued_request& request, time_point now) {
   if (heap_.empty()) {
-    is_fair_ = has_shed_ = false;
+    is_fair_ = false;
     if (state_ != state::normal && request.arrived > congested_until_) enter(state::normal);
   }
   entry added{request, &estimates_for(request), next_sequence_++, overtaking_work_};
@@ -355,9 +356,13 @@ void request_queue::update_congestion(time_point now) {
 
 void request_queue::update_fairness(time_point now) {
   if (now >= next_flow_update_) {
+    for (const auto& request : heap_)
+      flows_.record_waiting(request.flow, std::max(request.kind->work, min_work));
     flows_.update();
     next_flow_update_ = now + check_interval_per_entry * static_cast<duration::rep>(flows_.size());
   }
+  if (!is_fair_) fair_since_ = now;
+  fair_for_ = now - fair_since_;
   is_fair_ = false;
   largest_overtaker_ = duration::zero();
   if (!options_.fair_queuing || flows_.size() < 2) return;
@@ -370,7 +375,6 @@ void request_queue::update_fairness(time_point now) {
 
 void request_queue::enter(state next) {
   state_ = next;
-  has_shed_ = next == state::shedding || (has_shed_ && is_fair_);
   if (next == state::normal)
     for (auto& [key, kind] : estimates_) kind.late_since.reset();
   for (auto& request : heap_) set_order(request);

@@ -13,8 +13,8 @@
 //   their timeout (priority shedding).
 //
 // Fair queuing applies in every state. If a flow above its fair share adds requests to a queue in which a
-// request has waited for 100 ms (a standing queue), other flows overtake them. Until the queue has had to
-// shed, that delays no request by more than 20% of its timeout.
+// request has waited for 100 ms (a standing queue), other flows overtake them. That delays a request by at
+// most 20% of its timeout, unless the queue is shedding or has been standing for longer than that timeout.
 //
 // framework/docs/concepts/overload-control.md describes the whole pipeline. The queue does no I/O and is not
 // thread-safe.
@@ -193,7 +193,8 @@ class request_queue {
   std::map<std::pair<std::uint32_t, int>, estimates> estimates_;
   fair_share flows_;
   bool is_fair_ = false;           // true while fair queuing orders a queue that is not shedding
-  bool has_shed_ = false;          // true from the start of shedding until no request waits for long
+  time_point fair_since_{};        // when `is_fair_` last became true
+  duration fair_for_{0};           // the time from then until the last check
   duration overtaking_work_{0};    // the total work of the requests that fair queuing has moved forward
   duration largest_overtaker_{0};  // the largest work that one of the queued requests would add to that total
   std::uint8_t max_depth_ = 0;     // an upper bound on the depth of the queued requests
