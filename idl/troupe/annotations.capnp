@@ -115,9 +115,9 @@ annotation allow @0xd1c8a57e3b9f2640 (interface, method) :Text;
 # "user:SUBJECT" and "claim:NAME=VALUE" match the call's end user, at any depth of a call chain.
 #
 # A method's annotation replaces that of the interface that declares it. An interface's annotation also covers the
-# methods that it inherits, in addition to their own. A matching rule in the node's option `allow` replaces all
-# annotations. In a cluster without certificates, only callers that come through a gateway are restricted, unless the
-# annotation lists users or claims. See framework/docs/guides/security.md.
+# methods that it inherits, in addition to their own. The rules in the node's option `allow` restrict the method further,
+# and only `allow_override` replaces annotations. In a cluster without certificates, only callers that come through a
+# gateway are restricted, unless the annotation lists users or claims. See framework/docs/guides/security.md.
 
 annotation expose @0xc4a97e52d08b61f3 (interface, method) :Bool;
 # Whether external clients may call the method through a gateway. Without this annotation, a gateway exposes the method

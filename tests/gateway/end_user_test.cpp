@@ -131,7 +131,7 @@ TEST_CASE("tokens from PyJWT are validated, reach the third hop, and survive key
   front.mark_ready();
   const auto member_options = [&](const char* name) {
     auto member = lab::options_of(name, {lab::address_of(front)});
-    member.trust.allow = {guides::authentication::open_relays_rule};
+    member.trust.allow_override = {guides::authentication::open_relays_rule};
     member.inherited_metadata = {"tenant"};
     return member;
   };

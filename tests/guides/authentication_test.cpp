@@ -17,7 +17,7 @@ using troupe::testing::simulation;
 /// Runs `test` with a stub for the call chain relay.First, relay.Second, bank.Account, on three nodes.
 void with_chain(const std::function<void(simulation&, troupe::client<Account>)>& test) {
   const auto result = troupe::testing::simulate(1, [&](simulation& sim) {
-    sim.options.trust.allow = {open_relays_rule};
+    sim.options.trust.allow_override = {open_relays_rule};
     sim.options.inherited_metadata = {"baggage", "tenant"};
     sim.host<account_service>();
     sim.add("second", 1, [](troupe::node& node) { host_relay(node, "relay.Second", "bank.Account"); });

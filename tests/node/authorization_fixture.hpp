@@ -138,7 +138,7 @@ struct cluster {
   }
   node_options server_options() const {
     auto options = options_of("server", "");
-    options.trust.allow = {"guard.Vault.byOption: operator:ann node:server"};
+    options.trust.allow_override = {"guard.Vault.byOption: operator:ann node:server"};
     options.trust.roles = {"clerk: client:clerk"};
     if (has_certificates) options.trust.impersonate = {"node:gateway: client:* operator:*"};
     options.log = {.level = "warn", .sink = log};

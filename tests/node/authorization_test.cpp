@@ -146,6 +146,7 @@ TEST_CASE("authorization through a gateway matches the reference with and withou
       }
     CHECK(nodes.has_logged(
         "audit: spiffe://lab/operator/ann called troupe.Admin.policy through gateway gateway"));
+    CHECK(nodes.has_logged("for guard.Vault.byOption, the allow_override rule"));
     CHECK(nodes.has_logged("the authorization rules of guard.Vault do not apply") == !certificates);
   }
 }

@@ -143,8 +143,8 @@ An option can be set in four places. Later rows override earlier ones.
 | [Cluster file](cluster-file.md) | `log_level = "debug"` under `[options]`, `max_attempts = 2` under `[retry]` |
 | Command line | `--listen 127.0.0.1:7000 --retry.max-attempts 2` |
 
-The authorization options `allow`, `roles`, `impersonate` and `served_by` are an exception: their rules
-accumulate instead of replacing each other. Some options can also be set
+The authorization options `allow`, `allow_override`, `roles`, `impersonate` and `served_by` are an exception:
+their rules accumulate instead of replacing each other. Some options can also be set
 [for a single service](#per-service-options).
 
 - Hyphens and underscores in names are interchangeable.

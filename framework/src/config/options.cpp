@@ -97,9 +97,15 @@ constexpr std::array node_option_table = {
         "cluster."),
     option_of<&node_options::trust, &trust_options::allow>(
         "allow", any_value(),
-        "Authorization rules that list the principals allowed to call this node's methods, as in "
-        "'shop.Payment.*: node:cart-* role:clerk'. A matching rule replaces the method's $Troupe.allow "
+        "Authorization rules that restrict who may call this node's methods, as in 'shop.Payment.*: "
+        "node:cart-* "
+        "role:clerk'. A caller must be listed in every matching rule, and in the method's $Troupe.allow "
         "annotation. Rules from a file and from the command line are combined."),
+    option_of<&node_options::trust, &trust_options::allow_override>(
+        "allow_override", any_value(),
+        "Rules in the form of 'allow' that replace the $Troupe.allow annotations of the methods that they "
+        "match. "
+        "They can widen access, so the node logs each replaced annotation when it starts."),
     option_of<&node_options::trust, &trust_options::roles>(
         "roles", any_value(),
         "The members of each role that an 'allow' rule refers to as role:NAME, as in 'clerk: client:ann "
@@ -165,8 +171,8 @@ constexpr std::array node_option_table = {
 // Checks at compile time that no member of `node_options` was left out of the table above by mistake.
 // - Nine members have no entry: `membership`, `discovery`, `server`, `connections`, `keepalive`, `tracing`
 //   and `hosting` have their own tables, and `interceptors` and `configure_caf` are only for code.
-// - Three members have several entries, which adds eleven: `trust` has ten, `gateway` two and `log` two.
-constexpr std::size_t members_without_option = 9, additional_entries = 11;
+// - Three members have several entries, which adds twelve: `trust` has eleven, `gateway` two and `log` two.
+constexpr std::size_t members_without_option = 9, additional_entries = 12;
 static_assert(covers_all_members<node_options>(node_option_table,
                                                members_without_option - additional_entries));
 

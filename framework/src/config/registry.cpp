@@ -57,11 +57,8 @@ result<void> apply_assignment(const option_assignment& assignment, node_options&
   const auto* registered = find_option(assignment.name);
   TROUPE_INVARIANT(registered != nullptr);
   auto* const owner = registered->owner_in(options);
-  // Authorization rules from different sources accumulate. If a later source replaced them, it would silently
-  // remove the restrictions that it does not repeat.
-  const bool is_rule = registered->name == "allow" || registered->name == "roles" ||
-                       registered->name == "impersonate" || registered->name == "served_by";
-  const auto existing_rules = is_rule ? registered->spec->format_value(owner) : std::string();
+  const auto existing_rules =
+      is_rule_option(registered->name) ? registered->spec->format_value(owner) : std::string();
   return registered->spec->set(
       owner, existing_rules.empty() ? assignment.value : existing_rules + "," + assignment.value,
       assignment.display_name);
@@ -103,6 +100,11 @@ const registered_option* find_option(std::string_view raw_name) {
   for (const auto& registered : option_registry())
     if (registered.name == name) return &registered;
   return nullptr;
+}
+
+bool is_rule_option(std::string_view name) {
+  return name == "allow" || name == "allow_override" || name == "roles" || name == "impersonate" ||
+         name == "served_by";
 }
 
 result<void> apply_assignments(std::vector<option_assignment> assignments, node_options& options) {

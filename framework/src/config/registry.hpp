@@ -30,6 +30,10 @@ struct registered_option {
 const std::vector<registered_option>& option_registry();
 /// Returns the option with this name, or null if there is none. Hyphens match underscores.
 const registered_option* find_option(std::string_view raw_name);
+/// Returns true for the options that hold authorization rules. Their values from different sources
+/// accumulate, because a later source would otherwise silently remove the restrictions that it does not
+/// repeat.
+bool is_rule_option(std::string_view name);
 
 /// A value that a configuration file or the command line assigns to an option.
 struct option_assignment {

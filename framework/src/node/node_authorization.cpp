@@ -22,8 +22,8 @@ std::shared_ptr<const security::authorization_policy> parse_policy(const trust_o
         {code::failed_precondition,
          "the 'impersonate' and 'served_by' options require certificates, because the cluster key does "
          "not prove a node's name; set this node's 'certificate' option"});
-  auto policy =
-      security::authorization_policy::parse({trust.allow, trust.roles, trust.impersonate, trust.served_by});
+  auto policy = security::authorization_policy::parse(
+      {trust.allow, trust.roles, trust.impersonate, trust.served_by, trust.allow_override});
   if (!policy) throw start_error(policy.error());
   return std::make_shared<const security::authorization_policy>(std::move(*policy));
 }
@@ -70,7 +70,11 @@ result<security::authorizer> node_authorization::authorizer_for(const std::strin
     // Ignore the built-in annotations of troupe.Admin when deciding whether to warn. Every node hosts that
     // service, so otherwise every node without a certificate would warn that its rules are not enforced.
     const auto annotations = service == security::admin_service_name ? std::string_view() : method.allow;
-    const auto policy = policy_->policy_for(service + "." + std::string(method.name), annotations);
+    const auto full_name = service + "." + std::string(method.name);
+    const auto policy = policy_->policy_for(full_name, annotations);
+    for (const auto& rule : policy_->overrides_of(full_name))
+      if (!method.allow.empty())
+        log_->warn("for {}, {} replaces $Troupe.allow(\"{}\")", full_name, rule.source, method.allow);
     has_rules |= policy.is_restricted() && policy.allows(security::uncertified_caller);
     for (auto& role : policy_->undefined_roles(annotations)) undefined_roles.insert(std::move(role));
   }

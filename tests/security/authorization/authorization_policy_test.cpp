@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include <troupe/base/random.hpp>
+
 namespace troupe::security {
 
 namespace {
@@ -26,7 +28,8 @@ bool may_call(const char* principal, const char* method, const char* annotations
 TEST_CASE("a method with rules allows only the listed principals and a method without rules allows all") {
   CHECK(may_call("node:cart-1", "shop.Payment.charge"));
   CHECK(may_call("client:bob", "shop.Payment.charge"));
-  CHECK(may_call("node:cart-1", "shop.Payment.refund"));
+  CHECK(may_call("client:bob", "shop.Payment.refund"));
+  CHECK_FALSE(may_call("node:cart-1", "shop.Payment.refund"));
   CHECK_FALSE(may_call("node:stock-1", "shop.Payment.charge"));
   CHECK_FALSE(may_call("client:cart-1", "shop.Payment.charge"));
   CHECK_FALSE(may_call("anonymous", "shop.Payment.charge"));
@@ -52,7 +55,8 @@ TEST_CASE("rules that match no method and roles without members are reported") {
 }
 
 TEST_CASE("a rule for all methods applies to every service except the admin service") {
-  const auto broad = policy_of({.allow = {"*: node:*", "troupe.Admin.explain: client:ann"}});
+  const auto broad = policy_of(
+      {.allow = {"*: node:*"}, .allow_override = {"*: node:*", "troupe.Admin.explain: client:ann"}});
   CHECK_FALSE(may_call("client:ann", "shop.Cart.get", "", broad));
   CHECK_FALSE(may_call("client:ann", "troupe.Extra.get", "", broad));
   CHECK_FALSE(may_call("node:cart-1", "troupe.Admin.drain", "operator:*", broad));
@@ -60,11 +64,62 @@ TEST_CASE("a rule for all methods applies to every service except the admin serv
   CHECK(may_call("client:ann", "troupe.Admin.explain", "operator:*", broad));
 }
 
-TEST_CASE("all annotations of a method must be satisfied unless an allow rule matches it") {
-  CHECK(may_call("node:cart-1", "shop.Payment.charge", "operator:*"));
+TEST_CASE("all annotations and rules of a method must be satisfied") {
+  CHECK_FALSE(may_call("node:cart-1", "shop.Payment.charge", "operator:*"));
+  CHECK_FALSE(may_call("operator:ann", "shop.Payment.charge", "operator:*"));
   CHECK(may_call("client:ann", "shop.Cart.clear", "node:admin role:clerk"));
   CHECK(may_call("client:ann", "shop.Cart.clear", "role:clerk & client:a*"));
   CHECK_FALSE(may_call("client:bob", "shop.Cart.clear", "role:clerk & client:a*"));
+}
+
+TEST_CASE("an override replaces the annotations but not the allow rules") {
+  const auto policy =
+      policy_of({.allow = {"shop.*: client:a*"}, .allow_override = {"shop.Cart.clear: client:*"}});
+  CHECK(may_call("client:ann", "shop.Cart.clear", "operator:*", policy));
+  CHECK_FALSE(may_call("client:bob", "shop.Cart.clear", "operator:*", policy));
+  CHECK_FALSE(may_call("client:ann", "shop.Cart.get", "operator:*", policy));
+}
+
+TEST_CASE("adding an allow or served_by rule never allows what was denied") {
+  const std::vector<std::string> subjects = {"*", "shop.*", "shop.Cart.*", "shop.Cart.get", "troupe.Admin.*"},
+                                 patterns = {"anonymous",         "node:*",     "node:a", "client:*",
+                                             "client:a",          "operator:*", "user:*", "user:a",
+                                             "claim:roles=admin", "role:staff"},
+                                 principals = {
+                                     "anonymous", "node:a",     "node:b", "client:a",
+                                     "client:b",  "operator:a", "user:a", std::string(uncertified_caller)};
+  const end_user plain_user("a");
+  const auto admin_user = end_user("b").add_claim("roles", "admin");
+  for (std::uint64_t seed = 1; seed <= 500; ++seed) {
+    CAPTURE(seed);
+    random_source random(seed);
+    const auto pick = [&](const std::vector<std::string>& choices) {
+      return choices[random.below(static_cast<std::uint32_t>(choices.size()))];
+    };
+    const auto pick_list = [&] {
+      return pick(patterns) + (random.below(2) == 0 ? " " + pick(patterns) : "");
+    };
+    const auto annotations = pick({"", pick_list(), pick_list() + " & " + pick_list()});
+    authorization_rules rules{.roles = {"staff: client:b user:a"}};
+    if (random.below(4) == 0) rules.allow_override = {pick(subjects) + ": " + pick_list()};
+    for (int count = 0; count < 4; ++count) {
+      const auto before = policy_of(rules);
+      rules.allow.push_back(pick(subjects) + ": " + pick_list());
+      rules.served_by.push_back(pick({"*", "shop.*", "shop.Cart"}) + ": " +
+                                pick({"node:*", "node:a", "node:b"}));
+      const auto after = policy_of(rules);
+      for (const auto* node : {"node:a", "node:b"})
+        REQUIRE(after.may_serve(node, "shop.Cart") <= before.may_serve(node, "shop.Cart"));
+      for (const auto* method :
+           {"shop.Cart.get", "shop.Cart.clear", "bank.Account.get", "troupe.Admin.drain"}) {
+        const auto wide = before.policy_for(method, annotations),
+                   narrow = after.policy_for(method, annotations);
+        for (const auto& principal : principals)
+          for (const auto* user : {&plain_user, &admin_user, static_cast<const end_user*>(nullptr)})
+            REQUIRE(narrow.allows(principal, user) <= wide.allows(principal, user));
+      }
+    }
+  }
 }
 
 TEST_CASE("a malformed annotation or an undefined role denies every principal") {
@@ -89,9 +144,9 @@ TEST_CASE("a node may impersonate only the principals that a rule lists for it")
 
 TEST_CASE("a service with a served_by rule is served only by the nodes that it lists") {
   const auto policy =
-      policy_of({.served_by = {"shop.*: node:shop-*", "shop.Payment: node:bank", "*Admin: node:x"}});
-  CHECK(policy.may_serve("node:bank", "shop.Payment"));
-  CHECK(policy.may_serve("node:shop-1", "shop.Payment"));
+      policy_of({.served_by = {"shop.*: node:shop-*", "shop.Payment: node:*-bank", "*Admin: node:x"}});
+  CHECK(policy.may_serve("node:shop-bank", "shop.Payment"));
+  CHECK_FALSE(policy.may_serve("node:shop-1", "shop.Payment"));
   CHECK_FALSE(policy.may_serve("node:bank", "shop.Cart"));
   CHECK(policy.may_serve("node:bank", "other.Service"));
   CHECK(policy.may_serve("node:bank", admin_service_name));

@@ -17,9 +17,9 @@ namespace troupe::security::reference {
 inline constexpr std::uint64_t base_id = 0xa000000000001000, vault_id = base_id + 1;
 
 inline authorizer make_authorizer() {
-  auto policy = authorization_policy::parse({.allow = {"x.Vault.byOption: role:clerk node:*"},
-                                             .roles = {"clerk: client:clerk"},
-                                             .impersonate = {"node:gateway: client:*"}});
+  auto policy = authorization_policy::parse({.roles = {"clerk: client:clerk"},
+                                             .impersonate = {"node:gateway: client:*"},
+                                             .allow_override = {"x.Vault.byOption: role:clerk node:*"}});
   return {std::make_shared<const authorization_policy>(std::move(policy).value()),
           "x.Vault",
           {{base_id, 0, "unrestricted", ""},

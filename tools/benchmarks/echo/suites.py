@@ -50,8 +50,7 @@ def troupe_variants(load):
     variants = [troupe("co_await", "event_loop", client=(*NODE_CLIENT, "--client-mode", "event_loop")),
                 troupe("Unix socket", "event_loop", unix_sockets=True)]
     if load.tls:
-        # Only the last rule matches the caller.
-        callers = [*(f"other-{number}" for number in range(99)), "caller"]
+        callers = [f"other-{number} node:caller" for number in range(100)]  # Every rule must list the caller.
         variants += [with_certificates("certificates"),
                      with_certificates("100 rules", *(f"--allow=bench.Echo.*: node:{name}" for name in callers))]
     return variants

@@ -119,8 +119,8 @@ class reader {
     if (const auto* node = root.get("cluster")) {
       const auto* table = node->as_table();
       if (table == nullptr) return make_error(node->source(), "'cluster' must be a table; write [cluster]");
-      if (auto checked = check_keys(
-              *table, {"name", "insecure", "certificates", "allow", "roles", "impersonate", "served_by"});
+      if (auto checked = check_keys(*table, {"name", "insecure", "certificates", "allow", "allow_override",
+                                             "roles", "impersonate", "served_by"});
           !checked)
         return checked;
       if (const auto* name = table->get("name")) {
@@ -154,7 +154,8 @@ class reader {
     toml::source_region location;
     for (const auto& [key, rule_list] :
          {std::pair("roles", &rules.roles), std::pair("allow", &rules.allow),
-          std::pair("impersonate", &rules.impersonate), std::pair("served_by", &rules.served_by)}) {
+          std::pair("allow_override", &rules.allow_override), std::pair("impersonate", &rules.impersonate),
+          std::pair("served_by", &rules.served_by)}) {
       const auto* value = root["cluster"][key].node();
       if (value == nullptr) continue;
       location = value->source();

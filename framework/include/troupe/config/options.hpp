@@ -62,6 +62,9 @@ struct trust_options {
   bool insecure = false;
   /// Whether operators may record the parameters and results of this node's calls with `troupe record`.
   bool allow_recording = false;
+  /// Rules in the form of `allow` that replace the `$Troupe.allow` annotations of the methods that they
+  /// match. Unlike `allow`, they can widen access.
+  std::vector<std::string> allow_override = {};
 };
 
 /// The format of log output: human-readable text, or one JSON object per line.

@@ -130,7 +130,7 @@ result<rule_syntax> parse_syntax(std::string_view option, std::string_view line)
 std::string validate_rule(std::string_view option, std::string_view subject,
                           const std::vector<std::string>& patterns) {
   const auto is_anonymous = [](const std::string& pattern) { return pattern == principal_kind::anonymous; };
-  if (option == "allow" && !is_method_pattern(subject))
+  if (option.starts_with("allow") && !is_method_pattern(subject))
     return "the text before the colon cannot match a method; begin the rule with SERVICE.* or SERVICE.METHOD";
   if (option == "impersonate" &&
       (!is_node_pattern(subject) || std::any_of(patterns.begin(), patterns.end(), is_node_pattern) ||
@@ -152,19 +152,19 @@ bool principal_list::contains(std::string_view principal) const {
   });
 }
 
+bool principal_list::lists_users() const { return std::ranges::any_of(patterns, is_end_user_pattern); }
+
 bool principal_list::admits(std::string_view principal, const end_user* user) const {
-  return contains(principal) ||
-         std::any_of(patterns.begin(), patterns.end(), [&](const std::string& pattern) {
+  if (principal == uncertified_caller && !lists_users()) return true;
+  return contains(principal) || std::ranges::any_of(patterns, [&](const std::string& pattern) {
            return (user != nullptr && matches_user(pattern, *user)) ||
                   (principal == uncertified_caller && is_node_pattern(pattern));
          });
 }
 
 bool method_policy::allows(std::string_view principal, const end_user* user) const {
-  if (!lists_users_ && principal == uncertified_caller) return true;
-  const auto has_principal = [&](const principal_list& list) { return list.admits(principal, user); };
-  return match_ == match::any_list ? std::any_of(lists_.begin(), lists_.end(), has_principal)
-                                   : std::all_of(lists_.begin(), lists_.end(), has_principal);
+  return std::ranges::all_of(lists_,
+                             [&](const principal_list& list) { return list.admits(principal, user); });
 }
 
 std::string method_policy::explain(std::string_view principal, const end_user* user) const {
@@ -182,11 +182,14 @@ result<authorization_policy> authorization_policy::parse(const authorization_rul
   if (const auto added = policy.add_roles(rules.roles); !added) return added.error();
   auto allow = policy.parse_rules("allow", rules.allow);
   if (!allow) return allow.error();
+  auto allow_override = policy.parse_rules("allow_override", rules.allow_override);
+  if (!allow_override) return allow_override.error();
   auto impersonate = policy.parse_rules("impersonate", rules.impersonate);
   if (!impersonate) return impersonate.error();
   auto served_by = policy.parse_rules("served_by", rules.served_by);
   if (!served_by) return served_by.error();
   policy.allow_ = std::move(*allow);
+  policy.overrides_ = std::move(*allow_override);
   policy.impersonate_ = std::move(*impersonate);
   policy.served_by_ = std::move(*served_by);
   return policy;
@@ -243,26 +246,33 @@ result<void> authorization_policy::check_annotation(std::string_view annotation)
 }
 
 method_policy authorization_policy::policy_for(std::string_view method, std::string_view annotations) const {
-  auto policy = find_lists(method, annotations);
+  method_policy policy;
+  policy.lists_ = matching_lists(overrides_, method);
+  if (policy.lists_.empty()) policy.lists_ = parse_annotations(annotations);
+  for (auto& list : matching_lists(allow_, method)) policy.lists_.push_back(std::move(list));
   for (auto& list : policy.lists_) {
     if (is_admin_method(method)) std::erase_if(list.patterns, is_end_user_pattern);
-    policy.lists_users_ |= std::any_of(list.patterns.begin(), list.patterns.end(), is_end_user_pattern);
+    policy.lists_users_ |= list.lists_users();
   }
   return policy;
 }
 
-method_policy authorization_policy::find_lists(std::string_view method, std::string_view annotations) const {
-  method_policy policy;
-  for (const auto& entry : allow_)
-    if (subject_matches(entry.subject, method)) policy.lists_.push_back(entry.principals);
-  if (policy.is_restricted()) return policy;
-  policy.match_ = method_policy::match::every_list;
+std::vector<principal_list> authorization_policy::matching_lists(const std::vector<rule>& rules,
+                                                                 std::string_view method) {
+  std::vector<principal_list> lists;
+  for (const auto& entry : rules)
+    if (subject_matches(entry.subject, method)) lists.push_back(entry.principals);
+  return lists;
+}
+
+std::vector<principal_list> authorization_policy::parse_annotations(std::string_view annotations) const {
+  std::vector<principal_list> lists;
   for (const auto& annotation : split(annotations, annotation_separator)) {
     const auto patterns = parse_principals(annotation);
-    policy.lists_.push_back({patterns ? expand_roles(*patterns) : std::vector<std::string>(),
-                             "the annotation $Troupe.allow(\"" + annotation + "\")"});
+    lists.push_back({patterns ? expand_roles(*patterns) : std::vector<std::string>(),
+                     "the annotation $Troupe.allow(\"" + annotation + "\")"});
   }
-  return policy;
+  return lists;
 }
 
 bool authorization_policy::may_impersonate(std::string_view node, std::string_view principal) const {
@@ -272,23 +282,19 @@ bool authorization_policy::may_impersonate(std::string_view node, std::string_vi
 }
 
 bool authorization_policy::may_serve(std::string_view node, std::string_view service) const {
-  if (service == admin_service_name) return true;
-  bool is_restricted = false;
-  for (const auto& entry : served_by_) {
-    if (!matches_service(entry.subject, service)) continue;
-    if (entry.principals.contains(node)) return true;
-    is_restricted = true;
-  }
-  return !is_restricted;
+  return service == admin_service_name || std::ranges::all_of(served_by_, [&](const rule& entry) {
+           return !matches_service(entry.subject, service) || entry.principals.contains(node);
+         });
 }
 
 std::vector<std::string> authorization_policy::unused_subjects(
     const std::vector<std::string>& methods) const {
   std::vector<std::string> unused;
-  for (const auto& entry : allow_)
-    if (std::none_of(methods.begin(), methods.end(),
-                     [&](const std::string& method) { return subject_matches(entry.subject, method); }))
-      unused.push_back(entry.subject);
+  for (const auto* rules : {&allow_, &overrides_})
+    for (const auto& entry : *rules)
+      if (std::none_of(methods.begin(), methods.end(),
+                       [&](const std::string& method) { return subject_matches(entry.subject, method); }))
+        unused.push_back(entry.subject);
   return unused;
 }
 

@@ -3,10 +3,13 @@
 // A principal is "node:NAME", "client:NAME", "operator:NAME" or "anonymous". Every rule has the form
 // "SUBJECT: PRINCIPAL ...", where `*` matches any characters and "role:NAME" stands for the role's members:
 //
-//   roles        "clerk: client:ann client:bob"               defines a role
-//   allow        "shop.Payment.*: node:cart-* role:clerk"     lists the allowed callers of these methods
-//   impersonate  "node:gateway-*: client:*"                   lists the principals these nodes may act for
-//   served_by    "shop.Payment: node:payment-*"               lists the nodes that may serve these services
+//   roles           "clerk: client:ann client:bob"            defines a role
+//   allow           "shop.Payment.*: node:cart-* role:clerk"  restricts these methods to these callers
+//   allow_override  "shop.Cart.clear: role:clerk"             replaces the annotations of these methods
+//   impersonate     "node:gateway-*: client:*"                lists the principals these nodes may act for
+//   served_by       "shop.Payment: node:payment-*"            restricts these services to these nodes
+//
+// Adding an `allow` or `served_by` rule only narrows access, because every matching rule must be satisfied.
 //
 // An `allow` rule, a role or an annotation may also list "user:SUBJECT" and "claim:NAME=VALUE", which match
 // the call's end user. An `impersonate` rule may list "user:SUBJECT".
@@ -40,6 +43,7 @@ struct authorization_rules {
   std::vector<std::string> roles;
   std::vector<std::string> impersonate;
   std::vector<std::string> served_by;
+  std::vector<std::string> allow_override = {};
 };
 
 /// The principals that one rule lists, with roles expanded.
@@ -52,8 +56,10 @@ struct principal_list {
   /// caller could omit its credentials.
   bool contains(std::string_view principal) const;
   /// Returns true if the list contains `principal`, or if a pattern matches `user`, which may be null.
-  /// `uncertified_caller` could be any node, so it matches every "node:" pattern.
+  /// `uncertified_caller` could be any node, so it matches every "node:" pattern. It is also admitted by
+  /// every list without users or claims.
   bool admits(std::string_view principal, const end_user* user) const;
+  bool lists_users() const;
 };
 
 /// The rules that apply to one method.
@@ -64,17 +70,15 @@ class method_policy {
   /// Returns true if a rule lists users or claims.
   bool lists_users() const { return lists_users_; }
   /// Returns true if `principal` may make the call for `user`, which is null if the call has no end user.
-  /// Rules restrict `uncertified_caller` only if they list users or claims.
+  /// Every rule must admit the caller.
   bool allows(std::string_view principal, const end_user* user = nullptr) const;
   /// Explains the result of `allows`, for example "not listed in the allow rule '...'".
   std::string explain(std::string_view principal, const end_user* user = nullptr) const;
 
  private:
   friend class authorization_policy;
-  enum class match : bool { any_list, every_list };
 
   std::vector<principal_list> lists_;
-  match match_ = match::any_list;
   bool lists_users_ = false;
 };
 
@@ -91,19 +95,23 @@ class authorization_policy {
   /// it is malformed.
   static result<void> check_annotation(std::string_view annotation);
 
-  /// Returns the policy for `method`, such as "shop.Payment.charge". If any `allow` rule matches the method,
-  /// a caller must be listed in one of the matching rules. Otherwise `annotations` apply. A malformed
-  /// annotation or an undefined role matches no principal. For `troupe.Admin`, users and claims match
-  /// nothing.
+  /// Returns the policy for `method`, such as "shop.Payment.charge". A caller must be listed in each of
+  /// `annotations` and in each matching `allow` rule. If `allow_override` rules match, they take the place of
+  /// the annotations. A malformed annotation or an undefined role matches no principal. For `troupe.Admin`,
+  /// users and claims match nothing.
   method_policy policy_for(std::string_view method, std::string_view annotations) const;
+  /// Returns the `allow_override` rules that match `method`.
+  std::vector<principal_list> overrides_of(std::string_view method) const {
+    return matching_lists(overrides_, method);
+  }
   /// Returns true if an `impersonate` rule lets `node`, such as "node:gateway-1", call on behalf of
   /// `principal`.
   bool may_impersonate(std::string_view node, std::string_view principal) const;
-  /// Returns true if `node` may serve `service`. Any node may serve a service that no `served_by` rule
-  /// matches.
+  /// Returns true if `node` may serve `service`. Every `served_by` rule that matches the service must list
+  /// it.
   bool may_serve(std::string_view node, std::string_view service) const;
 
-  /// Returns the method patterns of the `allow` rules that match none of `methods`, and so may be misspelled.
+  /// Returns the method patterns of the rules that match none of `methods`, and so may be misspelled.
   std::vector<std::string> unused_subjects(const std::vector<std::string>& methods) const;
   /// Returns the service patterns of the `served_by` rules that match none of `services`.
   std::vector<std::string> unused_service_subjects(const std::vector<std::string>& services) const;
@@ -116,13 +124,15 @@ class authorization_policy {
     principal_list principals;
   };
 
-  method_policy find_lists(std::string_view method, std::string_view annotations) const;
+  static std::vector<principal_list> matching_lists(const std::vector<rule>& rules, std::string_view method);
+  std::vector<principal_list> parse_annotations(std::string_view annotations) const;
   result<void> add_roles(const std::vector<std::string>& lines);
   result<std::vector<rule>> parse_rules(std::string_view option, const std::vector<std::string>& lines) const;
   std::vector<std::string> expand_roles(const std::vector<std::string>& patterns) const;
 
   std::map<std::string, std::vector<std::string>, std::less<>> roles_;
   std::vector<rule> allow_;
+  std::vector<rule> overrides_;
   std::vector<rule> impersonate_;
   std::vector<rule> served_by_;
 };
