@@ -6,6 +6,7 @@
 
 #include <troupe/troupe.hpp>
 
+#include "city.hpp"
 #include "rides.troupe.hpp"
 
 namespace rides {
@@ -46,6 +47,12 @@ class dispatch_service final : public DispatchService {
     }
   }
 
+  troupe::task<> cities(troupe::context&, CitiesParams::Reader, CitiesResults::Builder results) override {
+    auto names = results.initNames(city_names.size());
+    for (unsigned i = 0; i < names.size(); ++i) names.set(i, city_names[i]);
+    co_return;
+  }
+
  private:
   troupe::client<Ride> rides_;
 };
@@ -55,8 +62,8 @@ class access_log final : public troupe::server_interceptor {
  public:
   troupe::task<> intercept(troupe::context& ctx, troupe::intercepted_request& request) override {
     const auto status = co_await request.proceed();
-    // Authorization runs before interceptors, and every method of Dispatch requires a user.
-    ctx.log().info("{} called {}: {}", ctx.user()->subject(), request.method(), troupe::to_string(status));
+    const auto caller = ctx.user() != nullptr ? ctx.user()->subject() : "a visitor";
+    ctx.log().info("{} called {}: {}", caller, request.method(), troupe::to_string(status));
   }
 };
 

@@ -18,6 +18,9 @@ interface Dispatch $Troupe.service("rides.Dispatch") $Troupe.expose(true) $Troup
   watch @2 (ride :Text, after :Status $Troupe.resumeAfter) -> (events :Troupe.Stream(Event))
       $Troupe.idempotency(readOnly) $Troupe.allow("user:*");
   # Streams the status of the caller's own ride until it is finished. A short-lived status may be skipped.
+
+  cities @3 () -> (names :List(Text)) $Troupe.idempotency(readOnly) $Troupe.allow("anonymous");
+  # Lists the cities with rides. It needs no token.
 }
 
 interface Ride $Troupe.service("rides.Ride") $Troupe.virtualActor $Troupe.timeout("15s") $Troupe.allow("user:*") {

@@ -252,8 +252,7 @@ TEST_CASE_FIXTURE(gateway_node, "a faulty authenticator fails only its own reque
   options.gateway.authenticator_timeout = 1s;
   start();
   SUBCASE("it throws") {
-    // This denial is logged too, and must not suppress the authenticator's log line.
-    CHECK(raw_http::get(address, "/bank.Account/greet").status == 403);
+    CHECK(raw_http::get(address, "/bank.Account/greet").status == 401);
     const auto response = inspect("", {"Authorization: Bearer throw"});
     CHECK(response.status == 500);
     CHECK(!contains(response.body, "secret detail"));

@@ -223,6 +223,31 @@ TEST_CASE_FIXTURE(gateway_fixture, "an HTTP call in flight completes before the 
   stop_thread.join();
 }
 
+TEST_CASE("a gateway on the network needs an explicit option to do without encryption or credentials") {
+  const auto problem_of = [](troupe::gateway::options config) {
+    config.listen = "0.0.0.0:8080";
+    const auto valid = config.validate();
+    return valid ? std::string() : valid.error().message;
+  };
+  CHECK(problem_of({.tokens = "file"}).find("gateway.allow_plaintext") != std::string::npos);
+  CHECK(problem_of({.certificate = "file"}).find("gateway.allow_anonymous") != std::string::npos);
+  CHECK(problem_of({.tokens = "file", .allow_plaintext = true}).empty());
+  CHECK(problem_of({.certificate = "file", .allow_anonymous = true}).empty());
+  CHECK(problem_of({.allow_anonymous = true, .allow_plaintext = true}).empty());
+  CHECK(problem_of({.cors_origins = {"https://shop.example/"}}).find("final slash") != std::string::npos);
+}
+
+TEST_CASE("the gateway asks the client of a busy connection to reconnect at its maximum age") {
+  auto options = gateway_node_options("aging");
+  options.gateway.max_connection_age = 200ms;
+  const node server(options);
+  raw_http::connection client(*server.gateway_address());
+  CHECK(lab::eventually([&] {
+    client.send("HEAD /live HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    return client.take_some().find("connection: close") != std::string::npos;
+  }));
+}
+
 TEST_CASE("a node fails to start if the gateway address is invalid or in use") {
   const auto start_error_for = [](const std::string& listen) {
     auto options = lab::options_of("counter");

@@ -109,7 +109,8 @@ inline void for_each_method(
 }
 
 inline code expected_code(const std::string& principal, std::string_view method) {
-  return is_allowed(principal, std::string(method)) ? code::ok : code::permission_denied;
+  if (is_allowed(principal, std::string(method))) return code::ok;
+  return principal == "anonymous" ? code::unauthenticated : code::permission_denied;
 }
 
 inline std::string token_of(const std::string& principal) { return principal + "-0123456789abcdef"; }

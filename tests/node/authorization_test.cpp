@@ -46,11 +46,12 @@ raw_http::response get_as(const node& gateway, const std::string& principal, con
 }
 
 void check_http(const node& gateway, const std::string& principal) {
+  const int denied = principal == "anonymous" ? 401 : 403;
   for_each_method([&](const interface_descriptor& interface, const method_descriptor& method) {
     const auto response =
         post_as(gateway, principal, "/" + std::string(interface.service) + "/" + std::string(method.name));
     INFO(principal, " calls ", method.name, " by HTTP at ", gateway.name(), ": ", response.body);
-    CHECK(response.status == (expected_code(principal, method.name) == code::ok ? 200 : 403));
+    CHECK(response.status == (expected_code(principal, method.name) == code::ok ? 200 : denied));
     if (response.status == 200 && method.name != "stream")
       CHECK(response.body.find(R"("principal": ")" + principal + R"(", "forwardedBy": ")" + gateway.name()) !=
             std::string::npos);
@@ -58,9 +59,9 @@ void check_http(const node& gateway, const std::string& principal) {
   for (const std::string method : {"node", "members", "connections", "calls", "explainCall", "trace",
                                    "status", "actors", "locate", "inspect", "listPending", "topics"}) {
     const auto response = get_as(gateway, principal, "/api/" + method + "?node=server");
-    CHECK_MESSAGE((response.status != 403) == is_allowed(principal, method), principal, " reads ", method);
+    CHECK_MESSAGE((response.status != denied) == is_allowed(principal, method), principal, " reads ", method);
   }
-  CHECK((post_as(gateway, principal, "/api/policy?node=server").status != 403) ==
+  CHECK((post_as(gateway, principal, "/api/policy?node=server").status != denied) ==
         is_allowed(principal, "policy"));
 }
 
@@ -88,7 +89,8 @@ void check_rpc(const node& gateway, const std::string& principal) {
     if (expected_code(principal, method.name) == code::ok)
       CHECK(outcome == principal);
     else
-      CHECK_MESSAGE(outcome.find("PERMISSION_DENIED") != std::string::npos, outcome);
+      CHECK_MESSAGE(outcome.find(to_string(expected_code(principal, method.name))) != std::string::npos,
+                    outcome);
   });
 }
 
@@ -149,6 +151,54 @@ TEST_CASE("authorization through a gateway matches the reference with and withou
     CHECK(nodes.has_logged("for guard.Vault.byOption, the allow_override rule"));
     CHECK(nodes.has_logged("the authorization rules of guard.Vault do not apply") == !certificates);
   }
+}
+
+TEST_CASE("only methods marked as anonymous can be called without valid credentials") {
+  cluster nodes(false);
+  nodes.host_services();
+  auto options = nodes.options_of("gateway", lab::address_of(nodes.server));
+  options.gateway.allow_anonymous = false;
+  node gateway(options);
+  gateway.mark_ready();
+  REQUIRE(lab::eventually(
+      [&] { return post_as(gateway, "anonymous", "/guard.Vault/forAnonymous").status == 200; }));
+  for (const std::string principal : {"anonymous", "client:unknown"}) {
+    const auto marked = post_as(gateway, principal, "/guard.Vault/forAnonymous");
+    CHECK(marked.body.find(R"("principal": "anonymous")") != std::string::npos);
+    const auto denial = post_as(gateway, principal, "/guard.Box/unrestricted");
+    CHECK(denial.status == 401);
+    for (const auto* path : {"/guard.Vault/byRole", "/guard.Vault/forAnonymou", "/guard.Vaul/x",
+                             "/troupe.Admin/node", "/openapi.json", "/api/node"})
+      CHECK_MESSAGE(post_as(gateway, principal, path).body == denial.body, path);
+  }
+  CHECK(post_as(gateway, "client:low", "/guard.Vault/forAnonymous").body.find("client:low") !=
+        std::string::npos);
+
+  capnp::EzRpcClient client(to_string(*gateway.rpc_address()));
+  auto lookup = client.getMain<gateway::idl::Gateway>().serviceRequest();
+  lookup.setName("guard.Vault");
+  auto service = lookup.send().getService();
+  for (const auto& method : guard::VaultService::descriptor().methods) {
+    const auto failure = kj::runCatchingExceptions([&] {
+      troupe::test::typeless_request(service, method.interface_id, method.ordinal)
+          .send()
+          .wait(client.getWaitScope());
+    });
+    CHECK_MESSAGE((failure == nullptr) == (method.name == "forAnonymous"), method.name);
+  }
+}
+
+TEST_CASE("a denied call is not logged as an error or a warning") {
+  cluster nodes;
+  auto options = nodes.server_options();
+  options.gateway.error_detail = gateway::error_detail::minimal;
+  node server(options);
+  server.host<vault>({}, nodes.gate);
+  server.mark_ready();
+  CHECK(post_as(server, "anonymous", "/guard.Vault/byRole").status == 401);
+  CHECK(post_as(server, "client:low", "/guard.Vault/byRole").status == 403);
+  (void)server.stop();
+  CHECK_FALSE(nodes.has_logged("may not call"));
 }
 
 TEST_CASE("a rate limit counts each user of a gateway separately") {

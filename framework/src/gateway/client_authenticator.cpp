@@ -68,7 +68,7 @@ result<std::string> client_authenticator::authenticate(const credentials& presen
                      presented.certificate_principal +
                      "; issue one with 'troupe certs issue NAME --kind client'"};
   }
-  if (config_.allow_anonymous || !config_.authenticates()) return std::string(principal_kind::anonymous);
+  if (!config_.requires_credentials()) return std::string(principal_kind::anonymous);
   if (config_.authenticates_users())
     return error{code::unauthenticated,
                  "this gateway requires a token or other credentials; "

@@ -48,7 +48,9 @@ call_error error_filter::apply(call_error failure) const {
     failure.hint.clear();
     return failure;
   }
-  (*log_)(escape_log_entry(failure.explain()));
+  // A denial is an ordinary outcome, and the node that decided it has logged it.
+  if (failure.code != code::permission_denied && failure.code != code::unauthenticated)
+    (*log_)(escape_log_entry(failure.explain()));
   call_error minimal;
   minimal.code = failure.code;
   minimal.message = generic_message(failure.code);

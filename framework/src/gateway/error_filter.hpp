@@ -18,7 +18,7 @@ class error_filter {
   using logger = std::function<void(const std::string&)>;
 
   /// `principal` is the client's identity, or empty if it is unknown. The filter writes each error whose
-  /// message it hides to `log`, which must outlive the filter.
+  /// message it hides to `log`, except for denied calls. `log` must outlive the filter.
   error_filter(const options& config, std::string_view principal, const logger& log);
   /// Returns a filter that changes nothing.
   static error_filter none() { return {}; }

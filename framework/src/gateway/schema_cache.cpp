@@ -78,6 +78,15 @@ task<service_result> schema_cache::find(std::string service, error_filter errors
   co_return unknown_service_error(service, exposed);
 }
 
+task<service_result> schema_cache::find_anonymous(std::string service, error_filter errors) {
+  auto lookup = find_any(std::move(service));
+  auto found = co_await std::move(lookup);
+  if (!found && found.error().code == code::unavailable) co_return errors.apply(found.error());
+  if (found && std::ranges::any_of((*found)->methods(), &reflection::method_view::allows_anonymous))
+    co_return found;
+  co_return service_ptr();
+}
+
 void schema_cache::log_hidden(const reflection::method_view* method) {
   if (method == nullptr) return;
   const auto name = method->info.service + "." + method->info.name;

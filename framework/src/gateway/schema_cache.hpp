@@ -42,6 +42,9 @@ class schema_cache {
   /// cached schema, so an error means that the schema has never been fetched, or that the service is hidden
   /// (`not_found`). Errors are ready to be sent to the client that `errors` belongs to.
   task<service_result> find(std::string service, error_filter errors);
+  /// Like `find`, for a client without valid credentials. Returns null unless the service exposes a method
+  /// that is marked as anonymous.
+  task<service_result> find_anonymous(std::string service, error_filter errors);
   /// Returns the schemas of all exposed, live services sorted by name, omitting those that cannot be fetched.
   task<std::vector<service_ptr>> find_all();
   /// Returns true if `service` has an exposed method.

@@ -5,6 +5,8 @@
 
 #include <sys/uio.h>
 
+#include <troupe/base/hash.hpp>
+
 #include "net/clock.hpp"
 #include "net/tcp_options.hpp"
 
@@ -31,6 +33,11 @@ constexpr duration max_linger_time = 30s;
 // often.
 constexpr duration paused_check_interval = 1s;
 
+/// Returns 90 to 100% of `age`, so that connections that were opened together do not all end together.
+duration jittered(duration age, connection_id id) {
+  return age - age / 1000 * static_cast<int>(mix(id) % 100);
+}
+
 std::string_view as_text(std::span<const std::byte> bytes) {
   return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
@@ -48,7 +55,8 @@ connection::connection(owner& parent, shared_state& shared, connection_id number
       transport_(net::os_interface::current().make_transport(fd(), net::side::accepting)),
       handler_(std::move(handler)),
       phase_(tls != nullptr ? phase::handshake : phase::detecting),
-      phase_deadline_(net::now() + shared.config.header_timeout) {
+      phase_deadline_(net::now() + shared.config.header_timeout),
+      drain_at_(net::now() + jittered(shared.config.max_connection_age, number)) {
   if (tls != nullptr)
     tls_.emplace(*tls).enable_alpn(shared.is_draining ? alpn_protocols_while_draining : alpn_protocols);
 }
@@ -79,6 +87,10 @@ void connection::run(time_point now) {
     phase_ = phase::broken;
   }
   if (now >= phase_deadline_ || (is_paused() && net::take_socket_error(fd()) != 0)) phase_ = phase::broken;
+  if (phase_ == phase::serving && now >= drain_at_) {
+    drain_at_ = never;
+    session_->drain();
+  }
   if (phase_ == phase::serving) serve(now);
   if (phase_ == phase::closing && backlog_.empty()) start_lingering(now);
   settle();
@@ -116,7 +128,8 @@ void connection::settle() {
   watch(net::readiness::readable,
         !has_input_ended_ && backlog_.size() < max_backlog_bytes && (!session_ || session_->wants_input()));
   watch(net::readiness::writable, !backlog_.empty());
-  const auto deadline = std::min({phase_deadline_, write_deadline_, session_ ? session_->deadline() : never,
+  const auto deadline = std::min({phase_deadline_, write_deadline_,
+                                  session_ ? std::min(session_->deadline(), drain_at_) : never,
                                   is_paused() ? net::now() + paused_check_interval : never});
   if (deadline < timer_) owner_.move_timer(id_, std::exchange(timer_, deadline), deadline);
 }

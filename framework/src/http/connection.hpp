@@ -121,6 +121,7 @@ class connection final : public net::watched_fd {
   bool is_scheduled_ = false;
   bool is_running_ = false;            // The current call ends with `settle`.
   time_point phase_deadline_;          // for the phases that have no session
+  time_point drain_at_;                // `never` once the connection has reached its maximum age
   time_point linger_limit_ = never;    // the latest `phase_deadline_` while lingering
   time_point write_deadline_ = never;  // set while there is a backlog
   /// When the owner calls `on_timer`. It is never postponed, so a request does not touch the owner's timers.

@@ -41,6 +41,14 @@ std::optional<bool> read_expose(wire::annotation_list annotations) {
   return value->isBool() && value->getBool() && !wire::is_repeated(annotations, wire::expose_annotation.id);
 }
 
+/// Returns whether `$Troupe.allow` lists "anonymous", or nullopt if there is no such annotation.
+std::optional<bool> read_allows_anonymous(wire::annotation_list annotations) {
+  const auto value = wire::find_annotation(annotations, wire::allow_annotation.id);
+  if (!value) return std::nullopt;
+  return value->isText() && !wire::is_repeated(annotations, wire::allow_annotation.id) &&
+         (" " + std::string(value->getText().cStr()) + " ").find(" anonymous ") != std::string::npos;
+}
+
 /// Hides the methods that an interface with `$Troupe.expose(false)` inherits, directly or indirectly.
 /// `is_hidden` is true if such an interface extends `interface`. `seen` holds the arguments of earlier calls.
 void hide_inherited_methods(capnp::InterfaceSchema interface, bool is_hidden,
@@ -127,6 +135,9 @@ void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<s
     method.info.policy = policy_;
     method.expose = read_expose(proto.getAnnotations());
     if (!method.expose) method.expose = read_expose(interface_node.getAnnotations());
+    method.allows_anonymous =
+        read_allows_anonymous(proto.getAnnotations())
+            .value_or(read_allows_anonymous(interface_node.getAnnotations()).value_or(false));
     method.params = declared.getParamType();
     method.results = declared.getResultType();
     method.error_type = wire::declared_error_type(method.results);

@@ -18,8 +18,9 @@ namespace troupe::runtime {
 class rate_limited_logger {
  public:
   /// `prefix`, such as a service name, starts each line.
-  rate_limited_logger(std::shared_ptr<spdlog::logger> log, std::string prefix)
-      : log_(std::move(log)), prefix_(std::move(prefix)) {}
+  rate_limited_logger(std::shared_ptr<spdlog::logger> log, std::string prefix,
+                      spdlog::level::level_enum level = spdlog::level::err)
+      : log_(std::move(log)), prefix_(std::move(prefix)), level_(level) {}
 
   void operator()(const std::string& message, time_point now = runtime::now()) {
     (*this)(message, *log_, now);
@@ -30,14 +31,15 @@ class rate_limited_logger {
     suppress_until_ = now + std::chrono::seconds(1);
     const auto suppressed = std::exchange(suppressed_count_, 0);
     if (suppressed == 0)
-      logger.error("{}: {}", prefix_, message);
+      logger.log(level_, "{}: {}", prefix_, message);
     else
-      logger.error("{}: {} ({} earlier errors suppressed)", prefix_, message, suppressed);
+      logger.log(level_, "{}: {} ({} earlier errors suppressed)", prefix_, message, suppressed);
   }
 
  private:
   std::shared_ptr<spdlog::logger> log_;
   std::string prefix_;
+  spdlog::level::level_enum level_;
   time_point suppress_until_{};
   std::uint64_t suppressed_count_ = 0;
 };

@@ -70,7 +70,7 @@ request_dispatcher::request_dispatcher(const runtime::node_context& shared, cons
       admission_(options.max_request_bytes, shared.seed_for(loop)),
       usage_(usage),
       request_bytes_(usage.request_bytes),
-      log_denial_(shared.log, "authorization"),
+      log_denial_(shared.log, "authorization", spdlog::level::info),
       priority_counter_(shared.seed_for(loop)),
       outbox_(std::make_shared<outbox>()),
       max_streams_(options.max_streams) {}

@@ -85,12 +85,13 @@ TEST_CASE("the client is the last address in X-Forwarded-For that a trusted prox
     CHECK_FALSE_MESSAGE(ip_range::parse(range), range);
 }
 
-TEST_CASE("a Host header is accepted only if it is a loopback host or an allowed host") {
+TEST_CASE("a Host header is accepted only if it is an address, a private name or an allowed host") {
   for (const char* host : {"localhost", "localhost:8080", "LOCALHOST", "shop.localhost:80", "127.0.0.1:8080",
-                           "127.1.2.3", "[::1]:8080", "[::1]", "api.shop.example:443"})
+                           "127.1.2.3", "[::1]:8080", "[::1]", "api.shop.example:443", "10.0.0.1", "[::2]",
+                           "gateway:80", "gateway.shop.svc", "gateway.shop.svc.cluster.local"})
     CHECK_MESSAGE(is_allowed_host(host, {"api.shop.example"}), host);
-  for (const char* host :
-       {"", "evil.example", "localhost.evil.example", "10.0.0.1", "[::2]", "[", "127.0.0.1.evil.example"})
+  for (const char* host : {"", "evil.example", "localhost.evil.example", "gateway.svc.evil.example", "evil.",
+                           "[", "127.0.0.1.evil.example"})
     CHECK_MESSAGE(!is_allowed_host(host, {"api.shop.example"}), host);
   CHECK(is_allowed_host("api.shop.example", {"API.Shop.example"}));
 }

@@ -49,7 +49,7 @@ inline bool has_valid_name(std::string_view principal, std::string_view prefix) 
              std::string_view::npos;
 }
 
-/// Returns the correct status for a request: ok, permission_denied or unimplemented.
+/// Returns the correct status for a request: ok, unauthenticated, permission_denied or unimplemented.
 inline code expected(const peer& sender, std::string_view on_behalf_of, std::uint64_t interface_id,
                      std::uint16_t ordinal) {
   if (!(interface_id == base_id && ordinal <= 1) && !(interface_id == vault_id && ordinal <= 2))
@@ -67,7 +67,8 @@ inline code expected(const peer& sender, std::string_view on_behalf_of, std::uin
                        : interface_id == base_id ? principal == "client:clerk"
                        : ordinal == 1 ? principal == "client:clerk" || principal.starts_with("node:")
                                       : principal.starts_with("operator:");
-  return allowed ? code::ok : code::permission_denied;
+  if (allowed) return code::ok;
+  return principal == "anonymous" ? code::unauthenticated : code::permission_denied;
 }
 
 /// Returns the status that `under_test` gives the request.

@@ -47,6 +47,7 @@ nav:
       - guides/grpc.md
       - guides/migrating-from-grpc.md
       - guides/public-api.md
+      - guides/ingress.md
       - guides/load-testing.md
       - guides/configuration.md
       - guides/service-discovery.md

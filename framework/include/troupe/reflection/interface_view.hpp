@@ -39,6 +39,8 @@ struct method_view {
   std::vector<capnp::StructSchema::Field> affinity;
   /// The value of `$Troupe.expose` that applies to the method in this service, or empty if none does.
   std::optional<bool> expose;
+  /// True if the `$Troupe.allow` annotation of the method, or else of its interface, lists "anonymous".
+  bool allows_anonymous = false;
 
   /// Returns the signature in IDL syntax: "get (user :Text) -> (items :List(Item))".
   std::string signature() const;

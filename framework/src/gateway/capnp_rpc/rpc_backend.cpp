@@ -4,6 +4,8 @@
 
 #include <capnp/dynamic.h>
 
+#include <troupe/base/principal.hpp>
+
 #include "gateway/error_filter.hpp"
 
 namespace troupe::gateway {
@@ -20,9 +22,12 @@ task<result<std::string>> rpc_backend::authenticate(credentials presented) {
 
 task<service_result> rpc_backend::find_service(credentials presented, std::string name) {
   const auto principal = principal_of(presented);
-  if (!principal) co_return principal.error();
-  auto lookup = schemas_.find(std::move(name), error_filter(config_, *principal, log_error_));
-  co_return co_await std::move(lookup);
+  const error_filter errors(config_, principal ? *principal : "", log_error_);
+  auto lookup =
+      principal ? schemas_.find(std::move(name), errors) : schemas_.find_anonymous(std::move(name), errors);
+  auto service = co_await std::move(lookup);
+  if (service && *service == nullptr) co_return principal.error();
+  co_return service;
 }
 
 task<result<std::vector<service_ptr>>> rpc_backend::list_services(credentials presented) {
@@ -49,12 +54,15 @@ result<const reflection::method_view*> rpc_backend::find_method(const exposed_se
 }
 
 task<result<raw_response>> rpc_backend::send(credentials presented, rpc_request request) {
-  const auto principal = principal_of(presented);
-  if (!principal) co_return principal.error();
-  const error_filter errors(config_, *principal, log_error_);
-  auto lookup = schemas_.find(request.service, errors);
+  auto lookup = find_service(presented, request.service);
   const auto service = co_await std::move(lookup);
   if (!service) co_return service.error();
+  auto principal = principal_of(presented);
+  if (const auto* const marked = (*service)->find(request.interface_id, request.ordinal);
+      !principal && marked != nullptr && marked->allows_anonymous)
+    principal = std::string(principal_kind::anonymous);
+  if (!principal) co_return principal.error();
+  const error_filter errors(config_, *principal, log_error_);
   const auto found = find_method(**service, request);
   if (!found) co_return found.error();
   const auto* const method = *found;

@@ -25,7 +25,8 @@ http::limits http_limits_of(const options& config) {
           .max_concurrent_streams = config.max_concurrent_streams,
           .header_timeout = config.header_timeout,
           .idle_timeout = config.idle_timeout,
-          .write_timeout = config.write_timeout};
+          .write_timeout = config.write_timeout,
+          .max_connection_age = config.max_connection_age};
 }
 
 /// The line omits the query, which may hold the call's parameters.

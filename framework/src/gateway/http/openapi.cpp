@@ -37,6 +37,8 @@ class openapi_writer {
     if (method.info.traits.idempotency == rpc::idempotency::read_only && !method.param_item_type)
       operations["get"] = {
           {"operationId", id + "_get"}, {"tags", tags}, {"parameters", query}, {"responses", responses}};
+    if (method.allows_anonymous)
+      for (auto& operation : operations) operation["security"] = json::array();
   }
 
   json finish(const openapi_options& options) && {

@@ -146,12 +146,15 @@ bool is_metadata_header(std::string_view name, const options& config) {
 bool is_allowed_host(std::string_view host, const std::vector<std::string>& allowed_hosts) {
   const auto name_end = host.starts_with('[') ? host.find(']') + 1 : host.find(':');
   const auto name = http::to_lower(host.substr(0, name_end));
-  if (name == "localhost" || name == "127.0.0.1" || name.ends_with(".localhost")) return true;
+  // An attacker can rebind only a name that is in the public DNS.
+  constexpr std::array private_suffixes = {".localhost", ".internal", ".svc", ".svc.cluster.local"};
+  if (name.find_first_of(".[") == std::string::npos ||
+      std::ranges::any_of(private_suffixes, [&](const char* suffix) { return name.ends_with(suffix); }))
+    return !name.empty();
   if (std::ranges::any_of(allowed_hosts,
                           [&](const auto& allowed) { return http::to_lower(allowed) == name; }))
     return true;
-  const auto numeric = parse_endpoint(name + ":1");
-  return numeric && numeric->is_loopback();
+  return static_cast<bool>(parse_endpoint(name + ":1"));
 }
 
 std::string_view pop_last_element(std::string_view& list) {

@@ -53,8 +53,8 @@ result<call_options> parse_call_options(const http::header_list& headers, const 
 /// Returns true if the lowercase header `name` sets metadata that `gateway.allowed_metadata` lists.
 bool is_metadata_header(std::string_view name, const options& config);
 
-/// Returns true if a Host header, such as "localhost:8080", names localhost, a loopback address or one of
-/// `allowed_hosts`. In a DNS rebinding attack, the header holds the attacker's domain instead.
+/// Returns true if a Host header, such as "localhost:8080", holds an IP address, a name that cannot be in the
+/// public DNS, or one of `allowed_hosts`. In a DNS rebinding attack, it holds the attacker's domain instead.
 bool is_allowed_host(std::string_view host, const std::vector<std::string>& allowed_hosts);
 
 /// Returns the address of the client that sent a request through `peer`. Each proxy appends the address of

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/base/principal.hpp>
 #include <troupe/when_any.hpp>
 
 #include "base/did_you_mean.hpp"
@@ -27,6 +28,12 @@ constexpr const char* cors_request_headers =
 /// gRPC and Connect report an unknown service or method as `unimplemented`. They keep `not_found` for
 /// handlers.
 code unknown_method_code(bool is_protobuf) { return is_protobuf ? code::unimplemented : code::not_found; }
+
+/// Returns the name of a method in its schema. Its name in gRPC starts with a capital letter instead.
+std::string schema_name_of(std::string_view method, bool is_grpc_name) {
+  return is_grpc_name ? http::to_lower(method.substr(0, 1)) + std::string(method.substr(1))
+                      : std::string(method);
+}
 
 task<> send_redirect(client_request& request, std::string location) {
   http::header_list headers;
@@ -70,6 +77,8 @@ void call_routes::check_host(const client_request& request) const {
   // HTTP/1.0 may omit the header, which browsers never do.
   const auto& host = request.head().authority;
   if (!config_.certificate.empty() || host.empty() || is_allowed_host(host, config_.allowed_hosts)) return;
+  // A page that reaches the gateway under its own name has none of the gateway's credentials.
+  if (config_.allow_plaintext && config_.requires_credentials() && config_.allowed_hosts.empty()) return;
   throw request_failure(421,
                         {code::permission_denied, "this gateway does not serve the host '" + host +
                                                       "'; to allow it, add it to gateway.allowed_hosts"});
@@ -120,6 +129,8 @@ task<> call_routes::serve_protected(client_request& request, call_protocol& prot
   if (const auto target = parse_method_path(path); target && !is_server_reflection(path))
     schema_path.replace(path.size() - target->method.size(), 1, http::to_lower(target->method.substr(0, 1)));
   const auto caller = co_await authenticator_.authenticate(request.head(), schema_path, presented);
+  if (!caller && caller.error().code == code::unauthenticated)
+    co_return co_await serve_unauthenticated(request, protocol, path, caller.error());
   if (!caller) co_return protocol.fail(caller.error());
   if (config_.access_log) request.outcome().principal = caller->principal;
   auto serving = serve_authenticated(request, protocol, path, *caller);
@@ -128,6 +139,23 @@ task<> call_routes::serve_protected(client_request& request, call_protocol& prot
   const auto ended = co_await std::move(first_to_end);
   if (ended.index() == 1)
     throw request_failure(error{code::unauthenticated, "the request's token was revoked"});
+}
+
+task<> call_routes::serve_unauthenticated(client_request& request, call_protocol& protocol,
+                                          std::string_view path, const error& denial) {
+  const auto target = parse_method_path(path);
+  if (!target) co_return protocol.fail(denial);
+  const http_caller caller{std::string(principal_kind::anonymous)};
+  auto lookup = schemas_.find_anonymous(std::string(target->service),
+                                        error_filter(config_, caller.principal, log_error_));
+  auto service = value_or_fail(co_await std::move(lookup));
+  const auto* const method =
+      service ? service->find(schema_name_of(target->method, protocol.protobuf_encoding().has_value()))
+              : nullptr;
+  if (method == nullptr || !method->allows_anonymous) co_return protocol.fail(denial);
+  if (config_.access_log) request.outcome().principal = caller.principal;
+  auto serving = serve_call(request, protocol, path, caller, std::move(service));
+  co_await std::move(serving);
 }
 
 task<> call_routes::serve_authenticated(client_request& request, call_protocol& protocol,
@@ -139,7 +167,7 @@ task<> call_routes::serve_authenticated(client_request& request, call_protocol& 
   }
   if (path == "/openapi.json") return serve_openapi(request);
   if (is_server_reflection(path)) return serve_reflection(request, protocol);
-  return serve_call(request, protocol, path, caller);
+  return serve_call(request, protocol, path, caller, nullptr);
 }
 
 task<> call_routes::serve_openapi(client_request& request) {
@@ -149,7 +177,7 @@ task<> call_routes::serve_openapi(client_request& request) {
       .accepts_bearer_token = !config_.tokens.empty() || config_.authenticates_users(),
       .cookie = config_.jwt.cookie,
       .requires_client_certificate = !config_.client_ca.empty(),
-      .allows_anonymous = config_.allow_anonymous || !config_.authenticates()};
+      .allows_anonymous = !config_.requires_credentials()};
   auto generate = [services = std::move(services), described] {
     return generate_openapi(services, described);
   };
@@ -168,7 +196,7 @@ task<> call_routes::serve_reflection(client_request& request, call_protocol& pro
 }
 
 task<> call_routes::serve_call(client_request& request, call_protocol& protocol, std::string_view path,
-                               const http_caller& caller) {
+                               const http_caller& caller, service_ptr service) {
   const bool is_protobuf = protocol.protobuf_encoding().has_value();
   if (!request.is_read() && request.head().method != "POST")
     throw request_failure(
@@ -193,7 +221,7 @@ task<> call_routes::serve_call(client_request& request, call_protocol& protocol,
 
   const error_filter errors(config_, caller.principal, log_error_);
   const std::string service_name(target->service);
-  auto service = schemas_.find_fresh(service_name);
+  if (!service) service = schemas_.find_fresh(service_name);
   if (!service) {
     auto lookup = schemas_.find(service_name, errors);
     auto found = co_await std::move(lookup);
@@ -215,8 +243,7 @@ task<> call_routes::serve_call(client_request& request, call_protocol& protocol,
 
 const reflection::method_view& call_routes::find_method(const exposed_service& service, std::string_view name,
                                                         bool is_grpc_name) {
-  auto schema_name = std::string(name);
-  if (is_grpc_name) schema_name.replace(0, 1, http::to_lower(name.substr(0, 1)));
+  const auto schema_name = schema_name_of(name, is_grpc_name);
   const auto* const method = service.find(schema_name);
   if (method != nullptr && (!is_grpc_name || schema_name != name)) return *method;
   if (method == nullptr) schemas_.log_hidden(service.full_schema().find(schema_name));

@@ -41,12 +41,17 @@ class call_routes final : public http_routes {
   task<> send_preflight(client_request& request) const;
 
   task<> serve_protected(client_request& request, call_protocol& protocol, std::string_view path);
+  /// Serves the call if its method is marked as anonymous. Any other request gets `denial`, so that a client
+  /// without valid credentials cannot tell which methods exist.
+  task<> serve_unauthenticated(client_request& request, call_protocol& protocol, std::string_view path,
+                               const error& denial);
   task<> serve_authenticated(client_request& request, call_protocol& protocol, std::string_view path,
                              const http_caller& caller);
   task<> serve_openapi(client_request& request);
   task<> serve_reflection(client_request& request, call_protocol& protocol);
+  /// `service` is the schema if it has been looked up already, or else null.
   task<> serve_call(client_request& request, call_protocol& protocol, std::string_view path,
-                    const http_caller& caller);
+                    const http_caller& caller, service_ptr service);
   /// Throws if the method is hidden or does not exist.
   const reflection::method_view& find_method(const exposed_service& service, std::string_view name,
                                              bool is_grpc_name);

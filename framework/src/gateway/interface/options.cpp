@@ -1,7 +1,6 @@
 #include <algorithm>
 #include <array>
 #include <string_view>
-#include <tuple>
 
 #include <troupe/base/endpoint.hpp>
 #include <troupe/gateway/interface/options.hpp>
@@ -20,8 +19,8 @@ constexpr std::array all_options = {
     option_of<&options::listen>(
         "listen", any_value(),
         "The ADDRESS:PORT on which the gateway serves HTTP and gRPC. Port 0 picks a free "
-        "port. If empty, HTTP is disabled. A non-loopback address requires "
-        "gateway.certificate, and gateway.tokens, gateway.client_ca, gateway.jwt.jwks or an authenticator."),
+        "port. If empty, HTTP is disabled. A non-loopback address requires gateway.certificate or "
+        "gateway.allow_plaintext, and a way to authenticate clients or gateway.allow_anonymous."),
     option_of<&options::rpc_listen>("rpc_listen", any_value(),
                                     "The loopback ADDRESS:PORT on which the gateway serves Cap'n Proto RPC "
                                     "(idl/troupe/gateway.capnp). If empty, Cap'n Proto RPC is disabled."),
@@ -47,15 +46,21 @@ constexpr std::array all_options = {
         "where * matches any characters. A request with any other Troupe-Meta-KEY header is rejected."),
     option_of<&options::allow_anonymous>(
         "allow_anonymous", any_value(),
-        "Accept requests without credentials, as the principal 'anonymous', even if authentication is "
-        "configured. Valid only for a gateway on loopback."),
+        "Let clients without credentials call every exposed method that no authorization rule restricts. "
+        "Methods "
+        "whose $Troupe.allow annotation lists anonymous need no credentials even without this option."),
+    option_of<&options::allow_plaintext>("allow_plaintext", any_value(),
+                                         "Permit plain HTTP on an address other than loopback. Set it if an "
+                                         "ingress or a service mesh ends TLS."),
     option_of<&options::client_ca>(
         "client_ca", any_value(),
         "The PEM file with the root certificates for mTLS. If it is set, every HTTPS client must present a "
         "certificate that chains to one of them. Reloaded when it changes."),
     option_of<&options::allowed_hosts>("allowed_hosts", any_value(),
-                                       "Host names to accept in plain HTTP requests in addition to "
-                                       "localhost, such as the names that a reverse proxy forwards."),
+                                       "Public host names to accept in plain HTTP requests. IP addresses and "
+                                       "private names, such as localhost, "
+                                       "are always accepted. If the list is empty, a gateway that sets "
+                                       "gateway.allow_plaintext and requires credentials accepts all names."),
     option_of<&options::trusted_proxies>(
         "trusted_proxies", any_value(),
         "The addresses or CIDR ranges, such as 10.0.0.0/8, of the proxies whose X-Forwarded-For header gives "
@@ -115,6 +120,11 @@ constexpr std::array all_options = {
         "idle_timeout", between(10ms, 24h),
         "A connection is closed after it has had no request in flight for this long. Keep it above the idle "
         "timeout of any load balancer in front of the gateway."),
+    option_of<&options::max_connection_age>(
+        "max_connection_age", between(100ms, 24h),
+        "After 90 to 100% of this time, the gateway asks the client of an HTTP connection to reconnect, so "
+        "that new "
+        "gateways behind a TCP load balancer get traffic. Requests in flight complete."),
     option_of<&options::max_header_bytes>("max_header_bytes", between(1 << 10, 60 << 10).with_unit("bytes"),
                                           "The maximum size of the request line and headers. Each line "
                                           "counts as its length plus 32 bytes of overhead."),
@@ -154,6 +164,15 @@ bool is_path_prefix(std::string_view prefix) {
          prefix.find("//") == std::string_view::npos && prefix.find("/.") == std::string_view::npos;
 }
 
+/// Returns true if a browser could send `text` in the Origin header.
+bool is_origin(std::string_view text) {
+  const auto separator = text.find("://");
+  if (separator == std::string_view::npos || separator == 0) return false;
+  const auto host = text.substr(separator + 3);
+  return !host.empty() && host.find_first_of("/?#* ") == std::string_view::npos &&
+         std::ranges::none_of(text, [](char letter) { return letter >= 'A' && letter <= 'Z'; });
+}
+
 result<void> validate_proxy_options(const options& config) {
   for (const auto& range : config.trusted_proxies)
     if (!ip_range::parse(range))
@@ -164,9 +183,30 @@ result<void> validate_proxy_options(const options& config) {
                         "a path that starts with a slash and does not end with one, such as /rpc");
   if (config.path_prefix == "/api")
     return option_error("gateway.path_prefix", "'/api'", "another path, because the admin API uses this one");
-  if (std::ranges::find(config.cors_origins, "*") != config.cors_origins.end())
-    return option_error("gateway.cors_origins", "'*'",
-                        "a list of exact origins, such as https://shop.example");
+  for (const auto& origin : config.cors_origins)
+    if (!is_origin(origin))
+      return option_error(
+          "gateway.cors_origins", "'" + origin + "'",
+          "a list of exact origins in lowercase and without a final slash, such as https://shop.example");
+  return {};
+}
+
+/// A gateway that other machines can reach needs encryption and authentication, or an explicit exception.
+result<void> validate_listen(const options& config) {
+  const auto address = parse_endpoint(config.listen);
+  const auto invalid = [&](const std::string& expected) {
+    return option_error("gateway.listen", "'" + config.listen + "'", expected);
+  };
+  if (!address) return invalid("an address with a port, such as 127.0.0.1:8080");
+  if (address->is_loopback()) return {};
+  if (config.certificate.empty() && !config.allow_plaintext)
+    return invalid(
+        "a loopback address; any other address requires gateway.certificate for HTTPS, or "
+        "gateway.allow_plaintext if an ingress or a service mesh ends TLS");
+  if (!config.authenticates() && !config.allow_anonymous)
+    return invalid(
+        "a loopback address; any other address requires gateway.tokens, gateway.client_ca or "
+        "gateway.jwt.jwks to authenticate clients, or gateway.allow_anonymous to serve everyone");
   return {};
 }
 
@@ -186,23 +226,12 @@ result<void> options::validate() const {
     return option_error("gateway.certificate", "empty", "a PEM file, because gateway.client_ca is set");
   if (!listen.empty() && certificate.empty() && !certificate_key.empty())
     return option_error("gateway.certificate", "empty", "a PEM file, because gateway.certificate_key is set");
-  if (const auto address = parse_endpoint(listen); allow_anonymous && address && !address->is_loopback())
-    return option_error("gateway.allow_anonymous", "true",
-                        "false, because gateway.listen is not a loopback address");
-  const bool is_secured = !certificate.empty() && authenticates();
-  for (const auto& [name, value, allows_remote] : {std::tuple("gateway.listen", &listen, is_secured),
-                                                   std::tuple("gateway.rpc_listen", &rpc_listen, false)}) {
-    if (value->empty()) continue;
-    if (const auto parsed = parse_endpoint(*value); !parsed || !(parsed->is_loopback() || allows_remote))
-      return option_error(
-          name, "'" + *value + "'",
-          std::string("a loopback address with a port, such as 127.0.0.1:8080") +
-              (value == &listen ? "; any other address requires gateway.certificate for encryption, and "
-                                  "gateway.tokens or gateway.client_ca for authentication of clients, or "
-                                  "gateway.jwt.jwks for end users"
-                                : ", because Cap'n Proto RPC is not encrypted"));
-  }
-  return {};
+  if (const auto address = parse_endpoint(rpc_listen);
+      !rpc_listen.empty() && !(address && address->is_loopback()))
+    return option_error(
+        "gateway.rpc_listen", "'" + rpc_listen + "'",
+        "a loopback address with a port, such as 127.0.0.1:8080, because Cap'n Proto RPC is not encrypted");
+  return listen.empty() ? result<void>() : validate_listen(*this);
 }
 
 }  // namespace troupe::gateway

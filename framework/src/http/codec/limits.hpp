@@ -20,6 +20,8 @@ struct limits {
   duration idle_timeout = std::chrono::seconds(75);
   /// A response is aborted if it has pending output, and the client accepts none of it for this long.
   duration write_timeout = std::chrono::seconds(30);
+  /// A connection is drained when it reaches 90 to 100% of this age.
+  duration max_connection_age = std::chrono::minutes(30);
 };
 
 }  // namespace troupe::http

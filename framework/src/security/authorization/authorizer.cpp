@@ -15,7 +15,8 @@ result<void> check_rules(const authorizer::method& target, std::string_view prin
     caller += ", with no end user,";
   else if (user != nullptr && caller != user->principal_name())
     caller += ", acting for " + user->principal_name() + ",";
-  return error{code::permission_denied,
+  const bool lacks_credentials = principal == principal_kind::anonymous && user == nullptr;
+  return error{lacks_credentials ? code::unauthenticated : code::permission_denied,
                caller + " may not call " + target.full_name + ": " + target.policy.explain(principal, user)};
 }
 

@@ -77,7 +77,8 @@ class authorizer {
   /// Checks that `sender` may call `target`, a method returned by `find`. If `on_behalf_of` is not empty, the
   /// sender is a gateway that claims to have authenticated that principal, and the rules are applied to that
   /// principal instead. `user` is the valid end user that the sender claims, or null. Returns
-  /// permission_denied, naming the principal, method and rule, if the call is denied.
+  /// permission_denied, naming the principal, method and rule, if the call is denied. For an anonymous
+  /// caller, the code is unauthenticated.
   result<void> authorize(const method& target, const peer& sender, std::string_view on_behalf_of,
                          const end_user* user = nullptr) const;
 

@@ -57,10 +57,13 @@ struct options {
   /// The metadata keys that clients may set with Troupe-Meta-KEY headers or as gRPC metadata, in lowercase.
   /// `*` matches any characters. A request with any other Troupe-Meta-KEY header is rejected.
   std::vector<std::string> allowed_metadata;
-  /// Accepts requests without credentials even if authentication is configured. Valid only if `listen` is on
-  /// loopback.
+  /// Lets clients without credentials call every exposed method that no authorization rule restricts. A
+  /// method marked `$Troupe.allow("anonymous")` needs no credentials even without this option.
   bool allow_anonymous = false;
-  /// Lower-case names to accept in the Host header of plain HTTP requests, in addition to localhost.
+  /// Permits plain HTTP on an address other than loopback, for a gateway behind a proxy that ends TLS.
+  bool allow_plaintext = false;
+  /// Lower-case names to accept in the Host header of plain HTTP requests, in addition to IP addresses and
+  /// private names such as localhost.
   std::vector<std::string> allowed_hosts;
   /// The addresses or CIDR ranges, such as "10.0.0.0/8", of the proxies whose X-Forwarded-For header gives
   /// the client's address.
@@ -95,6 +98,8 @@ struct options {
   /// A connection is closed after it has had no request in flight for this long. Keep it above the idle
   /// timeout of any load balancer in front of the gateway.
   duration idle_timeout = std::chrono::seconds(75);
+  /// After about this time, the gateway asks a client to reconnect. Requests in flight complete.
+  duration max_connection_age = std::chrono::minutes(30);
   /// The maximum size of the request line and headers. Each line counts as its length plus 32 bytes.
   std::size_t max_header_bytes = 32u << 10;
   /// A connection is closed if the headers of a request do not arrive within this time.
@@ -115,6 +120,8 @@ struct options {
   bool authenticates_users() const { return jwt.is_enabled() || authenticator != nullptr; }
   /// Returns true if any way to authenticate clients is configured.
   bool authenticates() const { return !tokens.empty() || !client_ca.empty() || authenticates_users(); }
+  /// Returns true if only the methods that are marked as anonymous may be called without credentials.
+  bool requires_credentials() const { return authenticates() && !allow_anonymous; }
   /// Returns the name, bounds and description of each option in the section `gateway`.
   static option_list<options> list();
   /// Returns `invalid_argument` if an option is out of bounds or conflicts with another option.
