@@ -100,6 +100,7 @@ if(TROUPE_INSTALL)
   target_link_libraries(troupe_shared_caf INTERFACE CAF::core)
 endif()
 # The core component consists of all remaining modules.
-troupe_add_core_component(LINKS CAF::core OpenSSL::SSL tomlplusplus::tomlplusplus xxHash::xxhash Threads::Threads)
+troupe_add_core_component(LINKS CAF::core OpenSSL::SSL tomlplusplus::tomlplusplus xxHash::xxhash Threads::Threads
+  libbacktrace::libbacktrace)
 
 troupe_install(DIRECTORY include/troupe DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")

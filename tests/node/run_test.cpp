@@ -80,7 +80,43 @@ class slow_starter final : public lab::AideService {
   duration delay_;
 };
 
+[[gnu::noinline]] int recurse_forever(int depth) {
+  const volatile int next = depth + 1;
+  return next < 0 ? 0 : recurse_forever(next) + next;
+}
+
+/// Aborts at the point that the request's text names.
+class crasher final : public lab::BenchService {
+ public:
+  task<> echo(context& ctx, EchoParams::Reader params, EchoResults::Builder) override {
+    const std::string point = params.getText();
+    std::fprintf(stderr, "expect call %s\n", ctx.call_id().c_str());
+    if (point != "start") co_await sleep(1ms);
+    if (point == "job") co_await on_thread(&std::abort);
+    if (point == "overflow") (void)std::to_string(recurse_forever(0));
+    std::abort();
+  }
+};
+
 }  // namespace
+
+TEST_CASE("a crash report names the signal, the method and the call, and has a stack trace") {
+  for (const std::string point : {"start", "resumed", "job", "overflow"}) {
+    const auto child = run_in_child(lab::options_of("one"), [&](node& server) {
+      server.host<crasher>({});
+      server.mark_ready();
+      (void)server.client<lab::Bench>().echo(point).timeout(1min).wait();
+    });
+    const auto& report = child.stderr_text;
+    INFO(point, ": ", report);
+    const auto call = report.substr(report.find("expect call") + 7, 23);
+    CHECK(child.status != 0);
+    CHECK(report.find(point == "overflow" ? "crashed with SIGSEGV" : "crashed with SIGABRT") !=
+          std::string::npos);
+    CHECK(report.find("while handling lab.Bench.echo, " + call) != std::string::npos);
+    CHECK(report.find(point == "overflow" ? "recurse_forever" : "abort") != std::string::npos);
+  }
+}
 
 TEST_CASE("a program notifies systemd only after on_start has returned, and SIGTERM cancels that hook") {
   const fake_systemd systemd;

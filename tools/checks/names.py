@@ -20,7 +20,8 @@ import source_tree
 EXCEPTIONS = "tools/checks/names_exceptions.txt"
 SKIPPED_FILES = {EXCEPTIONS, "LICENSE"}
 EXTERNAL_SCOPES = {"std", "caf", "kj", "capnp", "doctest", "Catch", "CLI", "toml", "spdlog", "fmt", "nlohmann", "tsl"}
-EXTERNAL_SCOPES |= {"CAF", "CapnProto", "OpenSSL", "xxHash", "CLI11", "tomlplusplus", "nlohmann_json"}  # CMake targets
+EXTERNAL_SCOPES |= {"CAF", "CapnProto", "OpenSSL", "xxHash", "CLI11", "tomlplusplus"}  # CMake targets
+EXTERNAL_SCOPES |= {"nlohmann_json", "libbacktrace"}
 
 EXTENSIONS = "hpp|cpp|def|capnp|md|sh|bash|toml|cmake|txt|py|in"
 PATH = re.compile(rf"(?<![\w/.<>${{@*-])(?:\./)?((?:[\w.*-]+/)*[\w*-]+\.(?:{EXTENSIONS})|"

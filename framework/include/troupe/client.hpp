@@ -263,7 +263,7 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
           : awaited(std::move(unsent_call)), channel(std::move(target_channel)) {}
       awaiter(awaiter&&) = delete;
       bool await_ready() const noexcept { return false; }
-      void await_suspend(std::coroutine_handle<> handler) {
+      void await_suspend(internal::awaiting_coroutine handler) {
         awaited->completion_queue = runtime::run_queue::current();
         awaited->on_done = [handler](const router::call_ptr&) { handler.resume(); };
         suspended = true;

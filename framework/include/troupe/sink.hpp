@@ -34,14 +34,15 @@ class capacity_awaiter {
   }
 
   bool await_ready() const { return stream_->has_capacity() || stream_->is_finished(); }
-  void await_suspend(std::coroutine_handle<> handler) {
+  void await_suspend(awaiting_coroutine handler) {
     if (stream_->has_waiter()) throw_concurrent_use();
     is_waiting_ = true;
+    handler_ = handler;
     // Keep the captures small enough for the inline storage of `std::function`. That avoids a heap allocation
     // that each waiting stream would hold.
-    stream_->when_ready([this, handler] {
+    stream_->when_ready([this] {
       is_waiting_ = false;
-      handler.resume();
+      handler_.resume();
     });
     if (!stream_->has_started()) stream_->open();
   }
@@ -54,6 +55,7 @@ class capacity_awaiter {
 
  private:
   bool is_waiting_ = false;
+  awaiting_coroutine handler_;
 };
 
 /// A CRTP base that provides the `send` overloads. `Derived::send_with(fill)` must send the item that `fill`

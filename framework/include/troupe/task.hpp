@@ -40,6 +40,19 @@ class [[nodiscard]] task;
 
 namespace internal {
 
+/// Records for crash reports whose handler this thread is running. `running` may be null.
+class handler_scope {
+ public:
+  explicit handler_scope(const context* running) : previous_(std::exchange(current, running)) {}
+  handler_scope(const handler_scope&) = delete;
+  ~handler_scope() { current = previous_; }
+
+  static constinit thread_local const context* current;
+
+ private:
+  const context* previous_;
+};
+
 class task_promise_base : public wire::pool_allocated {
  public:
   std::suspend_always initial_suspend() noexcept { return {}; }
@@ -92,6 +105,13 @@ struct awaiting_coroutine {
   awaiting_coroutine(std::coroutine_handle<Promise> frame) : handle(frame) {
     if constexpr (std::derived_from<Promise, task_promise_base>)
       cancellation = frame.promise().cancellation();
+  }
+
+  awaiting_coroutine() = default;
+
+  void resume() const {
+    const handler_scope scope(cancellation);
+    handle.resume();
   }
 
   std::coroutine_handle<> handle;
@@ -188,7 +208,7 @@ class [[nodiscard]] task {
     claim();
     frame_.promise().set_on_done(on_done, argument);
     frame_.promise().set_cancellation(cancellation);
-    frame_.resume();
+    internal::awaiting_coroutine(frame_).resume();
   }
   /// Returns true if the task has finished or is empty.
   bool done() const { return !frame_ || frame_.done(); }

@@ -60,7 +60,7 @@ auto when_quorum(std::size_t required, std::vector<call<Results, Response>> call
           calls_(std::move(calls)) {}
 
     bool await_ready() const noexcept { return this->await_state_->value.is_decided; }
-    bool await_suspend(std::coroutine_handle<> handler) {
+    bool await_suspend(::troupe::internal::awaiting_coroutine handler) {
       const auto state = this->await_state_;
       auto& progress = state->value;
       progress.pending.reserve(calls_.size());

@@ -35,6 +35,7 @@ context::context(background_state& background, const std::shared_ptr<router::cha
     : background_(&background), channel_(channel), host_(host), cancellation_scope_(&background.scope) {}
 
 context::~context() {
+  if (internal::handler_scope::current == this) internal::handler_scope::current = nullptr;
   if (cancellation_scope_ != nullptr) cancellation_scope_->clear();
   if (stream_) stream_->close();  // must happen before `request_` is handed back to the server actor
 }

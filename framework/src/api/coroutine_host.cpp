@@ -65,13 +65,17 @@ bool coroutine_host::is_read_only(const server::incoming_request& request) const
   return method != nullptr && method->traits.idempotency == rpc::idempotency::read_only;
 }
 
-std::string_view coroutine_host::method_name(context& ctx) const {
-  const auto* const method = find_method(internal::context_access::request(ctx));
-  return method != nullptr ? std::string_view(method->name) : "unknown method";
+call_label coroutine_host::label_of(const server::incoming_request& request) const {
+  const auto* const method = find_method(request);
+  return {service_->interface().service,
+          method != nullptr ? std::string_view(method->name) : "unknown method", request.caller(),
+          request.call()};
 }
 
 void coroutine_host::log_failure(context& ctx, const std::string& message) {
-  error_log_(std::string(method_name(ctx)) + ", called by " + ctx.caller() + ": " + message, ctx.log());
+  error_log_(std::string(label_of(internal::context_access::request(ctx)).method) + ", called by " +
+                 ctx.caller() + ": " + message,
+             ctx.log());
 }
 
 void coroutine_host::caught() { log_exception("a continuation"); }
@@ -91,6 +95,7 @@ time_point coroutine_host::start(server::request_ptr request) {
   record.self = std::prev(in_flight_.end());
   auto& incoming = internal::context_access::request(record.ctx);
   try {
+    const internal::handler_scope scope(&record.ctx);
     const auto& method = incoming.method();
     record.body = interceptors_.empty() ? service_->dispatch(record.ctx, method.interface_id, method.ordinal,
                                                              incoming.params(), incoming.results())

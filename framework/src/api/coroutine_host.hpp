@@ -66,7 +66,7 @@ class coroutine_host final : public server::request_handler,
   const method_descriptor* find_method(const server::incoming_request& request) const;
   /// Logs the current exception, which `source` threw, or rethrows it in order to restart the service.
   void log_exception(const std::string& source);
-  std::string_view method_name(context& ctx) const;
+  call_label label_of(const server::incoming_request& request) const override;
   static void on_handler_done(void* record);
   void fail_with_exception(context& ctx, const std::exception_ptr& exception) override;
   void log_failure(context& ctx, const std::string& message) override;

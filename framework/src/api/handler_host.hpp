@@ -5,6 +5,7 @@
 
 #include <troupe/detail/runtime/logger.hpp>
 
+#include "api/running_call.hpp"
 #include "server/incoming_request.hpp"
 
 namespace troupe {
@@ -27,6 +28,7 @@ class handler_host {
   virtual bool is_read_only(const server::incoming_request& request) const = 0;
   /// Returns the id of the error type that the request's method declares, or 0 if it declares none.
   virtual std::uint64_t error_type_of(const server::incoming_request&) const { return 0; }
+  virtual call_label label_of(const server::incoming_request&) const { return {}; }
 
  protected:
   ~handler_host() = default;

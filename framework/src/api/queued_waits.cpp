@@ -12,6 +12,7 @@
 #include <troupe/context.hpp>
 #include <troupe/offload.hpp>
 
+#include "api/running_call.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/job_pool.hpp"
 #include "runtime/semaphore.hpp"
@@ -126,8 +127,12 @@ task<async_semaphore::permit> async_semaphore::acquire() {
 
 task<> internal::start_job(std::shared_ptr<const runtime::job_pool> pool, offloaded_job job) {
   if (!pool) co_return job(nullptr);
-  permit_consumer start = [pool, job = std::move(job)](runtime::semaphore::permit thread) {
-    const auto submitted = pool->submit([job, thread = std::move(thread)] { job(nullptr); });
+  permit_consumer start = [pool, job = std::move(job),
+                           label = running_call()](runtime::semaphore::permit thread) {
+    const auto submitted = pool->submit([job, label, thread = std::move(thread)] {
+      const job_scope scope(label);
+      job(nullptr);
+    });
     if (!submitted)
       job(std::make_exception_ptr(framework_error(submitted.error().code, submitted.error().message)));
   };

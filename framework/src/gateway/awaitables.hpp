@@ -34,7 +34,7 @@ class cancellable_call : private internal::resumable<std::optional<Response>> {
   explicit cancellable_call(call<Results, Response>&& unsent_call) : unsent_call_(std::move(unsent_call)) {}
 
   bool await_ready() const noexcept { return false; }
-  void await_suspend(std::coroutine_handle<> waiter) {
+  void await_suspend(internal::awaiting_coroutine waiter) {
     this->await_state_->suspend(waiter);
     pending_.emplace(std::move(unsent_call_).start([state = this->await_state_](Response outcome) {
       if (!state->is_awaited()) return;

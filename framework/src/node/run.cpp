@@ -18,9 +18,11 @@
 #include <troupe/node/node.hpp>
 
 #include "base/redaction.hpp"
+#include "node/crash_report.hpp"
 #include "node/node_impl.hpp"
 #include "node/shutdown_watchdog.hpp"
 #include "node/systemd_notifier.hpp"
+#include "os/crash_handler.hpp"
 #include "os/fatal.hpp"
 #include "os/resource_usage.hpp"
 
@@ -131,6 +133,7 @@ class program_run {
   int operator()(const std::function<void(node&)>& setup) {
     if (!command_line_) return report_error(program_, command_line_.error().message, exit_usage);
     if (!command_line_->help.empty()) return std::fputs(command_line_->help.c_str(), stdout), exit_ok;
+    const os::crash_handler crash_reports(write_crash_report);
     raise_descriptor_limit();
     ::sem_init(&stop_requested, 0, 0);
     main_pid = ::getpid();

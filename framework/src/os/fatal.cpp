@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdarg>
 #include <cstdio>
 #include <cstdlib>
 
@@ -13,28 +14,25 @@ namespace troupe::os {
 
 namespace {
 
-/// A buffer for one message. Its size is the most that a pipe accepts without blocking once `poll` reports
-/// the pipe as writable.
-using fatal_line = std::array<char, PIPE_BUF>;
+[[noreturn]] void abort_with_reason(const char* component, const char* reason) {
+  write_fatal_line("troupe: aborting because the %s of this node failed: %s\n", component, reason);
+  std::abort();
+}
 
-/// Writes `line` to stderr, or drops it if stderr stays blocked. Avoids stdio, because a thread that is
-/// blocked on stderr may hold the stdio lock. `length` is the return value of `snprintf`.
-void write_fatal_line(const fatal_line& line, int length) {
+}  // namespace
+
+// Avoids stdio's streams, because a thread that is blocked on stderr may hold their lock.
+void write_fatal_line(const char* format, ...) noexcept {
+  std::array<char, PIPE_BUF> line;  // the most that a writable pipe accepts without blocking
+  std::va_list arguments;
+  va_start(arguments, format);
+  const int length = std::vsnprintf(line.data(), line.size(), format, arguments);
+  va_end(arguments);
   constexpr int timeout_ms = 100;
   pollfd stream{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
   if (length <= 0 || ::poll(&stream, 1, timeout_ms) == 0) return;
   (void)!::write(STDERR_FILENO, line.data(), std::min(static_cast<std::size_t>(length), line.size() - 1));
 }
-
-[[noreturn]] void abort_with_reason(const char* component, const char* reason) {
-  fatal_line line;
-  write_fatal_line(
-      line, std::snprintf(line.data(), line.size(),
-                          "troupe: aborting because the %s of this node failed: %s\n", component, reason));
-  std::abort();
-}
-
-}  // namespace
 
 void abort_with(const char* component, const std::exception_ptr& exception) noexcept {
   try {
@@ -47,8 +45,7 @@ void abort_with(const char* component, const std::exception_ptr& exception) noex
 }
 
 void exit_with(const char* message) noexcept {
-  fatal_line line;
-  write_fatal_line(line, std::snprintf(line.data(), line.size(), "troupe: %s\n", message));
+  write_fatal_line("troupe: %s\n", message);
   ::_exit(EXIT_FAILURE);
 }
 

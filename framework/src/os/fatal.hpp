@@ -9,6 +9,9 @@
 
 namespace troupe::os {
 
+/// Writes to stderr like `printf`, and cuts the text off at 4 KiB.
+[[gnu::format(printf, 1, 2)]] void write_fatal_line(const char* format, ...) noexcept;
+
 /// Reports that `component` (such as "event loop") failed with `exception`, and aborts. `exception` must not
 /// be null.
 [[noreturn]] void abort_with(const char* component, const std::exception_ptr& exception) noexcept;

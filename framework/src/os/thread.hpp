@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "os/crash_handler.hpp"
 #include "os/fatal.hpp"
 
 namespace troupe::os {
@@ -24,7 +25,10 @@ class thread_error : public std::runtime_error {
 template <class Body>
 [[nodiscard]] std::thread start_thread(const char* name, Body body) {
   try {
-    return std::thread([name, body = std::move(body)]() mutable { abort_on_exception(name, body); });
+    return std::thread([name, body = std::move(body)]() mutable {
+      ensure_signal_stack();
+      abort_on_exception(name, body);
+    });
   } catch (const std::system_error& cause) {
     throw thread_error(name, cause);
   }

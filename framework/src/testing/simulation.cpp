@@ -7,7 +7,8 @@
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/testing/simulation.hpp>
 
-#include "testing/crash_handler.hpp"
+#include "os/crash_handler.hpp"
+#include "os/fatal.hpp"
 #include "testing/simulated_kernel.hpp"
 #include "testing/simulated_store.hpp"
 #include "testing/test_log.hpp"
@@ -32,8 +33,12 @@ std::string run_plan::to_string() const {
 }
 
 run_record simulation::run_once(const run_plan& plan, const test& body) {
-  const crash_handler crash_guard("The simulation crashed. To reproduce: TROUPE_REPLAY=" + plan.to_string() +
-                                  "\n");
+  static thread_local std::string replay;
+  replay = plan.to_string();
+  const os::crash_handler crash_guard([](int) {
+    if (!replay.empty())
+      os::write_fatal_line("The simulation crashed. To reproduce: TROUPE_REPLAY=%s\n", replay.c_str());
+  });
   simulated_kernel kernel(plan.seed);
   simulation sim(kernel, plan);
   try {

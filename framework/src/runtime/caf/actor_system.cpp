@@ -79,6 +79,7 @@ class executor_actor final : public caf_adapter::bound_actor {
   /// Uses the reference that CAF has passed to `schedule_job`.
   void run() {
     constexpr std::size_t max_messages = 2;  // With 1, CAF would not check whether the mailbox is empty.
+    os::ensure_signal_stack();               // CAF starts the threads of the pool.
     const auto result = resume(&unit(), max_messages);
     // If this message were sent from the handler, the actor would process it immediately instead of yielding.
     if (must_wake_again_.exchange(false)) caf_adapter::send(caf::actor_cast<caf::actor>(this), wake_up{});

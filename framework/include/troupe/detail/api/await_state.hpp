@@ -23,15 +23,15 @@ namespace troupe::internal {
 class suspension {
  public:
   /// Returns true while the handler is waiting to be resumed.
-  bool is_suspended() const { return static_cast<bool>(handler_); }
-  void suspend(std::coroutine_handle<> handler) { handler_ = handler; }
+  bool is_suspended() const { return static_cast<bool>(handler_.handle); }
+  void suspend(awaiting_coroutine handler) { handler_ = handler; }
   /// Resumes the handler. Does nothing if the handler is not suspended.
   void resume() {
-    if (handler_) std::exchange(handler_, nullptr).resume();
+    if (is_suspended()) std::exchange(handler_, {}).resume();
   }
   /// Like `resume`, but makes `throw_if_interrupted` throw.
   void interrupt() {
-    if (!handler_) return;
+    if (!is_suspended()) return;
     interrupted_ = true;
     resume();
   }
@@ -40,7 +40,7 @@ class suspension {
   }
 
  protected:
-  std::coroutine_handle<> handler_;
+  awaiting_coroutine handler_;
 
  private:
   bool interrupted_ = false;
@@ -53,7 +53,7 @@ void interrupt_on_cancellation(const context& ctx, std::weak_ptr<suspension> wai
 /// `await_resume` must call `throw_if_interrupted`.
 template <class Suspension>
 void suspend_interruptibly(const std::shared_ptr<Suspension>& wait, awaiting_coroutine waiter) {
-  wait->suspend(waiter.handle);
+  wait->suspend(waiter);
   if (waiter.cancellation != nullptr) interrupt_on_cancellation(*waiter.cancellation, wait);
 }
 
@@ -67,7 +67,7 @@ class await_state : public suspension {
   bool is_awaited() const { return !abandoned_; }
   void abandon() {
     abandoned_ = true;
-    handler_ = nullptr;
+    handler_ = {};
     // Release the value to break a reference cycle. If the value is a `response`, it owns a call whose
     // completion callback owns this object.
     [[maybe_unused]] const auto released = std::move(value);

@@ -31,7 +31,7 @@ class permit_pool {
   struct waiter : suspension {
     bool is_queued = true;
     bool has_permit = false;  // true from `release` until the coroutine resumes
-    void abandon() { handler_ = nullptr; }
+    void abandon() { handler_ = {}; }
   };
   using waiter_list = std::list<std::shared_ptr<waiter>>;
 
