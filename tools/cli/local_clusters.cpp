@@ -84,13 +84,22 @@ bool exposes_all_methods(const local::local_cluster& cluster) {
   });
 }
 
-/// Adds a node that runs the HTTP gateway. It listens on port 8080 if that port is free, and on another free
-/// port otherwise.
+/// Adds a node that runs the HTTP gateway. Unless the file chooses a port, it listens on port 8080 if that
+/// port is free, and on another free port otherwise.
 void add_gateway(local::cluster_file& file) {
   endpoint address = parse_endpoint(default_gateway_address).value();
-  if (const auto is_free = net::listen_tcp(address); !is_free)
-    if (const auto free_ports = local::find_free_ports(1)) address.port = free_ports->front();
+  if (const auto is_free = net::listen_tcp(address); !is_free) address.port = 0;
   auto options = file.options;
+  for (const auto& flag : file.options) {
+    const bool is_listen = flag.starts_with("--gateway.listen=");
+    if (!is_listen && !flag.starts_with("--gateway.rpc_listen=")) continue;
+    for (auto& group : file.groups) std::erase(group.arguments, flag);  // Only one process can use the port.
+    if (!is_listen) continue;
+    std::erase(options, flag);
+    address = parse_endpoint(flag.substr(flag.find('=') + 1)).value();
+  }
+  if (address.port == 0)
+    if (const auto free_ports = local::find_free_ports(1)) address.port = free_ports->front();
   add_development_defaults(options);
   options.insert(options.end(), {gateway_option, to_string(address)});
   file.groups.push_back({.name = "gateway",

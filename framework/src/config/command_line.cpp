@@ -111,8 +111,11 @@ class command_line_parser {
       slot.cli_option = parser_.add_option(flag_spellings(slot.name), slot.values)->delimiter(',');
       if (is_program_option) slot.cli_option->allow_extra_args(false);
     } else {
-      slot.cli_option = parser_.add_option_function<std::string>(
-          flag_spellings(slot.name), [&slot](const std::string& text) { slot.values = {text}; });
+      slot.cli_option =
+          parser_
+              .add_option_function<std::string>(flag_spellings(slot.name),
+                                                [&slot](const std::string& text) { slot.values = {text}; })
+              ->take_last();
     }
     return slot.cli_option;
   }

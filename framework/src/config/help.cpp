@@ -134,13 +134,14 @@ options with `--help-all`.
 Top-level options have plain names, such as `listen`. All other options belong to a section, whose name is
 their prefix: `retry.max_attempts` is the option `max_attempts` in the section [retry](#retry).
 
-An option can be set in four places. Later rows override earlier ones.
+An option can be set in five places. Later rows override earlier ones.
 
 | Source | Example |
 |---|---|
 | `node_options` in code | `{.listen = "127.0.0.1:7000", .routing = {.retry = {.max_attempts = 2}}}` |
 | TOML file (`--config`) | `listen = "127.0.0.1:7000"` under `[node]`, `max_attempts = 2` under `[retry]` |
 | [Cluster file](cluster-file.md) | `log_level = "debug"` under `[options]`, `max_attempts = 2` under `[retry]` |
+| A cluster file's `[[node]]` table | `zone = "eu/a"`, `arguments = ["--log-level", "info"]` |
 | Command line | `--listen 127.0.0.1:7000 --retry.max-attempts 2` |
 
 The authorization options `allow`, `allow_override`, `roles`, `impersonate` and `served_by` are an exception:
@@ -148,6 +149,7 @@ their rules accumulate instead of replacing each other. Some options can also be
 [for a single service](#per-service-options).
 
 - Hyphens and underscores in names are interchangeable.
+- If a flag is repeated, the last value applies. Repeating the flag of a list adds to the list.
 - A duration is a number with the unit `ns`, `us`, `ms`, `s`, `m` or `h`, such as `1.5s`.
 - A size is a number of bytes, optionally with the unit `KiB`, `MiB` or `GiB`.
 - In TOML, strings and durations must be quoted, and a list is an array of strings.

@@ -50,7 +50,7 @@ std::optional<toml_error> read_tables(const toml::table& file, const program_opt
   if (const auto* services = file.get("service"))
     if (auto problem = read_service_tables(*services, node_settings)) return problem;
   if (const auto* program = file.get("program"); program != nullptr && program_opts != nullptr)
-    return read_program_table(*program, *program_opts, program_settings);
+    return read_program_table(*program, program_opts, program_settings);
   return std::nullopt;
 }
 

@@ -145,15 +145,18 @@ std::optional<toml_error> read_service_tables(const toml::node& tables, std::vec
   return std::nullopt;
 }
 
-std::optional<toml_error> read_program_table(const toml::node& table, const program_options& program_opts,
+std::optional<toml_error> read_program_table(const toml::node& table, const program_options* program_opts,
                                              std::vector<toml_setting>& settings) {
   if (!table.is_table()) return toml_error{table.source(), "'program' must be a table; write [program]"};
   for (const auto& [key, value] : *table.as_table()) {
-    const auto* entry = program_opts.find(key.str());
-    if (entry == nullptr)
-      return toml_error{value.source(), unknown_option_message(key.str(), spelling::file, &program_opts)};
-    toml_setting setting{{}, std::string(entry->spec.name), {}, value.source()};
-    if (auto problem = read_value(value, setting.name, entry->spec.kind, setting.value)) return problem;
+    const auto* entry = program_opts != nullptr ? program_opts->find(key.str()) : nullptr;
+    if (program_opts != nullptr && entry == nullptr)
+      return toml_error{value.source(), unknown_option_message(key.str(), spelling::file, program_opts)};
+    toml_setting setting{{}, normalize_option_name(key.str()), {}, value.source()};
+    const auto kind_of_value = value.is_array() ? option_kind::string_list : option_kind::number;
+    if (auto problem = read_value(value, setting.name, entry != nullptr ? entry->spec.kind : kind_of_value,
+                                  setting.value))
+      return problem;
     settings.push_back(std::move(setting));
   }
   return std::nullopt;

@@ -48,8 +48,8 @@ std::optional<toml_error> read_option_tables(const toml::table& root, const std:
 /// Appends the per-service options to `settings`. `tables` is the value of the top-level key "service".
 /// Checks neither names nor values.
 std::optional<toml_error> read_service_tables(const toml::node& tables, std::vector<toml_setting>& settings);
-/// Appends the options in the table [program] to `settings`. Checks the names but not the values.
-std::optional<toml_error> read_program_table(const toml::node& table, const program_options& program_opts,
+/// Appends the options in the table [program] to `settings`. Checks the names unless `program_opts` is null.
+std::optional<toml_error> read_program_table(const toml::node& table, const program_options* program_opts,
                                              std::vector<toml_setting>& settings);
 
 }  // namespace troupe

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <ctime>
 #include <exception>
+#include <set>
 #include <utility>
 
 #include <kj/common.h>
@@ -17,6 +18,7 @@
 #include <troupe/detail/runtime/blocking.hpp>
 #include <troupe/node/node.hpp>
 
+#include "base/did_you_mean.hpp"
 #include "base/redaction.hpp"
 #include "node/crash_report.hpp"
 #include "node/node_impl.hpp"
@@ -82,12 +84,29 @@ void trim_heap() {
   if (os::resident_bytes() > 2 * ::mallinfo2().uordblks + min_excess_bytes) (void)::malloc_trim(0);
 }
 
+/// Warns about each service that has options, but that no member of the cluster provides.
+void warn_about_unknown_services(const node& running_node, const node_options& options, spdlog::logger& log) {
+  std::set<std::string> configured, provided;
+  for (const auto& entry : options.hosting) configured.insert(entry.first);
+  for (const auto& entry : options.routing.services) configured.insert(entry.first);
+  if (configured.empty()) return;
+  for (const auto& member : running_node.members())
+    for (const auto& service : member.registration.services) provided.insert(service.name);
+  for (const auto& name : configured)
+    if (!provided.contains(name))
+      log.warn("options are set for the service '{}', which no member of the cluster provides{}", name,
+               did_you_mean(name, {provided.begin(), provided.end()}));
+}
+
 /// Blocks until a signal or a shutdown request arrives, or until `is_stopped` reports that the program has
-/// stopped the node itself. Meanwhile it feeds the systemd watchdog and trims the heap.
-void wait_for_stop_request(const std::function<bool()>& is_stopped, systemd_notifier& notifier) {
-  constexpr int trim_interval_seconds = 10;
+/// stopped the node itself. Meanwhile it feeds the systemd watchdog and trims the heap. It calls `on_settled`
+/// once, when the other members have had time to start.
+void wait_for_stop_request(const std::function<bool()>& is_stopped, systemd_notifier& notifier,
+                           const std::function<void()>& on_settled) {
+  constexpr int trim_interval_seconds = 10, settling_seconds = 10;
   for (int seconds = 1; !is_stopped(); ++seconds) {
     notifier.feed_watchdog();
+    if (seconds == settling_seconds) on_settled();
     timespec deadline{};
     ::clock_gettime(CLOCK_MONOTONIC, &deadline);
     deadline.tv_sec += 1;
@@ -164,7 +183,11 @@ class program_run {
       next_signal_drains = true;
       running_node.mark_ready();
       if (wait_for_start_hooks(*running_node.impl_)) systemd_notifier::notify_ready();
-      wait_for_stop_request([&running_node] { return running_node.impl_->stopped(); }, notifier);
+      wait_for_stop_request([&running_node] { return running_node.impl_->stopped(); }, notifier,
+                            [&] {
+                              warn_about_unknown_services(running_node, command_line_->options,
+                                                          *running_node.impl_->shared->log);
+                            });
       watchdog.arm();
       systemd_notifier::notify_stopping();
       (void)running_node.stop();

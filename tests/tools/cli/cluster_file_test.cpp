@@ -62,6 +62,28 @@ env = { DATABASE = "a-{n}" }
   CHECK(group.environment == std::vector<std::string>{"DATABASE=a-{n}"});
 }
 
+TEST_CASE("a group overrides the options of the cluster, but adds to its rules") {
+  const scratch_directory scratch;
+  scratch.write("cluster.toml", R"([options]
+zone = "eu/a"
+inherited_metadata = []
+roles = ["clerk: client:ann"]
+[program]
+batch = 10
+ratio = 0.5
+[[node]]
+name = 'a'
+run = '/bin/sh'
+zone = "eu/b"
+arguments = ["--inherited-metadata", "tenant", "--roles=boss: client:bob", "--batch=3"]
+)");
+  const auto parsed = read_cluster_file(scratch.path());
+  REQUIRE_MESSAGE(parsed, parsed.error().message);
+  CHECK(parsed->groups[0].arguments ==
+        std::vector<std::string>{"--roles=clerk: client:ann", "--ratio=0.5", "--inherited-metadata", "tenant",
+                                 "--roles=boss: client:bob", "--batch=3", "--zone", "eu/b"});
+}
+
 TEST_CASE("service tables become options for every node") {
   const scratch_directory scratch;
   scratch.write("cluster.toml", R"([service."shop.Cart"]
@@ -155,7 +177,7 @@ struct invalid_file {
 TEST_CASE("an error in a cluster file names the file and line and explains the fix") {
   const std::vector<invalid_file> files = {
       {"[cluster", "line 1", "table header"},
-      {"name = 'shop'\n", "line 1, column 1", "unknown key 'name'; valid keys are cluster, service, node"},
+      {"name = 'shop'\n", "line 1, column 1", "unknown key 'name'; valid keys are cluster, service, program"},
       {"[service.'a']\npolicy = 'best'\n", "line 2, column 10",
        "unknown balancing policy \"best\"; valid policies: "},
       {"[service.'a']\nweights = { cost = 99 }\n", "line 2, column 11", "balancing.weight.ejected"},

@@ -14,8 +14,12 @@ target_compile_definitions(idl_check PRIVATE CAPNP_SCHEMAS="${CAPNP_INCLUDE_DIRE
 troupe_set_warnings(idl_check)
 troupe_optimize_lightly(idl_check)
 
-# Embed the annotations, so that the command does not depend on an installed copy.
-set(annotations_file "${PROJECT_SOURCE_DIR}/idl/troupe/annotations.capnp")
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${annotations_file}")
-file(READ "${annotations_file}" annotations)
-file(CONFIGURE OUTPUT annotations.inc @ONLY CONTENT [[R"capnp(@annotations@)capnp"]])
+# Embed Troupe's schemas, so that the command does not depend on an installed copy.
+file(GLOB schemas CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}/idl" "${PROJECT_SOURCE_DIR}/idl/troupe/*.capnp")
+set(entries "")
+foreach(schema IN LISTS schemas)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/idl/${schema}")
+  file(READ "${PROJECT_SOURCE_DIR}/idl/${schema}" text)
+  string(APPEND entries "{\"/${schema}\", R\"capnp(${text})capnp\"},\n")
+endforeach()
+file(CONFIGURE OUTPUT schemas.inc @ONLY CONTENT "@entries@")

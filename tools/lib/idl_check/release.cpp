@@ -18,10 +18,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr const char* annotations_path = "/troupe/annotations.capnp";
-constexpr const char* annotations_text =
-#include "annotations.inc"
-    ;
+/// The import path and the text of each of Troupe's own schemas.
+constexpr std::pair<const char*, const char*> troupe_schemas[] = {
+#include "schemas.inc"
+};
 
 struct parse_context {
   schema_source source;
@@ -48,7 +48,8 @@ class source_file final : public capnp::SchemaFile {
       const auto file = directory / import_path.relative_path();
       if (auto text = context_.source.read_file(file)) return make_import(file, std::move(*text));
     }
-    if (path == annotations_path) return make_import(annotations_path, annotations_text);
+    for (const auto& [name, text] : troupe_schemas)
+      if (path == name) return make_import(name, text);
     const auto installed = CAPNP_SCHEMAS / import_path.relative_path();
     if (auto text = read_from_disk(installed); text && import_path.is_absolute())
       return make_import(installed, std::move(*text));

@@ -39,7 +39,7 @@ std::optional<std::string> read_from_disk(const std::filesystem::path& file);
 /// Specifies where `read_release` finds schema files.
 struct schema_source {
   /// Directories to search for absolute imports (`import "/..."`). They are searched before the built-in copy
-  /// of troupe/annotations.capnp and Cap'n Proto's standard schemas.
+  /// of Troupe's schemas and Cap'n Proto's standard schemas.
   std::vector<std::filesystem::path> import_directories;
   std::function<std::optional<std::string>(const std::filesystem::path&)> read_file = read_from_disk;
 };

@@ -40,7 +40,7 @@ bool is_per_node_option(std::string_view option) {
 }
 
 std::vector<std::string_view> top_level_keys() {
-  std::vector<std::string_view> keys = {"cluster", "service", "node"};
+  std::vector<std::string_view> keys = {"cluster", "service", "program", "node"};
   keys.insert(keys.end(), option_tables().begin(), option_tables().end());
   return keys;
 }
@@ -50,6 +50,34 @@ std::string reserved_option_message(std::string_view option) {
          "' is set by 'troupe up' and cannot be overridden; use the keys 'name' and 'port' to control node "
          "names "
          "and addresses";
+}
+
+void append_flag(const toml_setting& setting, std::vector<std::string>& arguments) {
+  // An empty value must be an argument of its own, because "--name=" would consume the next argument.
+  if (setting.value.empty())
+    arguments.insert(arguments.end(), {"--" + setting.name, ""});
+  else
+    arguments.push_back("--" + setting.name + "=" + setting.value);
+}
+
+/// Returns the option that `argument` sets, or an empty string if it is a value.
+std::string option_set_by(std::string_view argument) {
+  return argument.starts_with("--") ? normalize_option_name(argument.substr(2, argument.find('=') - 2)) : "";
+}
+
+/// Returns the flags in `shared` that `own` does not override, followed by `own`. Passing both would join the
+/// values of a list.
+std::vector<std::string> override_arguments(const std::vector<std::string>& shared,
+                                            const std::vector<std::string>& own) {
+  std::vector<std::string> arguments;
+  bool is_kept = true;
+  for (const auto& argument : shared) {
+    if (const auto option = option_set_by(argument); !option.empty())
+      is_kept = is_rule_option(option) || std::ranges::count(own, option, option_set_by) == 0;
+    if (is_kept) arguments.push_back(argument);
+  }
+  arguments.insert(arguments.end(), own.begin(), own.end());
+  return arguments;
 }
 
 /// Parses one cluster file. Every error message starts with the file's path.
@@ -72,6 +100,8 @@ class reader {
     if (const auto status = read_options(root, options, cluster.options); !status) return status.error();
     if (const auto status = read_services(root, options, cluster); !status) return status.error();
     if (const auto valid = options.validate(); !valid) return make_error({}, valid.error().message);
+    auto shared_arguments = cluster.options;
+    if (const auto status = read_program_options(root, shared_arguments); !status) return status.error();
     const auto* nodes = root["node"].as_array();
     if (nodes == nullptr || nodes->empty())
       return make_error(
@@ -83,7 +113,7 @@ class reader {
         return make_error(entry.source(), "'node' must be an array of tables; write [[node]]");
       auto group = read_group(*table);
       if (!group) return group.error();
-      group->arguments.insert(group->arguments.begin(), cluster.options.begin(), cluster.options.end());
+      group->arguments = override_arguments(shared_arguments, group->arguments);
       for (const auto& other : cluster.groups)
         if (other.name == group->name)
           return make_error(table->source(),
@@ -208,11 +238,21 @@ class reader {
               apply_assignments({{setting.name, setting.value, "", setting.name, ""}}, options);
           !status)
         return make_error(setting.location, status.error().message);
-      // An empty value must be an argument of its own, because "--name=" would consume the next argument.
-      if (setting.value.empty())
-        arguments.insert(arguments.end(), {"--" + setting.name, ""});
-      else
-        arguments.push_back("--" + setting.name + "=" + setting.value);
+      append_flag(setting, arguments);
+    }
+    return {};
+  }
+
+  /// Appends the options in the table [program] to `arguments`. Only the programs can validate them.
+  result<void> read_program_options(const toml::table& root, std::vector<std::string>& arguments) const {
+    std::vector<toml_setting> settings;
+    if (const auto* table = root.get("program"))
+      if (const auto problem = read_program_table(*table, nullptr, settings))
+        return make_error(problem->location, problem->message);
+    for (const auto& setting : settings) {
+      if (find_option(setting.name) != nullptr)
+        return make_error(setting.location, "'" + setting.name + "' is a node option; move it to [options]");
+      append_flag(setting, arguments);
     }
     return {};
   }
