@@ -16,7 +16,6 @@ void fair_share::record_arrival(flow_id flow, duration work, double shedding_pri
     for (auto& [id, sent] : demands_) {
       sent.work *= decay;
       sent.work_by_rank *= decay;
-      sent.variance *= decay * decay;
     }
     std::erase_if(demands_, [](const auto& entry) { return entry.second.work < negligible_seconds; });
   }
@@ -25,7 +24,6 @@ void fair_share::record_arrival(flow_id flow, duration work, double shedding_pri
   demand& sent = demands_[flow];
   sent.work += to_seconds(work);
   sent.work_by_rank += to_seconds(work) * (1 - shedding_priority);
-  sent.variance += to_seconds(work) * to_seconds(work);
 }
 
 void fair_share::record_waiting(flow_id flow, duration work) {
@@ -52,7 +50,7 @@ void fair_share::update() {
   const auto longest = std::ranges::max_element(demands_, {}, [](auto& flow) { return flow.second.waiting; });
   total_demand_ = max_density_ = 0;
   for (auto& [id, sent] : demands_) {
-    const double tolerance = sent.exceeds_share ? 0 : 2 * std::sqrt(sent.variance);
+    const double tolerance = sent.exceeds_share ? 0 : share / 4;
     const bool has_longest_backlog = id == longest->first && sent.waiting > duration::zero();
     sent.exceeds_share = sent.work > share + tolerance || has_longest_backlog;
     sent.waiting = duration::zero();

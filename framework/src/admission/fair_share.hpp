@@ -37,7 +37,7 @@ class fair_share {
   void record_waiting(flow_id flow, duration work);
   /// Decides which flows exceed their share, in O(n log n) for n flows. The functions below use the result.
   ///
-  /// A flow starts to exceed its share when it sends two standard deviations more, and stops when it sends
+  /// A flow starts to exceed its share when it sends a quarter more, and stops when it sends
   /// less than the share. Random variation thus does not put a flow that is near its share behind a surge.
   ///
   /// The flow with the most waiting work always exceeds its share. Its callers may be sending no more than
@@ -60,7 +60,6 @@ class fair_share {
   struct demand {
     double work = 0;
     double work_by_rank = 0;  // the same, with each request weighted by 1 minus its shedding priority
-    double variance = 0;      // of `work`, if requests arrive at random
     duration waiting{0};
     bool exceeds_share = false;
     /// Returns the work per unit of shedding priority. It is above `work` if the flow's lowest priorities
