@@ -22,6 +22,8 @@ using testing::simulation;
 enum class style : std::uint8_t {
   semaphore,
   uninterruptible,
+  then_slow_call,   // releases its permit, and then waits for a second
+  hot_key,          // needs a permit only if it has work to do
   nested_call,      // calls a service whose handlers use a semaphore
   external_server,  // waits in a FIFO queue that Troupe can neither see nor cancel
 };
@@ -32,6 +34,7 @@ constexpr std::uint32_t slots = 2;
 struct backend {
   style waits = style::semaphore;
   bool is_broken = false;
+  int background_loops = 0;
   async_semaphore permits{slots};
   std::vector<time_point> free_at = std::vector<time_point>(slots);
   int running = 0, max_running = 0;
@@ -47,6 +50,11 @@ class work_service final : public bottleneck::WorkService {
     KJ_DEFER(--backend_.running);
     if (backend_.waits == style::semaphore) {
       co_await use_permit(work);
+    } else if (backend_.waits == style::then_slow_call) {
+      co_await use_permit(work);
+      co_await sleep(1s);
+    } else if (backend_.waits == style::hot_key) {
+      if (work > 0s) co_await use_permit(work);
     } else if (backend_.waits == style::uninterruptible) {
       co_await uninterruptible(use_permit(work));
     } else if (backend_.waits == style::nested_call) {
@@ -71,6 +79,11 @@ class work_service final : public bottleneck::WorkService {
     while (const auto part = co_await parts.next())
       if (backend_.is_broken) co_return ctx.fail(code::internal, "the disk is full");
   }
+  task<> on_start(context& ctx) override {
+    for (int i = 0; i < backend_.background_loops; ++i)
+      ctx.spawn([this](context&) { return use_permits_forever(); });
+    co_return;
+  }
   task<> download(context&, DownloadParams::Reader params, DownloadResults::Builder,
                   sink<capnp::Data> parts) override {
     const std::vector<capnp::byte> part(params.getBytes());
@@ -86,6 +99,13 @@ class work_service final : public bottleneck::WorkService {
   task<> use_permit(duration work) {
     const auto permit = co_await backend_.permits.acquire();
     co_await uninterruptible(sleep(work));
+  }
+
+  task<> use_permits_forever() {
+    for (;;) {
+      auto using_permit = use_permit(100ms);
+      co_await std::move(using_permit);
+    }
   }
 
   backend& backend_;
@@ -130,7 +150,8 @@ capnp::Data::Reader as_data(const std::vector<capnp::byte>& bytes) { return {byt
 }  // namespace
 
 TEST_CASE("goodput under overload is at least 85% wherever the handlers wait") {
-  for (const auto waits : {style::semaphore, style::nested_call, style::external_server})
+  for (const auto waits :
+       {style::semaphore, style::then_slow_call, style::nested_call, style::external_server})
     for (const double load : {1.5, 3.})
       simulate_once(1, [&](simulation& sim) {
         CAPTURE(static_cast<int>(waits));
@@ -204,6 +225,38 @@ TEST_CASE("a wait for a semaphore is queue time, and a request that is shed ther
   });
 }
 
+TEST_CASE("a contended lock causes no failures for calls that do not need it") {
+  simulate_once(1, [](simulation& sim) {
+    add_replica(sim, style::hot_key);
+    const auto work = sim.client<Work>();
+    auto &hot = sim.make_fixture<call_counts>(), &others = sim.make_fixture<call_counts>();
+    for (int i = 0; i < 1000; ++i) {
+      work.run(i % 10 == 0 ? 0 : 100'000).timeout(1s).then((i % 10 == 0 ? others : hot).callback());
+      sim.wait(8ms);
+    }
+    CHECK(work_stats(fetch_stats(sim, 0)).getCongested());
+    CHECK(hot.shed > 500);
+    CHECK(others.succeeded == 100);
+  });
+}
+
+TEST_CASE("waits that cannot be shed do not starve requests at a congested semaphore") {
+  simulate_once(1, [](simulation& sim) {
+    auto& shared = sim.make_fixture<backend>();
+    shared.background_loops = 3;
+    sim.add("replica", 1, [&shared](node& host) { host.host<work_service>({}, &shared, &host); });
+    const auto work = sim.client<Work>();
+    auto &patient = sim.make_fixture<call_counts>(), &hurried = sim.make_fixture<call_counts>();
+    for (int i = 0; i < 100; ++i) {
+      work.run(10'000).timeout(2s).then(patient.callback());
+      if (i % 3 == 0) work.run(10'000).timeout(30ms).then(hurried.callback());
+      sim.wait(100ms);
+    }
+    sim.wait(2s);
+    CHECK(patient.succeeded == 100);
+  });
+}
+
 TEST_CASE("an uninterruptible wait is never shed") {
   simulate_once(1, [](simulation& sim) {
     const auto& replica = add_replica(sim, style::uninterruptible);
@@ -213,6 +266,7 @@ TEST_CASE("an uninterruptible wait is never shed") {
     CHECK(replica.running > 0);
     CHECK(counts.shed == 0);
     CHECK(sim.eventually([&] { return replica.running == 0; }));
+    CHECK(work_stats(fetch_stats(sim, 0)).getFailed() >= 30);  // They finished after their deadline.
   });
 }
 

@@ -106,8 +106,8 @@ struct admission_decision {
 /// How an admitted request ended.
 enum class request_outcome : std::uint8_t {
   succeeded,
-  failed,    // executed, and returned an error
-  expired,   // not executed: its deadline passed, it was cancelled, or its service crashed first
+  failed,    // executed, and returned an error or missed its deadline
+  expired,   // ended by a cancellation, or not executed because its deadline passed or its service crashed
   rejected,  // not executed: the request queue rejected it
 };
 

@@ -13,9 +13,6 @@ namespace {
 
 /// The fraction of its timeout that a request should have to spare when it starts.
 constexpr double margin = 0.2;
-/// The queue stays in the `congested` or `shedding` state for this long after it last saw a reason for that
-/// state.
-constexpr duration state_hold_time = 1s;
 /// Fair queuing applies once a request has waited this long. Like CoDel's interval, this separates a standing
 /// queue from a short burst.
 constexpr duration standing_delay = 100ms;
@@ -28,8 +25,6 @@ constexpr int pacing_burst = 16;
 /// The minimum worker time that fair queuing charges for a request. It matters while the cost of that kind of
 /// request has not been measured yet.
 constexpr duration min_work = 1us;
-
-constexpr std::uint8_t unsheddable_tier = 255;
 
 duration scaled(duration time, double factor) {
   return duration(static_cast<duration::rep>(static_cast<double>(time.count()) * factor));
@@ -196,7 +191,8 @@ duration request_queue::execution_time(const entry& request) const {
   if (!options_.deadline_check) return duration::zero();
   // Cap the estimate at a fraction of the timeout, so that a wrong estimate cannot cause the rejection of a
   // request that has hardly waited.
-  return std::min(request.kind->execution_time, scaled(timeout_of(request), 1 - margin));
+  return std::min(std::max(request.kind->execution_time, request.remaining_time),
+                  scaled(timeout_of(request), 1 - margin));
 }
 
 duration request_queue::longest_useful_wait(const entry& request) const {
@@ -232,11 +228,7 @@ void request_queue::set_order(entry& request) const {
   request.tier = 0;
   request.priority = request.shedding_priority;
   request.order_time = request.is_ordered_by_chain ? request.arrived - request.chain_age : request.arrived;
-  if (state_ != state::normal && !request.is_sheddable) {
-    request.tier = unsheddable_tier;
-    return;
-  }
-  if (state_ != state::normal) request.order_time = request.deadline;
+  if (state_ != state::normal) request.order_time = request.order_deadline;
   if (state_ == state::shedding && options_.fair_queuing)
     request.priority = static_cast<float>(flows_.fair_priority(request.flow, request.shedding_priority));
   if (state_ == state::shedding && options_.priority_shedding) {
@@ -257,9 +249,12 @@ void request_queue::set_order(entry& request) const {
 void request_queue::push(const queued_request& request, time_point now) {
   if (heap_.empty()) {
     is_fair_ = false;
+    last_deadline_ = {};
     if (state_ != state::normal && request.arrived > congested_until_) enter(state::normal);
   }
   entry added{request, &estimates_for(request), next_sequence_++, overtaking_work_};
+  if (request.is_sheddable) last_deadline_ = request.deadline;
+  added.order_deadline = std::max(last_deadline_, request.arrived);
   added.joined_standing_queue =
       is_fair_ || (!heap_.empty() && request.arrived - heap_.front().arrived >= standing_delay);
   added.kind->counts_toward_limit = request.depth != concurrency_limit::exempt;

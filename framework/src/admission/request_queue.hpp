@@ -41,13 +41,18 @@
 
 namespace troupe::admission {
 
+/// A queue stays in the `congested` or `shedding` state for this long after it last saw a reason for that
+/// state.
+inline constexpr duration state_hold_time = std::chrono::seconds(1);
+
 struct queued_request {
   std::uint32_t id = 0;      // chosen by the owner of the queue
   std::uint32_t method = 0;  // identifies the RPC method; timing estimates are kept per method
   rpc::criticality criticality = rpc::criticality::normal;
   /// True if a request that was already admitted is waiting for this one. Such requests are shed last.
   bool is_reentrant = false;
-  /// If false, the request is never rejected, and goes first in a congested queue.
+  /// If false, the request is never rejected. A congested queue orders it as if it had the deadline of the
+  /// request before it, so that it neither starves nor starves others.
   bool is_sheddable = true;
   /// If false, FIFO order ignores `chain_age`. The waiters of a mutex expect their order of arrival.
   bool is_ordered_by_chain = true;
@@ -60,6 +65,8 @@ struct queued_request {
   duration chain_age{0};
   time_point deadline = never;
   duration max_queue_delay{0};  // see `options::max_queue_delay`
+  /// For a wait inside a handler, the time that the handler is expected to need after the wait, or 0.
+  duration remaining_time{0};
 };
 
 class request_queue {
@@ -144,6 +151,7 @@ class request_queue {
     duration overtaking_before{0};  // the value of `overtaking_work_` when the request arrived
     float priority = 1;             // `shedding_priority`, adjusted by fair queuing
     bool joined_standing_queue = false;
+    time_point order_deadline{};
     // The sort key: the highest `tier` runs first, then the earliest `order_time`.
     std::uint8_t tier = 0;
     bool is_rejected = false;
@@ -204,6 +212,7 @@ class request_queue {
   time_point shedding_until_{};
   /// A lower bound on when the first queued request will have waited too long (see `late_at`).
   time_point earliest_late_ = never;
+  time_point last_deadline_{};  // of the latest sheddable request
   time_point next_check_{};
   time_point next_flow_update_{};
   time_point next_start_{};

@@ -76,6 +76,7 @@ admission::queued_request incoming_request::as_waiter(time_point now) const {
   entry.arrived = now;
   entry.chain_age = now - chain_start();
   entry.max_queue_delay = options.max_queue_delay;
+  if (consumer_.queue != nullptr) entry.remaining_time = consumer_.queue->remaining_time(*this, now);
   return entry;
 }
 
@@ -99,6 +100,9 @@ void incoming_request::count_running(bool was_running) const {
 
 void incoming_request::note_shed(const admission::rejection& rejected) {
   if (!was_completed()) rejection_ = std::make_unique<admission::rejection>(rejected);
+  if (shared_state_ != nullptr)
+    shared_state_->congested_until.store(runtime::now() + admission::state_hold_time,
+                                         std::memory_order_relaxed);
 }
 
 void incoming_request::reset_priority(rpc::criticality declared, rpc::assigned_priority priority) {
@@ -176,7 +180,8 @@ void incoming_request::finish_execution(time_point now) {
   const bool was_running = is_running();
   completed_ = now;
   count_running(was_running);
-  if (!failed()) rejection_.reset();  // The handler has recovered from a wait that was shed.
+  // The handler may have caught the exception of a wait that was shed.
+  if (rejection_ && (!failed() || reply_.failed()->code != code::resource_exhausted)) rejection_.reset();
   if (consumer_.queue != nullptr) consumer_.queue->on_finished(*this, now);
 }
 
@@ -259,9 +264,13 @@ void incoming_request::complete(time_point turn_start, time_point now) {
 
 admission::request_outcome incoming_request::admission_outcome() const {
   if (rejection_) return admission::request_outcome::rejected;
+  if (failed() && executed_ == executed::no) return admission::request_outcome::expired;
+  if (has_stream() || !was_completed())
+    return failed() ? admission::request_outcome::failed : admission::request_outcome::succeeded;
+  if (completed_ > deadline()) return admission::request_outcome::failed;  // The caller has seen a timeout.
   if (!failed()) return admission::request_outcome::succeeded;
-  return executed_ == executed::yes ? admission::request_outcome::failed
-                                    : admission::request_outcome::expired;
+  const bool is_unwanted = cancelled() && !has_caller_timed_out(completed_);
+  return is_unwanted ? admission::request_outcome::expired : admission::request_outcome::failed;
 }
 
 void incoming_request::return_to_server() noexcept {

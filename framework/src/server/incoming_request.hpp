@@ -298,6 +298,8 @@ class incoming_request final : public runtime::queued_request, public wire::pool
     return {.queued = queued, .executing = execution_time_, .suspended = other - queued};
   }
   time_point completed() const { return completed_; }
+  /// Returns the time since the handler started, without its finished waits for permits and threads.
+  duration time_in_handler(time_point now) const { return now - execution_start_ - wait_time_; }
   /// Returns the error that ended the stream, or nothing if it ended normally. REQUIRES: `has_stream()`, and
   /// the service has handed the finished request back to the server actor.
   std::optional<wire::failure> stream_failure();

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <vector>
@@ -66,6 +67,8 @@ class service_queue {
   bool empty() const;
   /// Records that the handler of `request` has finished, opened its stream or been destroyed.
   void on_finished(const incoming_request& request, time_point now);
+  /// Returns how much longer the handler of `request` is likely to take, apart from its waits in queues.
+  duration remaining_time(const incoming_request& request, time_point now) const;
 
  private:
   enum class phase : std::uint8_t { down, idle, waking, busy };
@@ -99,6 +102,8 @@ class service_queue {
   admission::id_table<request_ptr> requests_;
   admission::concurrency_limit limit_;
   std::vector<admission::request_queue::rejected_request> rejected_;
+  /// For each method, how long its successful handlers took if they awaited something.
+  std::map<std::uint32_t, admission::sample_window> handler_times_;
 };
 
 }  // namespace troupe::server

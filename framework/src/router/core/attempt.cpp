@@ -92,10 +92,11 @@ void end_stream(const call_state& call, std::size_t attempt, const attempt_respo
 
 void record_overload(const call_state& call, std::size_t attempt, const attempt_response& response,
                      service_state& service, time_point now) {
-  const bool overloaded =
-      was_shed_in_handler(response) ||
-      (response.outcome == retry::attempt_outcome::rejected && response.code == code::resource_exhausted &&
-       response.retry_after == duration::zero());
+  // A request that is shed inside its handler does not count. It may have waited for one contended lock,
+  // which the other calls to the method do not need.
+  const bool overloaded = response.outcome == retry::attempt_outcome::rejected &&
+                          response.code == code::resource_exhausted &&
+                          response.retry_after == duration::zero();
   if (overloaded && !call.is_pinned() && service.retry_options.throttle)
     service.record_rejection(call.spec, call.records[attempt].started, now);
   if (!is_replica_present(call.states[attempt], service)) return;
