@@ -50,6 +50,7 @@ struct fake_router : connection_pool::listener, connection_pool::attempt_owner {
   bool is_in_flight(attempt_id, node_id) const override { return attempts_are_in_flight; }
   bool needs_keepalive(node_id) const override { return true; }
   void on_connection_replaced(node_id, const std::set<attempt_id>&, duration, time_point) override {}
+  void on_attempts_stranded(node_id, const std::set<attempt_id>&, time_point) override {}
   void on_attempts_lost(node_id, const std::set<attempt_id>&, const std::string&, time_point) override {}
   void on_batch_end(time_point) override {}
 

@@ -23,6 +23,7 @@ enum class style : std::uint8_t {
   semaphore,
   uninterruptible,
   then_slow_call,   // releases its permit, and then waits for a second
+  poll_or_work,     // waits until the deadline if it has no work to do
   hot_key,          // needs a permit only if it has work to do
   nested_call,      // calls a service whose handlers use a semaphore
   external_server,  // waits in a FIFO queue that Troupe can neither see nor cancel
@@ -35,6 +36,7 @@ struct backend {
   style waits = style::semaphore;
   bool is_broken = false;
   int background_loops = 0;
+  duration time_per_part{0};
   async_semaphore permits{slots};
   std::vector<time_point> free_at = std::vector<time_point>(slots);
   int running = 0, max_running = 0;
@@ -53,7 +55,9 @@ class work_service final : public bottleneck::WorkService {
     } else if (backend_.waits == style::then_slow_call) {
       co_await use_permit(work);
       co_await sleep(1s);
-    } else if (backend_.waits == style::hot_key) {
+    } else if (backend_.waits == style::poll_or_work && work == 0s) {
+      co_await sleep(1min);
+    } else if (backend_.waits == style::hot_key || backend_.waits == style::poll_or_work) {
       if (work > 0s) co_await use_permit(work);
     } else if (backend_.waits == style::uninterruptible) {
       co_await uninterruptible(use_permit(work));
@@ -76,8 +80,10 @@ class work_service final : public bottleneck::WorkService {
   task<> poll(context&, PollParams::Reader, PollResults::Builder) override { co_await sleep(1min); }
   task<> upload(context& ctx, UploadParams::Reader, UploadResults::Builder,
                 source<capnp::Data> parts) override {
-    while (const auto part = co_await parts.next())
+    while (const auto part = co_await parts.next()) {
       if (backend_.is_broken) co_return ctx.fail(code::internal, "the disk is full");
+      if (backend_.time_per_part > 0s) co_await use_permit(backend_.time_per_part);
+    }
   }
   task<> on_start(context& ctx) override {
     for (int i = 0; i < backend_.background_loops; ++i)
@@ -315,6 +321,36 @@ TEST_CASE("a stream counts with its final status, and a replica that fails all u
     CHECK(failed <= 10);
     CHECK(work_stats(fetch_stats(sim, 0)).getFailed() == failed);
     CHECK(work_stats(fetch_stats(sim, 1)).getFailed() == 0);
+  });
+}
+
+TEST_CASE("streams that wait for a semaphore are load, so a slow replica gets fewer uploads") {
+  simulate_once(1, [](simulation& sim) {
+    add_replica(sim, style::semaphore).time_per_part = 1s;
+    add_replica(sim, style::semaphore).time_per_part = 10ms;
+    const auto work = sim.client<Work>();
+    const std::vector<capnp::byte> part(10);
+    std::vector<decltype(work.upload().wait())> uploads;
+    for (int i = 0; i < 300; ++i) {
+      sim.wait(60ms);
+      REQUIRE(uploads.emplace_back(work.upload().wait()).send(as_data(part)).wait());
+    }
+    CHECK(work_stats(fetch_stats(sim, 0)).getQueued() <= 15);  // An equal share would leave over 100.
+  });
+}
+
+TEST_CASE("undeclared long polls that time out cause no failures of other calls to their method") {
+  simulate_once(1, [](simulation& sim) {
+    for (int i = 0; i < 2; ++i) add_replica(sim, style::poll_or_work);
+    const auto work = sim.client<Work>();
+    auto& counts = sim.make_fixture<call_counts>();
+    for (int i = 0; i < 1000; ++i) {
+      work.run(80'000).timeout(1s).then(counts.callback());
+      if (sim.random.below(2) == 0) work.run(0).timeout(3s).then([](auto) {});
+      sim.wait(from_seconds(sim.random.exponential(1. / 32)));
+    }
+    sim.wait(1s);
+    CHECK(counts.succeeded == 1000);
   });
 }
 

@@ -17,6 +17,7 @@
 #include "runtime/job_pool.hpp"
 #include "runtime/semaphore.hpp"
 #include "server/incoming_request.hpp"
+#include "server/service_shared_state.hpp"
 
 namespace troupe {
 
@@ -24,8 +25,8 @@ namespace {
 
 using permit_consumer = std::function<void(runtime::semaphore::permit)>;
 
-/// Yields the request of the awaiting task, without suspending. Yields null if the task is uninterruptible,
-/// belongs to no request, or has started its stream.
+/// Yields the request of the awaiting task, without suspending. Yields null if the task is uninterruptible or
+/// belongs to no request.
 struct current_request {
   bool await_ready() const noexcept { return false; }
   bool await_suspend(internal::awaiting_coroutine waiter) noexcept {
@@ -33,9 +34,7 @@ struct current_request {
       request = &internal::context_access::request(*waiter.cancellation);
     return false;
   }
-  server::incoming_request* await_resume() const noexcept {
-    return request != nullptr && !request->was_completed() ? request : nullptr;
-  }
+  server::incoming_request* await_resume() const noexcept { return request; }
 
   server::incoming_request* request = nullptr;
 };
@@ -72,7 +71,13 @@ class queued_wait final : public runtime::semaphore::waiter {
 /// throws, `consume` is never called. `resource` names the permit in errors.
 task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, const char* resource,
                        std::size_t max_waiters) {
-  auto* const request = co_await current_request();
+  auto* request = co_await current_request();
+  // An open stream has no deadline, so its wait counts as load but is never shed.
+  auto* const stream_service = request != nullptr && request->was_completed()
+                                   ? std::exchange(request, nullptr)->shared_state()
+                                   : nullptr;
+  if (stream_service != nullptr) ++stream_service->stream_waits;
+  KJ_DEFER(if (stream_service != nullptr)-- stream_service->stream_waits);
   const auto wait = std::make_shared<queued_wait>(std::move(consume));
   const auto now = runtime::now();
   const auto entry = request != nullptr ? request->as_waiter(now)

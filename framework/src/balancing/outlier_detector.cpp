@@ -65,6 +65,7 @@ void outlier_detector::on_attempt_start(std::size_t index, time_point now) {
 bool outlier_detector::on_success(std::size_t index, time_point started, time_point now) {
   entry& replica = entries_[index];
   replica.consecutive_failures = 0;
+  replica.last_success_started = std::max(replica.last_success_started, started);
   replica.outcomes.record(true, now);
   if (replica.state != health::probing || !replica.trial_in_flight || started < replica.trial_started)
     return false;
@@ -94,7 +95,9 @@ void outlier_detector::on_latency(std::size_t index, speed response_speed, time_
 void outlier_detector::on_failure(std::size_t index, time_point started, time_point now) {
   entry& replica = entries_[index];
   replica.outcomes.record(false, now);
-  ++replica.consecutive_failures;
+  // Failures are consecutive in the order of sending. Timeouts end late, so they would otherwise look like a
+  // streak at a replica that has since answered other calls.
+  if (started >= replica.last_success_started) ++replica.consecutive_failures;
   if (replica.state == health::probing && replica.trial_in_flight && started >= replica.trial_started) {
     eject(index, cause::failed_trial, now);
   } else if (replica.state == health::healthy) {

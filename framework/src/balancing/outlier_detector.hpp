@@ -120,6 +120,7 @@ class outlier_detector {
     bool trial_in_flight = false;
     std::uint32_t consecutive_failures = 0;
     std::uint32_t consecutive_slow = 0;
+    time_point last_success_started{};
     time_point slow_since{};             // when the current run of slow responses began
     std::uint32_t backoff_exponent = 0;  // the ejection time is `base_ejection_time` * 2^backoff_exponent
     time_point ejected_until{};

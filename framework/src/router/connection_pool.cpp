@@ -323,8 +323,8 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
   const bool was_congested = remote.connection->is_congested();
   const auto time_left =
       std::min(remaining_validity(*remote.connection), context_.connection_limits.max_connection_age);
-  remote.draining.push_back(
-      {std::exchange(remote.connection, std::move(remote.replacement)), remote.health, attempts});
+  remote.draining.push_back({std::exchange(remote.connection, std::move(remote.replacement)), remote.health,
+                             attempts, is_silent ? now + context_.keepalive.timeout : never});
   remote.dial_deadline = never;
   remote.instance = negotiated->first.from;
   remote.max_message_size = negotiated->first.max_message_size;
@@ -340,12 +340,17 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
 
 void connection_pool::check_draining(peer& remote, duration local_pause, time_point now,
                                      close_list& to_close) {
-  for (auto& [connection, health, attempts] : remote.draining) {
+  for (auto& [connection, health, attempts, stranded_at] : remote.draining) {
     while (!attempts.empty() && !attempt_owner_.is_in_flight(*attempts.begin(), remote.id))
       attempts.erase(attempts.begin());
     discard_abandoned_messages(*connection, attempt_owner_);
     health.update(*connection, local_pause, now);
     const auto status = health.keepalive.check(now);
+    if (now >= stranded_at) {
+      stranded_at = never;
+      if (status == keepalive_status::unresponsive)
+        attempt_owner_.on_attempts_stranded(remote.id, attempts, now);
+    }
     if (attempts.empty())
       to_close.emplace_back(connection.get(), "the connection was replaced");
     else if (remaining_validity(*connection) <= 0s)

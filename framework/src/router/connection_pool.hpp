@@ -81,6 +81,9 @@ class connection_pool final : public net::connection::owner {
     /// can stay open for at most `time_left`.
     virtual void on_connection_replaced(node_id node, const std::set<attempt_id>& attempts,
                                         duration time_left, time_point now) = 0;
+    /// The replaced connection that carries `attempts` is still silent, although the new one works. Must not
+    /// call the pool.
+    virtual void on_attempts_stranded(node_id node, const std::set<attempt_id>& attempts, time_point now) = 0;
     /// An old, replaced connection has closed and `attempts` were lost with it, although the current
     /// connection to `node` is still open. `attempts` may include some that have already completed.
     virtual void on_attempts_lost(node_id node, const std::set<attempt_id>& attempts,
@@ -150,7 +153,8 @@ class connection_pool final : public net::connection::owner {
   struct draining_connection {
     std::unique_ptr<net::connection> connection;
     liveness health;
-    std::set<attempt_id> attempts;  // completed attempts are removed lazily
+    std::set<attempt_id> attempts;   // completed attempts are removed lazily
+    time_point stranded_at = never;  // when to call `on_attempts_stranded` if the connection is still silent
   };
   /// Connections to close at the end of `check`, each with its reason.
   using close_list = std::vector<std::pair<net::connection*, const char*>>;

@@ -122,6 +122,7 @@ class router_actor final : public runtime::pinned_actor,
   bool needs_keepalive(node_id node) const override { return core_.needs_keepalive(node); }
   void on_connection_replaced(node_id node, const std::set<attempt_id>& attempts, duration time_left,
                               time_point now) override;
+  void on_attempts_stranded(node_id node, const std::set<attempt_id>& attempts, time_point now) override;
   void on_attempts_lost(node_id node, const std::set<attempt_id>& attempts, const std::string& reason,
                         time_point now) override;
 

@@ -174,6 +174,13 @@ void router_actor::on_connection_replaced(node_id node, const std::set<attempt_i
     });
 }
 
+void router_actor::on_attempts_stranded(node_id node, const std::set<attempt_id>& attempts, time_point now) {
+  // The other calls keep waiting, because their only chance is that the old connection recovers.
+  for (const auto attempt : attempts)
+    if (core_.is_repeatable(attempt))
+      core_.lose_attempt(attempt, node, "the connection went silent", now, actions_);
+}
+
 void router_actor::on_attempts_lost(node_id node, const std::set<attempt_id>& attempts,
                                     const std::string& reason, time_point now) {
   for (const auto attempt : attempts) core_.lose_attempt(attempt, node, reason, now, actions_);

@@ -65,7 +65,7 @@ service_report make_report(const hosted_service& service, time_point now) {
           .overdue = service.admission.overdue(),
           .streams = service.shared_state.streams,
           .limit = service.spec.config.max_in_flight,
-          .queued = unfinished - std::min(unfinished, running),
+          .queued = unfinished - std::min(unfinished, running) + service.shared_state.stream_waits,
           .congested = now <= service.shared_state.congested_until.load(std::memory_order_relaxed),
           .counters = service.admission.counters(),
           .restarts = restarts,

@@ -298,6 +298,8 @@ class incoming_request final : public runtime::queued_request, public wire::pool
     return {.queued = queued, .executing = execution_time_, .suspended = other - queued};
   }
   time_point completed() const { return completed_; }
+  /// Null until the request has been admitted.
+  service_shared_state* shared_state() const { return shared_state_; }
   /// Returns the time since the handler started, without its finished waits for permits and threads.
   duration time_in_handler(time_point now) const { return now - execution_start_ - wait_time_; }
   /// Returns the error that ended the stream, or nothing if it ended normally. REQUIRES: `has_stream()`, and

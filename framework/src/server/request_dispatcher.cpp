@@ -272,7 +272,7 @@ void request_dispatcher::record_completion(incoming_request& request) {
 void request_dispatcher::write_load(incoming_request& request, hosted_service& service,
                                     std::uint32_t session_load) const {
   const auto now = request.was_completed() ? request.completed() : runtime::now();
-  auto load = admission_.report(service.admission, session_load, now);
+  auto load = load_of(service, session_load, now);
   if (request.was_completed()) load.spent = request.timings();
   // If the handler has run, the caller needs this flag to distinguish shedding from a handler's error.
   if (const auto* const rejected = request.rejection())
@@ -352,7 +352,14 @@ void request_dispatcher::send(capnp::MessageBuilder& reply, const client_session
 rpc::load_report request_dispatcher::make_load_report(hosted_service& service, client_session& session,
                                                       time_point now) const {
   const auto guard = service.lock();
-  return admission_.report(service.admission, session.load_of(&service), now);
+  return load_of(service, session.load_of(&service), now);
+}
+
+rpc::load_report request_dispatcher::load_of(const hosted_service& service, std::uint32_t session_load,
+                                             time_point now) const {
+  auto load = admission_.report(service.admission, session_load, now);
+  load.in_flight += service.shared_state.stream_waits.load(std::memory_order_relaxed);
+  return load;
 }
 
 }  // namespace troupe::server

@@ -133,6 +133,8 @@ class request_dispatcher {
   void record_status(incoming_request& request, code status);
   // The next two functions require the service's lock.
   void write_load(incoming_request& request, hosted_service& service, std::uint32_t session_load) const;
+  /// REQUIRES: the lock of `service` is held.
+  rpc::load_report load_of(const hosted_service& service, std::uint32_t session_load, time_point now) const;
   void release_slot(const incoming_request& request, hosted_service& service);
   void release_if_overdue(incoming_request& request, time_point now) const;
   void send(std::unique_ptr<incoming_request> request, const client_session& session) const;

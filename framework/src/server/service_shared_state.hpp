@@ -20,6 +20,9 @@ struct service_shared_state {
   /// (outcome unknown) rather than as crashes, so that callers can retry idempotent calls on another replica.
   std::atomic<bool> stopping{false};
   std::atomic<std::uint32_t> streams{0};  // The number of open streams.
+  /// The number of waits of open streams for a semaphore or a thread pool. Unlike idle streams, they are
+  /// load.
+  std::atomic<std::uint32_t> stream_waits{0};
 };
 
 }  // namespace troupe::server

@@ -72,6 +72,7 @@ class call_manager {
   void lose_attempts_on(node_id node, std::string_view reason, time_point now, actions& out);
   std::vector<attempt_id> attempts_on(node_id node) const;
   bool is_in_flight(attempt_id attempt, node_id node) const;
+  bool is_repeatable(attempt_id attempt);
   void lose_attempt(attempt_id attempt, node_id node, std::string_view reason, time_point now, actions& out);
 
   // --- Timers -----------------------------------------------------------------------------------------

@@ -157,6 +157,11 @@ void call_manager::lose_attempts_on(node_id node, std::string_view reason, time_
   }
 }
 
+bool call_manager::is_repeatable(attempt_id attempt) {
+  const auto [call, index] = find_attempt(slab_, attempt);
+  return call != nullptr && retry::may_overlap(call->spec.traits.idempotency);
+}
+
 void call_manager::lose_attempt(attempt_id attempt, node_id node, std::string_view reason, time_point now,
                                 actions& out) {
   const auto [call, index] = find_attempt(slab_, attempt);

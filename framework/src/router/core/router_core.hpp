@@ -94,6 +94,9 @@ class router_core {
     calls_.lose_attempt(attempt, node, reason, advance_clock(now), out);
   }
 
+  /// Returns true if `attempt` is in flight, and its call may be executed twice.
+  bool is_repeatable(attempt_id attempt) { return calls_.is_repeatable(attempt); }
+
   // --- Calls ------------------------------------------------------------------------------------------
 
   /// Starts a call. If `options::max_calls - 1` calls are already in flight, it fails immediately with
