@@ -21,7 +21,7 @@ TEST_CASE("a flow may use the capacity that smaller flows leave unused") {
   send(flows, 1, 10ms);
   send(flows, 2, 400ms);
   send(flows, 3, 9590ms);
-  flows.record_start(1s);
+  flows.record_start(2, 1s);
   flows.update();
   CHECK_FALSE(flows.is_exceeded_by(1));
   // Flows are the callers that share the replica. Flow 2 asks for 400 ms of the 1 s of capacity. That is over
@@ -34,32 +34,35 @@ TEST_CASE("a flow may use the capacity that smaller flows leave unused") {
   CHECK(flows.fraction_of(3) == doctest::Approx(0.959));
 }
 
-TEST_CASE("only the flow with the most waiting work exceeds its share if all arriving work is executed") {
+TEST_CASE("the flow with the most waiting work exceeds its share unless it gets less than the others") {
   fair_share flows;
   send(flows, 1, 8s);
   send(flows, 2, 1s);
-  flows.record_start(9s);
-  flows.record_waiting(1, 10ms);
-  flows.record_waiting(2, 500ms);
-  flows.update();
-  CHECK_FALSE(flows.is_exceeded_by(1));
-  CHECK(flows.is_exceeded_by(2));
+  flows.record_start(1, 8s);
+  flows.record_start(2, 1s);
+  for (const admission::flow_id backlogged : {admission::flow_id{1}, admission::flow_id{2}}) {
+    flows.record_start(backlogged, 10ms);
+    flows.record_waiting(backlogged, 500ms);
+    flows.update();
+    CHECK(flows.is_exceeded_by(1) == (backlogged == 1));
+    CHECK_FALSE(flows.is_exceeded_by(2));
+  }
 }
 
 TEST_CASE("random variation around the share does not change whether a flow exceeds it") {
   fair_share flows;
   send(flows, 1, 550ms);
   send(flows, 2, 5s);
-  flows.record_start(1s);
+  flows.record_start(2, 1s);
   flows.update();
   CHECK_FALSE(flows.is_exceeded_by(1));
   send(flows, 1, 250ms);
   flows.update();
   CHECK(flows.is_exceeded_by(1));
-  flows.record_start(500ms);
+  flows.record_start(2, 500ms);
   flows.update();
   CHECK(flows.is_exceeded_by(1));
-  flows.record_start(500ms);
+  flows.record_start(2, 500ms);
   flows.update();
   CHECK_FALSE(flows.is_exceeded_by(1));
 }
@@ -69,7 +72,7 @@ TEST_CASE("flows above the share have equal work above any fair priority") {
   send(flows, 1, 1s);
   send(flows, 2, 4s);
   send(flows, 3, 2s, .75);  // like flow 2, but its caller has shed the lower half
-  flows.record_start(1s);
+  flows.record_start(2, 1s);
   flows.update();
   CHECK(flows.fair_priority(1, .6) == doctest::Approx(.9));
   CHECK(flows.fair_priority(2, .9) == doctest::Approx(.9));

@@ -15,6 +15,7 @@ void fair_share::record_arrival(flow_id flow, duration work, double shedding_pri
     started_work_ *= decay;
     for (auto& [id, sent] : demands_) {
       sent.work *= decay;
+      sent.started_work *= decay;
       sent.work_by_rank *= decay;
     }
     std::erase_if(demands_, [](const auto& entry) { return entry.second.work < negligible_seconds; });
@@ -24,6 +25,12 @@ void fair_share::record_arrival(flow_id flow, duration work, double shedding_pri
   demand& sent = demands_[flow];
   sent.work += to_seconds(work);
   sent.work_by_rank += to_seconds(work) * (1 - shedding_priority);
+}
+
+void fair_share::record_start(flow_id flow, duration work) {
+  started_work_ += to_seconds(work);
+  if (const auto found = demands_.find(flow); found != demands_.end())
+    found->second.started_work += to_seconds(work);
 }
 
 void fair_share::record_waiting(flow_id flow, duration work) {
@@ -51,8 +58,9 @@ void fair_share::update() {
   total_demand_ = max_density_ = 0;
   for (auto& [id, sent] : demands_) {
     const double tolerance = sent.exceeds_share ? 0 : share / 4;
-    const bool has_longest_backlog = id == longest->first && sent.waiting > duration::zero();
-    sent.exceeds_share = sent.work > share + tolerance || has_longest_backlog;
+    const bool causes_backlog = id == longest->first && sent.waiting > duration::zero() &&
+                                sent.started_work * static_cast<double>(demands_.size()) >= started_work_;
+    sent.exceeds_share = sent.work > share + tolerance || causes_backlog;
     sent.waiting = duration::zero();
     total_demand_ += sent.work;
     if (sent.exceeds_share) max_density_ = std::max(max_density_, sent.density());

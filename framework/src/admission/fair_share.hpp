@@ -29,7 +29,7 @@ class fair_share {
   static constexpr duration half_life = std::chrono::seconds(2);
 
   void record_arrival(flow_id flow, duration work, double shedding_priority, time_point now);
-  void record_start(duration work) { started_work_ += to_seconds(work); }
+  void record_start(flow_id flow, duration work);
 
   /// Returns the number of flows (pairs of original caller and method) that have sent requests recently.
   std::size_t size() const { return demands_.size(); }
@@ -40,8 +40,9 @@ class fair_share {
   /// A flow starts to exceed its share when it sends a quarter more, and stops when it sends
   /// less than the share. Random variation thus does not put a flow that is near its share behind a surge.
   ///
-  /// The flow with the most waiting work always exceeds its share. Its callers may be sending no more than
-  /// the replica executes only because they wait for each response.
+  /// The flow with the most waiting work also exceeds its share if it gets at least an equal part of the
+  /// capacity. Its callers may be sending no more than the replica executes only because they wait for each
+  /// response.
   void update();
   bool is_exceeded_by(flow_id flow) const;
   /// Returns a request's shedding priority, raised so that all flows above the share have the same amount of
@@ -60,6 +61,7 @@ class fair_share {
   struct demand {
     double work = 0;
     double work_by_rank = 0;  // the same, with each request weighted by 1 minus its shedding priority
+    double started_work = 0;
     duration waiting{0};
     bool exceeds_share = false;
     /// Returns the work per unit of shedding priority. It is above `work` if the flow's lowest priorities

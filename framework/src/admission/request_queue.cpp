@@ -307,7 +307,7 @@ std::optional<request_queue::start> request_queue::pop(time_point now,
   if (now < next_start_) return std::nullopt;
   const auto next = take_first(min_depth);
   if (!next) return std::nullopt;
-  flows_.record_start(std::max(next->kind->work, min_work));
+  flows_.record_start(next->flow, std::max(next->kind->work, min_work));
   if (now >= next->deadline) return start{next->id};
   if (state_ != state::normal && options_.deadline_check) {
     const auto spacing = next->kind->work_after_start;
