@@ -95,9 +95,7 @@ void outlier_detector::on_latency(std::size_t index, speed response_speed, time_
 void outlier_detector::on_failure(std::size_t index, time_point started, time_point now) {
   entry& replica = entries_[index];
   replica.outcomes.record(false, now);
-  // Failures are consecutive in the order of sending. Timeouts end late, so they would otherwise look like a
-  // streak at a replica that has since answered other calls.
-  if (started >= replica.last_success_started) ++replica.consecutive_failures;
+  ++replica.consecutive_failures;
   if (replica.state == health::probing && replica.trial_in_flight && started >= replica.trial_started) {
     eject(index, cause::failed_trial, now);
   } else if (replica.state == health::healthy) {
@@ -107,6 +105,15 @@ void outlier_detector::on_failure(std::size_t index, time_point started, time_po
       eject(index, cause::success_rate, now);
     }
   }
+}
+
+bool outlier_detector::excuse_timeout(std::size_t index, time_point started, time_point now) {
+  entry& replica = entries_[index];
+  if (started >= replica.last_success_started) return false;
+  replica.last_overtaken_timeout = now;
+  return std::ranges::any_of(entries_, [&](const entry& other) {
+    return &other != &replica && other.last_overtaken_timeout > started;
+  });
 }
 
 void outlier_detector::on_error_streak(std::size_t index, time_point started, time_point now) {

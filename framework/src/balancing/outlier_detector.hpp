@@ -46,6 +46,9 @@ class outlier_detector {
   /// which case the caller should begin slow start for the replica.
   bool on_success(std::size_t index, time_point started, time_point now);
   void on_failure(std::size_t index, time_point started, time_point now);
+  /// Returns true if a timeout is the call's fault rather than the replica's, as with an undeclared long
+  /// poll: the replica has answered a later call, and another replica has had such a timeout in the meantime.
+  bool excuse_timeout(std::size_t index, time_point started, time_point now);
   /// Records an application error from a replica that has returned improbably many in a row (see
   /// error_streaks.hpp), and ejects the replica. Call it instead of `on_success`.
   void on_error_streak(std::size_t index, time_point started, time_point now);
@@ -121,8 +124,9 @@ class outlier_detector {
     std::uint32_t consecutive_failures = 0;
     std::uint32_t consecutive_slow = 0;
     time_point last_success_started{};
-    time_point slow_since{};             // when the current run of slow responses began
-    std::uint32_t backoff_exponent = 0;  // the ejection time is `base_ejection_time` * 2^backoff_exponent
+    time_point last_overtaken_timeout{};  // see `excuse_timeout`
+    time_point slow_since{};              // when the current run of slow responses began
+    std::uint32_t backoff_exponent = 0;   // the ejection time is `base_ejection_time` * 2^backoff_exponent
     time_point ejected_until{};
     time_point trial_started{};
     std::string_view reason;

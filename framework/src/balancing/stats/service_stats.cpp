@@ -94,6 +94,7 @@ void service_stats::on_attempt_end(replica_index replica, const attempt_result& 
       return record_outcome(replica, attempt, now);
     case outcome::failure:
       record_silence(stats, attempt, now);
+      if (attempt.load == nullptr && method.outliers().excuse_timeout(replica, attempt.started, now)) break;
       return record_outcome(replica, attempt, now);
     case outcome::overloaded:
       // Reduce the replica's assumed capacity, unless its load report shows no overload. A replica that was
