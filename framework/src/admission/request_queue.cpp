@@ -105,8 +105,8 @@ class request_queue::checker {
   /// makes after this one.
   duration allowed_wait(const entry& request) const {
     if (!options_.priority_shedding || !arrived_in_overload(request)) return time_to_spare(request);
-    return std::min(time_to_spare(request),
-                    scaled(timeout_of(request), 1 - margin) - (now_ - request.arrived));
+    return std::min(time_to_spare(request), scaled(timeout_of(request), 1 - margin) - request.remaining_time -
+                                                (now_ - request.arrived));
   }
 
   /// Returns true if the request at `index` is not expected to finish in time even if it starts now. That
@@ -216,9 +216,9 @@ bool request_queue::may_overtake(const entry& request) const {
 }
 
 bool request_queue::should_yield(const entry& request) const {
-  if (state_ == state::shedding || (is_fair_ && fair_for_ > max_wait(request)))
-    return flows_.is_exceeded_by(request.flow);
+  if (state_ == state::shedding) return flows_.is_exceeded_by(request.flow);
   if (may_overtake(request) || !request.joined_standing_queue) return false;
+  if (fair_for_ > max_wait(request)) return true;  // This is no longer a burst.
   // A request that FIFO order would start within 80% of its timeout must still start in time.
   return overtaking_work_ - request.overtaking_before + largest_overtaker_ <
          scaled(max_wait(request), margin);
