@@ -25,7 +25,7 @@ child_result run_forked(Body body) {
   REQUIRE(child >= 0);
   if (child == 0) {
     // Remove doctest's signal handlers.
-    for (const int signal_number : {SIGABRT, SIGTERM, SIGINT}) std::signal(signal_number, SIG_DFL);
+    for (const int signal_number : {SIGABRT, SIGSEGV, SIGTERM, SIGINT}) std::signal(signal_number, SIG_DFL);
     ::dup2(pipe_ends[1], STDERR_FILENO);
     body();
     ::_exit(0);

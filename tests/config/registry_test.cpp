@@ -59,6 +59,7 @@ std::string different_value(const option& spec, const void* object) {
     if (spec.name == "otlp_headers" || spec.name == "resource_attributes") return "key=value";
     if (spec.name == "expose") return "shop.Cart.*";
     if (spec.name == "trusted_proxies") return "10.0.0.0/8";
+    if (spec.name == "cors_origins") return "https://shop.example";
     if (spec.name == "path_prefix") return "/rpc";
     if (spec.name == "algorithms") return "RS256";
     if (spec.name == "metadata") return "tenant=org";

@@ -129,7 +129,7 @@ TEST_CASE("an Authorization header is ignored and the caller is anonymous if no 
   for (const auto* header : {"Authorization: Basic YTpi", "Authorization: Bearer from-a-proxy"})
     CHECK(contains_text(raw_http::post(*server.gateway_address(), "/lab.Bench/about", "{}", {header}).body,
                         R"("caller": "anonymous")"));
-  CHECK(raw_http::post(*server.gateway_address(), "/api/drain", "").status == 403);
+  CHECK(raw_http::post(*server.gateway_address(), "/api/drain", "").status == 401);
 }
 
 TEST_CASE_FIXTURE(token_gateway_fixture, "a path that a proxy could interpret differently is rejected") {
@@ -234,8 +234,7 @@ struct public_gateway_fixture {
 TEST_CASE("a gateway on a non-loopback address requires TLS and authentication") {
   if (!public_gateway_fixture::has_required_tools()) return;
   public_gateway_fixture fixture;
-  CHECK_THROWS_WITH(node{fixture.options},
-                    doctest::Contains("requires gateway.certificate for encryption, and gateway.tokens"));
+  CHECK_THROWS_WITH(node{fixture.options}, doctest::Contains("requires gateway.tokens, gateway.client_ca"));
   fixture.options.gateway.tokens = fixture.scratch.write("tokens", token_lines).string();
   fixture.start();
   CHECK(fixture.post("/lab.Bench/echo", "-H '" + web_authorization + "'") ==

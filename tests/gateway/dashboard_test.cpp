@@ -108,7 +108,7 @@ TEST_CASE_FIXTURE(
   const auto mistyped = get("/api/calls?message=%7B%22limt%22:1%7D");
   CHECK(mistyped.status == 400);
   CHECK(has_substring(mistyped.body, "did you mean 'limit'"));
-  CHECK(raw_http::post(*server.gateway_address(), "/api/members", "{}").status == 403);
+  CHECK(raw_http::post(*server.gateway_address(), "/api/members", "{}").status == 401);
 }
 
 TEST_CASE_FIXTURE(dashboard_fixture,

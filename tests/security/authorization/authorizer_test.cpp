@@ -39,7 +39,7 @@ TEST_CASE("a denial names the principal and either the rule or the missing optio
   const auto& method = *under_test.find(reference::vault_id, 1);
   const peer gateway{peer::authentication::certified, "node:gateway"};
   CHECK(under_test.authorize(method, gateway, "client:low").error().message ==
-        "client:low may not call x.Vault.byOption: not listed in the allow rule 'x.Vault.byOption: "
+        "client:low may not call x.Vault.byOption: not listed in the allow_override rule 'x.Vault.byOption: "
         "role:clerk node:*'");
   CHECK(under_test.authorize(method, gateway, "operator:ann")
             .error()

@@ -107,7 +107,7 @@ const reflection::method_view& admin_api::find_method(const client_request& requ
   // Authorization header.
   if (!request.is_read() && principal == principal_kind::anonymous)
     throw request_failure(
-        error{code::permission_denied,
+        error{code::unauthenticated,
               "a POST to /api needs credentials; send a token from the file given by gateway.tokens"});
   using name_list = std::span<const std::string_view>;
   const auto allowed_methods = request.is_read() ? name_list(read_only_methods) : name_list(command_methods);
