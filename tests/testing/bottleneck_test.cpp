@@ -80,7 +80,6 @@ class work_service final : public bottleneck::WorkService {
   task<> poll(context&, PollParams::Reader, PollResults::Builder) override { co_await sleep(1min); }
   task<> upload(context& ctx, UploadParams::Reader, UploadResults::Builder,
                 source<capnp::Data> parts) override {
-    co_await sleep(1ms);  // In virtual time, opening the stream would otherwise cost nothing.
     while (const auto part = co_await parts.next()) {
       if (backend_.is_broken) co_return ctx.fail(code::internal, "the disk is full");
       if (backend_.time_per_part > 0s) co_await use_permit(backend_.time_per_part);

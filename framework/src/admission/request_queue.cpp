@@ -34,6 +34,13 @@ duration timeout_of(const queued_request& request) {
   return std::max(request.deadline - request.arrived, duration::zero());
 }
 
+/// Returns the timeout without `remaining_time`. That is only an estimate, so some time is always left.
+duration time_for_waiting(const queued_request& request) {
+  const duration timeout = timeout_of(request);
+  if (request.remaining_time == duration::zero()) return timeout;
+  return std::max(timeout - request.remaining_time, scaled(timeout, margin));
+}
+
 }  // namespace
 
 /// One load-shedding pass over the queue: predicts which requests would start too late, and rejects requests
@@ -105,8 +112,8 @@ class request_queue::checker {
   /// makes after this one.
   duration allowed_wait(const entry& request) const {
     if (!options_.priority_shedding || !arrived_in_overload(request)) return time_to_spare(request);
-    return std::min(time_to_spare(request), scaled(timeout_of(request), 1 - margin) - request.remaining_time -
-                                                (now_ - request.arrived));
+    return std::min(time_to_spare(request),
+                    scaled(time_for_waiting(request), 1 - margin) - (now_ - request.arrived));
   }
 
   /// Returns true if the request at `index` is not expected to finish in time even if it starts now. That
@@ -183,16 +190,15 @@ request_queue::estimates& request_queue::estimates_for(const queued_request& req
 }
 
 duration request_queue::max_wait(const queued_request& request) {
-  if (request.max_queue_delay == duration::zero()) return timeout_of(request);
-  return std::min(timeout_of(request), request.max_queue_delay);
+  if (request.max_queue_delay == duration::zero()) return time_for_waiting(request);
+  return std::min(time_for_waiting(request), request.max_queue_delay);
 }
 
 duration request_queue::execution_time(const entry& request) const {
   if (!options_.deadline_check) return duration::zero();
   // Cap the estimate at a fraction of the timeout, so that a wrong estimate cannot cause the rejection of a
   // request that has hardly waited.
-  return std::min(std::max(request.kind->execution_time, request.remaining_time),
-                  scaled(timeout_of(request), 1 - margin));
+  return std::min(request.kind->execution_time, scaled(timeout_of(request), 1 - margin));
 }
 
 duration request_queue::longest_useful_wait(const entry& request) const {

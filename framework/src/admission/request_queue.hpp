@@ -165,7 +165,7 @@ class request_queue {
   /// is checked while the request that is about to start is still in the queue.
   std::size_t capacity() const { return options_.max_queue_size + std::size_t{1}; }
   estimates& estimates_for(const queued_request& request);
-  /// Returns the request's timeout, or `max_queue_delay` if that is shorter.
+  /// Returns the request's timeout without `remaining_time`, or `max_queue_delay` if that is shorter.
   static duration max_wait(const queued_request& request);
   duration execution_time(const entry& request) const;
   /// Returns the longest total wait after which the request is still expected to finish in time.

@@ -76,10 +76,14 @@ task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, cons
   auto* const stream_service = request != nullptr && request->was_completed()
                                    ? std::exchange(request, nullptr)->shared_state()
                                    : nullptr;
-  if (stream_service != nullptr) ++stream_service->stream_waits;
-  KJ_DEFER(if (stream_service != nullptr)-- stream_service->stream_waits);
-  const auto wait = std::make_shared<queued_wait>(std::move(consume));
   const auto now = runtime::now();
+  if (stream_service != nullptr) ++stream_service->stream_waits;
+  KJ_DEFER({
+    if (stream_service == nullptr) return;
+    stream_service->last_stream_wait = runtime::now() - now;
+    --stream_service->stream_waits;
+  });
+  const auto wait = std::make_shared<queued_wait>(std::move(consume));
   const auto entry = request != nullptr ? request->as_waiter(now)
                                         : admission::queued_request{.is_sheddable = false, .arrived = now};
   if (!source.enqueue(entry, wait, max_waiters)) {

@@ -358,7 +358,9 @@ rpc::load_report request_dispatcher::make_load_report(hosted_service& service, c
 rpc::load_report request_dispatcher::load_of(const hosted_service& service, std::uint32_t session_load,
                                              time_point now) const {
   auto load = admission_.report(service.admission, session_load, now);
-  load.in_flight += service.shared_state.stream_waits.load(std::memory_order_relaxed);
+  // A stream opens quickly even if it then has to queue, so the averages miss that delay.
+  if (service.shared_state.stream_waits.load(std::memory_order_relaxed) > 0)
+    load.recent.queue_delay = std::max(load.recent.queue_delay, service.shared_state.last_stream_wait.load());
   return load;
 }
 

@@ -23,6 +23,7 @@ struct service_shared_state {
   /// The number of waits of open streams for a semaphore or a thread pool. Unlike idle streams, they are
   /// load.
   std::atomic<std::uint32_t> stream_waits{0};
+  std::atomic<duration> last_stream_wait{};  // the length of the latest such wait that has ended
 };
 
 }  // namespace troupe::server
