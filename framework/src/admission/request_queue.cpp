@@ -16,6 +16,9 @@ constexpr double margin = 0.2;
 /// Fair queuing applies once a request has waited this long. Like CoDel's interval, this separates a standing
 /// queue from a short burst.
 constexpr duration standing_delay = 100ms;
+/// A queue of this size that has stood for a whole timeout is a surge rather than a burst. A shorter one can
+/// come from a few callers that wait for their responses.
+constexpr std::size_t min_surge_size = 32;
 /// The interval between overload checks grows by this much for each entry that a check has to examine. This
 /// limits the checks to a few percent of a core.
 constexpr duration check_interval_per_entry = 2us;
@@ -224,7 +227,7 @@ bool request_queue::may_overtake(const entry& request) const {
 bool request_queue::should_yield(const entry& request) const {
   if (state_ == state::shedding) return flows_.is_exceeded_by(request.flow);
   if (may_overtake(request) || !request.joined_standing_queue) return false;
-  if (fair_for_ > max_wait(request)) return true;  // This is no longer a burst.
+  if (fair_for_ > max_wait(request) && heap_.size() >= min_surge_size) return true;
   // A request that FIFO order would start within 80% of its timeout must still start in time.
   return overtaking_work_ - request.overtaking_before + largest_overtaker_ <
          scaled(max_wait(request), margin);

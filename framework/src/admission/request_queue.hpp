@@ -14,7 +14,8 @@
 //
 // Fair queuing applies in every state. If a flow above its fair share adds requests to a queue in which a
 // request has waited for 100 ms (a standing queue), other flows overtake them. That delays a request by at
-// most 20% of its timeout, unless the queue is shedding or has been standing for longer than that timeout.
+// most 20% of its timeout, unless the queue is shedding, or is long and has been standing for longer than
+// that timeout.
 //
 // framework/docs/concepts/overload-control.md describes the whole pipeline. The queue does no I/O and is not
 // thread-safe.
