@@ -265,9 +265,10 @@ struct Item {
   attemptId @0 :UInt64;
   # The request that the stream belongs to.
   #
-  # The id 0 is reserved for the membership sync, which needs no request and no credit. Its `content` is a Data that
-  # holds one `Sync` of gossip.capnp, encrypted if the cluster has a key. The client sends the first message, and the
-  # two sides then alternate. A connection carries at most one sync.
+  # The id 0 is reserved for membership, which needs no request and no credit. Its `content` is a Data that holds one
+  # `Sync` of gossip.capnp. That is encrypted with the cluster key, if there is one, unless the client has presented a
+  # client or operator certificate. The client sends the first message, and the two sides then alternate. A connection
+  # carries at most one sync or subscription.
   content @1 :AnyPointer;
   last @2 :Bool;
   # If true, this frame has no content and marks the end of the request stream. A response stream ends with a `Reply`.

@@ -200,11 +200,21 @@ enum SyncKind {
   # A fallback probe, sent instead of `open` by a node that cannot reach the target over UDP.
   pong @4;
   # The response to `ping`, sent only if the receiver is the target.
+
+  subscribe @5;
+  # Requests the next message of a subscription to the member list. It is the only message that a client may send, and
+  # sets only `protocol`, `kind` and `cluster`. The member responds with one `list` or `changes`: at once if it has
+  # updates to send, and otherwise after the next change or after 1 s. The subscriber then sends `subscribe` again.
+  list @6;
+  # The start of the full member list. It is the first response, and is sent again if the subscriber has missed the last
+  # change of a member that was since removed. If `more` is set, the list continues in the following `changes`.
+  changes @7;
+  # The current state of each member that has changed since the previous response.
 }
 
 struct Sync {
-  # One message, of at most 256 KiB, in a push-pull sync. In a sync, two nodes find the differences between their views
-  # and exchange only those.
+  # One message, of at most 256 KiB, in a push-pull sync or a subscription (see `SyncKind.subscribe`). In a sync, two
+  # nodes find the differences between their views and exchange only those.
   #
   # The initiator sends `open`, and each side then responds to every message with exactly one message. An `open` needs
   # a response, and so does a `turn` that has `sums`, `covered`, `digests`, `wants`, `updates` or `more`. The sync ends
@@ -232,7 +242,7 @@ struct Sync {
   cluster @6 :UInt64;
   node @7 :UInt64;
   epoch @8 :UInt64;
-  # `node` and `epoch` identify the sender. Both are 0 for an observer, which reads the view but is not a member.
+  # `node` and `epoch` identify the sender. Both are 0 in a subscription.
   targetNode @9 :UInt64;
   targetEpoch @10 :UInt64;
   # In `ping`, `targetNode` and `targetEpoch` identify the member that is being probed.
@@ -240,6 +250,8 @@ struct Sync {
   # In `open`, the sender's `Packet.digest`. If it equals the receiver's digest, there is nothing to exchange.
   members @12 :UInt32;
   # In `open`, the number of members in any state that the sender knows. The side that knows fewer sends `digests`.
+  # In `list` and `changes`, the number of live members. It is 0 if the sender has not joined, has left or is isolated,
+  # in which case its list may be incomplete.
 
   sums @13 :List(UInt64);
   # The checksums of the ranges in `sumRanges`, in the same order.

@@ -25,18 +25,6 @@ std::set<int> handler_loops(two_nodes& nodes) {
   return found;
 }
 
-/// Hosts a per_loop service, and connects each of the client's routers to a different loop. The client also
-/// opens short connections to poll the member list. If one of them occupies a loop at the wrong moment, two
-/// routers share another loop, so the setup is repeated.
-std::unique_ptr<two_nodes> connect_to_each_loop() {
-  constexpr int max_attempts = 10;
-  for (int attempt = 1;; ++attempt) {
-    auto nodes = std::make_unique<two_nodes>(service_config{.runs_on = placement::per_loop});
-    if (handler_loops(*nodes).size() == loop_count) return nodes;
-    REQUIRE_MESSAGE(attempt < max_attempts, "two routers shared a server loop in every attempt");
-  }
-}
-
 template <class Response>
 bool fails_with(const Response& reply, const std::string& text) {
   return !reply && reply.error().explain().find(text) != std::string::npos;
@@ -45,8 +33,7 @@ bool fails_with(const Response& reply, const std::string& text) {
 }  // namespace
 
 TEST_CASE("a per_loop service handles each connection on a different loop") {
-  const auto fixture = connect_to_each_loop();
-  auto& nodes = *fixture;
+  two_nodes nodes({.runs_on = placement::per_loop});
   CHECK(nodes.state.constructions == 4);
   CHECK(handler_loops(nodes) == std::set{0, 1, 2, 3});
 }
@@ -146,8 +133,7 @@ TEST_CASE("another thread can read and cancel what was started on an event loop"
 }
 
 TEST_CASE("a per_loop instance restarts without affecting those on other loops") {
-  const auto fixture = connect_to_each_loop();
-  auto& nodes = *fixture;
+  two_nodes nodes({.runs_on = placement::per_loop});
   auto unaffected = nodes.hold(0);
   REQUIRE(eventually([&] { return nodes.state.held == 1; }));
   CHECK_FALSE(nodes.send_from(1, nodes.stub.crash()).get());

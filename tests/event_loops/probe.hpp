@@ -83,11 +83,6 @@ struct two_nodes {
   /// Connects each router of the client to a different loop of the server.
   explicit two_nodes(const service_config& config, const server::server_options& limits = {})
       : server(make_options(limits)), caller(start_server(config)) {
-    // Wait for the connection of the join to close, so that it does not occupy a loop.
-    REQUIRE(eventually([&] {
-      const auto reply = local_admin(server).connections().wait();
-      return reply->getConnections().size() == 0;
-    }));
     for (std::size_t loop = 0; loop < loop_count; ++loop) REQUIRE(send_from(loop, stub.locate()).get());
   }
   ~two_nodes() { state.release = true; }

@@ -286,6 +286,17 @@ void write_syncs(const seed_directory& directory) {
   directory.write("presence", encode_records(std::vector{ping}));
 }
 
+void write_client_messages(const seed_directory& directory) {
+  using membership::sync_kind;
+  const membership::sync_message subscribe{.kind = sync_kind::subscribe};
+  const membership::sync_message ban{
+      .kind = sync_kind::open, .log2_buckets = 4, .digests = {{{{9}, {99}}, 0, 0, membership::state::left}}};
+  sync_peer member({update_with_services(9)});
+  directory.write("subscription", encode_records(std::vector{subscribe, subscribe, subscribe}));
+  directory.write("ban", encode_records(std::vector{subscribe, ban, ban}));
+  directory.write("sync", encode_records(record_sync(member, membership::sync_session::side::initiator)));
+}
+
 // --- Handshakes ----------------------------------------------------------------------------------------
 
 /// One end of an in-memory connection.
@@ -403,6 +414,7 @@ int main(int count, char** arguments) {
   write_frames({corpus / "frame"});
   write_packets({corpus / "packet"});
   write_syncs({corpus / "sync"});
+  write_client_messages({corpus / "client"});
   write_handshakes({corpus / "handshake"});
   write_statuses({corpus / "status"});
 }

@@ -243,6 +243,22 @@ TEST_CASE("a client needs no cluster key and is identified by its certificate un
   CHECK(eventually([&] { return !web.client<lab::Bench>().echo("x").wait(); }));
 }
 
+TEST_CASE("a client cannot keep a node from joining by reporting that its name has left") {
+  const test_pki pki;
+  const auto root = make_root();
+  const node server(pki.options("n0", pki.issue(root, node_named("n0"))));
+  const principal web{"lab", "client", "web"};
+  test::raw_peer client(server.address(), security::read_credentials_file(pki.issue(root, web)).value());
+  client.handshake(
+      {.cluster = "lab", .from = {wire::observer_id_of("lab", "web", &web), {1}}, .name = "web"});
+  membership::sync_message ban{.kind = membership::sync_kind::open, .log2_buckets = 4};
+  ban.digests.push_back({{node_id_of("lab", "n1"), {std::uint64_t{1} << 62}}, 0, 0, membership::state::left});
+  client.send(wire::sync_frame(membership::encode(ban, membership::cluster_hash("lab"))));
+  CHECK(client.is_closed());
+  const node later_node(pki.options("n1", pki.issue(root, node_named("n1")), lab::address_of(server)));
+  CHECK(eventually([&] { return server.members().size() == 2; }));
+}
+
 TEST_CASE("a certificate does not let a peer impersonate another node or forge membership messages") {
   const test_pki pki;
   const auto root = make_root();

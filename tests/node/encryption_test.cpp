@@ -129,6 +129,9 @@ TEST_CASE("rotated keys are saved to disk and a node that missed the rotation ca
   const auto new_id = to_string(new_keys.primary()->id);
   cluster.nodes.pop_back();  // Stop n2. Its keyring file remains.
   REQUIRE(eventually([&] { return cluster.all_see(2); }));
+  auto observer_options = lab::options_of("");
+  observer_options.cluster_key = cluster.initial_keys.primary()->secret->to_text();
+  const auto observer = connect(lab::address_of(*cluster.nodes[0]), observer_options);
 
   REQUIRE(cluster.send_command(*cluster.nodes[1], cluster.initial_keys,
                                "install " + new_keys.primary()->secret->to_text()) == code::ok);
@@ -152,6 +155,11 @@ TEST_CASE("rotated keys are saved to disk and a node that missed the rotation ca
   cluster.start("n2");
   CHECK(eventually([&] { return cluster.all_see(3) && cluster.all_report(new_id, "primary"); }));
   CHECK(eventually([&] { return has_saved_new_key("n2"); }));
+  // A running client fetches the new key too, which it needs for a new connection.
+  CHECK(eventually([&] {
+    return static_cast<bool>(
+        observer.client<admin::Admin>().node().to_node(cluster.nodes[2]->self().node).wait());
+  }));
 }
 
 TEST_CASE("only a node or observer with the cluster key can join") {

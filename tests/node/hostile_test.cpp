@@ -327,6 +327,7 @@ TEST_CASE("an invalid sync message or a second sync closes the connection") {
   server_fixture fixture;
   membership::sync_message opening;
   opening.kind = membership::sync_kind::open;
+  opening.from = test::default_hello().from;
   opening.log2_buckets = 4;
   opening.covered = {0};
   const auto good = membership::encode(opening, membership::cluster_hash(fixture.server->cluster()));

@@ -249,7 +249,7 @@ class simulated_network {
     auto initiator_session = initiator.swim->begin_sync(address, opening);
     auto responder_session = responder->swim->serve_sync();
     auto outbound = initiator.encryption->make_outbound_stream(responder->self);
-    auto inbound = responder->encryption->make_inbound_stream();
+    gossip_encryption::stream_state inbound;
     const auto encrypt_sync = [](peer& self, gossip_encryption::stream_state& stream,
                                  const membership::sync_message& message) {
       return self.encryption->encrypt(stream, membership::encode(message, membership::cluster_hash(cluster)));

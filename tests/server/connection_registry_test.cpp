@@ -22,6 +22,19 @@ TEST_CASE("a new connection goes to the event loop with the fewest connections")
   for (int i = 0; i < 6; ++i) CHECK(registry.loop_of(registry.add(source)->id) != 1);
 }
 
+TEST_CASE("the calls of clients that each subscribe first are spread over all event loops") {
+  connection_registry registry({}, 1u << 20, 2);
+  const auto source = *parse_endpoint("192.0.2.1:7000");
+  std::array<int, 2> calling{};
+  for (int client = 0; client < 20; ++client) {
+    const auto subscription = registry.add(source)->id;
+    registry.exclude_from_load(subscription);
+    ++calling[registry.loop_of(registry.add(source)->id)];
+    if (client % 2 == 0) registry.remove(subscription, "", source);
+  }
+  CHECK(calling == std::array{10, 10});
+}
+
 TEST_CASE("the limits on connections and handshakes apply to all event loops together") {
   server::server_options options;
   options.max_connections = 3;

@@ -10,6 +10,7 @@ troupe_add_test(testing
     bottleneck_test.cpp
     cluster_test.cpp
     lifecycle_test.cpp
+    membership_test.cpp
     planted_bugs_test.cpp
     simulation_test.cpp
     store_health_test.cpp

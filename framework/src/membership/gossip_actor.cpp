@@ -14,11 +14,6 @@ namespace troupe::membership {
 namespace {
 
 constexpr duration lag_check_interval = std::chrono::milliseconds(500);
-/// How often an observer (a client that does not gossip) fetches the member list.
-constexpr duration poll_interval = std::chrono::milliseconds(500);
-constexpr duration initial_poll_interval = std::chrono::milliseconds(10);
-/// A client has lost contact with the cluster after min(this, members) unanswered polls in a row.
-constexpr std::size_t max_failed_polls = 8;
 /// How long to wait for a seed node's member list, which shows whether this node's name is taken. After the
 /// timeout, the node tries to join anyway.
 constexpr duration join_check_timeout = std::chrono::milliseconds(500);
@@ -41,10 +36,6 @@ time_point next_resolve(const seed_list& seeds, const gossip_options& options) {
   return seeds.schedule.next(options.protocol.join_retry_interval, options.discovery.resolve_interval);
 }
 
-time_point alive_until(const runtime::node_context& shared, time_point last_seen) {
-  return last_seen + shared.keepalive.interval + shared.keepalive.timeout;
-}
-
 }  // namespace
 
 gossip_actor::gossip_actor(const runtime::node_context& shared, const gossip_options& options,
@@ -60,8 +51,10 @@ gossip_actor::gossip_actor(const runtime::node_context& shared, const gossip_opt
       encryption_(keyring_.encryption()),
       swim_(swim_options(options), shared.self, shared.name, shared.address, mix(shared.self.epoch().value),
             runtime::now()),
-      join_handshake_(shared, options.protocol.max_members),
-      streams_(shared, encryption_, cluster_hash_, *this),
+      join_handshake_(shared),
+      subscriber_(std::in_place, options.protocol.max_members, shared.seed_for(loop_)),
+      inbound_(swim_, encryption_, cluster_hash_),
+      outbound_(shared, encryption_, cluster_hash_, *this),
       seeds_(options.seeds, options.resolve, make_poster(),
              [this](const seed_list::resolution& outcome) { on_seeds_resolved(outcome); }) {
   if (options_.role == role::member)
@@ -80,10 +73,10 @@ void gossip_actor::begin() {
   }
   timer_->start();
   if (options_.role == role::member) deadlines_.set(deadline::check_lag, runtime::now() + lag_check_interval);
-  if (seeds_.empty())
-    join_handshake_.complete();
-  else
+  if (!seeds_.empty())
     seeds_.resolve();
+  else if (options_.role == role::member)
+    join_cluster();
   flush_actions(runtime::now());
 }
 
@@ -148,119 +141,117 @@ void gossip_actor::send_keyring_updates() {
   socket_->flush();
 }
 
+void gossip_actor::perform(membership::actions batch, time_point now,
+                           std::vector<membership::member>& changes) {
+  if (batch.new_identity) {
+    shared_.log->warn(
+        "using a new epoch (start time), because peers know a later one or believe that this node left");
+    encryption_.set_identity(*batch.new_identity);
+    callbacks_.on_new_epoch(batch.new_identity->epoch);
+    inbound_.record(membership::event_kind::changed, batch.new_identity->node);
+  }
+  if (!batch.stop_reason.empty()) fail({code::aborted, std::move(batch.stop_reason)});
+  for (const auto& packet : batch.packets) send_packet(packet);
+  for (const auto& note : batch.warnings) shared_.log->warn("{}", note);
+  for (const auto& event : batch.events) {
+    log_event(*shared_.log, event);
+    const auto reporter = swim_.find(event.subject.reporter);
+    history_.record(event, reporter ? reporter->name : std::string(), now);
+    inbound_.record(event.kind, event.subject.id.node);
+    if (event.kind != membership::event_kind::forgotten) changes.push_back(event.subject);
+  }
+  for (const auto& ping : batch.tcp_pings) outbound_.start_ping(ping.target, ping.address);
+  for (const auto& peer : batch.syncs) outbound_.start_sync(peer);
+}
+
 void gossip_actor::flush_actions(time_point now) {
   std::vector<membership::member> changes;
-  // Loop, because `swim_` may queue more actions if a member list exchange fails immediately.
-  while (!actions_.packets.empty() || !actions_.syncs.empty() || !actions_.events.empty() ||
-         !actions_.warnings.empty() || !actions_.tcp_pings.empty() || actions_.new_identity ||
-         !actions_.stop_reason.empty()) {
-    auto batch = std::exchange(actions_, {});
-    if (batch.new_identity) {
-      shared_.log->warn(
-          "using a new epoch (start time), because peers know a later one or believe that this node left");
-      encryption_.set_identity(*batch.new_identity);
-      callbacks_.on_new_epoch(batch.new_identity->epoch);
-    }
-    if (!batch.stop_reason.empty()) fail({code::aborted, std::move(batch.stop_reason)});
-    for (const auto& packet : batch.packets) send_packet(packet);
-    for (const auto& note : batch.warnings) shared_.log->warn("{}", note);
-    for (const auto& event : batch.events) {
-      log_event(*shared_.log, event);
-      const auto reporter = swim_.find(event.subject.reporter);
-      history_.record(event, reporter ? reporter->name : std::string(), now);
-      if (event.kind != membership::event_kind::forgotten) changes.push_back(event.subject);
-    }
-    for (const auto& ping : batch.tcp_pings) streams_.start_ping(ping.target, ping.address);
-    for (const auto& peer : batch.syncs) streams_.start_sync(peer);
-  }
+  // Loop, because a connection that fails immediately may cause more actions.
+  do {
+    while (!actions_.empty()) perform(std::exchange(actions_, {}), now, changes);
+  } while (!outbound_.set_subscriptions(subscriber_ ? subscriber_->addresses() : std::set<endpoint>()));
+  inbound_.flush(has_joined(), now);
   if (socket_) socket_->flush();
   if (!changes.empty()) callbacks_.on_members_changed(apply_filter(std::move(changes)));
   if (ready_log_pending_ && has_joined()) {
     ready_log_pending_ = false;
     shared_.log->info("node {} has started", shared_.name);
   }
-  if (options_.role == role::member)
-    seeds_.schedule.set_contact(swim_.members().live_count() > 1 && !swim_.is_isolated(), now);
+  seeds_.schedule.set_contact(options_.role == role::observer
+                                  ? subscriber_->has_source()
+                                  : swim_.members().live_count() > 1 && !swim_.is_isolated(),
+                              now);
   if (on_left_ && swim_.is_leave_done()) std::exchange(on_left_, nullptr)();
   arm_timer();
 }
 
 void gossip_actor::on_sync_message(std::uint64_t stream_id, const std::optional<principal>& peer,
-                                   std::vector<std::byte> message, sync_streams::responder respond) {
+                                   std::vector<std::byte> message, inbound_streams::responder respond) {
   post([this, stream_id, peer, message = std::move(message), respond = std::move(respond)] {
-    streams_.on_inbound_message(stream_id, peer, message, respond);
+    if (options_.role == role::observer)
+      return respond({}, "node " + shared_.name +
+                             " is an observer (it only makes calls); use a cluster member as the seed");
+    inbound_.on_message(stream_id, peer, message, respond, runtime::now(), actions_);
+    flush_actions();
   });
 }
 
 void gossip_actor::on_sync_closed(std::uint64_t stream_id) {
-  post([this, stream_id] { streams_.on_inbound_closed(stream_id); });
+  post([this, stream_id] { inbound_.on_closed(stream_id); });
 }
 
 membership::sync_session gossip_actor::begin_sync(endpoint peer, membership::sync_message& opening) {
-  if (!is_observing()) return swim_.begin_sync(peer, opening);
-  auto session = join_handshake_.view.begin(peer, opening);
-  session.is_observer = true;
-  return session;
-}
-
-result<membership::sync_session> gossip_actor::serve_sync() {
-  if (options_.role == role::observer)
-    return error{
-        code::failed_precondition,
-        "node " + shared_.name + " is an observer (it only makes calls); use a cluster member as the seed"};
-  return swim_.serve_sync();
+  return swim_.begin_sync(peer, opening);
 }
 
 result<std::optional<membership::sync_message>> gossip_actor::receive_sync(
     membership::sync_session& session, const membership::sync_message& message) {
-  const auto now = runtime::now();
-  if (!session.is_observer) return swim_.receive_sync(session, message, now, actions_);
-  if (options_.role == role::observer) {
-    polls_.failures = 0;
-    seeds_.schedule.set_contact(true, now);
-  }
-  std::vector<membership::member> changed;
-  auto response = join_handshake_.view.receive(session, message, now, changed);
-  for (const auto& [id, entry] : join_handshake_.view.members())
-    if (entry.address == session.peer_address() && entry.state == membership::state::alive)
-      join_handshake_.view.keep_alive_until(entry.id, alive_until(shared_, now));
-  if (changed.empty() || options_.role != role::observer) return response;
-  const auto& members = join_handshake_.view.members();
-  for (const auto& member : changed) {
-    const auto reporter = members.find(member.reporter);
-    history_.record_observed(member, reporter != members.end() ? reporter->second.name : "", now);
-  }
-  callbacks_.on_members_changed(apply_filter(std::move(changed)));
-  return response;
+  return swim_.receive_sync(session, message, runtime::now(), actions_);
 }
 
-void gossip_actor::end_sync(membership::sync_session& session) {
-  if (!session.is_observer) return swim_.end_sync(session);
-  if (options_.role == role::observer || !join_handshake_.is_fetching() ||
-      !join_handshake_.view.is_initialized())
-    return;
-  if (const auto duplicate = join_handshake_.find_duplicate())
-    streams_.start_ping(duplicate->id, duplicate->address);
-  else
-    join_cluster();
-}
+void gossip_actor::end_sync(membership::sync_session& session) { swim_.end_sync(session); }
 
-void gossip_actor::on_sync_not_started() {
-  if (!is_observing()) swim_.sync_failed();
-}
+void gossip_actor::on_sync_not_started() { swim_.sync_failed(); }
 
 void gossip_actor::on_sync_failed(const endpoint& peer, const error& reason) {
   seeds_.record_failure(peer, reason);
   if (has_joined()) return;
   const auto problem = seeds_.join_error();
-  if (!problem) {
-    if (options_.role == role::observer) poll_members(runtime::now());  // Ask the next known node.
-    return;
-  }
+  if (!problem) return;
   log_once("cannot join yet: " + problem->message, last_warning_, options_.role, *shared_.log);
   // Keep retrying while a seed node is merely unreachable. Give up if all of them rejected this node.
   if (problem->code != code::unavailable) return fail(*problem);
   if (join_handshake_.is_fetching() && options_.role == role::member) join_cluster();
+}
+
+void gossip_actor::on_member_list(const endpoint& peer, const membership::sync_message& message) {
+  if (!subscriber_) return;
+  const auto now = runtime::now();
+  std::vector<membership::member> changed;
+  subscriber_->receive(peer, message, now, changed);
+  report_observed(std::move(changed), now);
+  if (options_.role == role::observer || !subscriber_->view().is_initialized()) return;
+  const auto duplicate = join_handshake_.find_duplicate(subscriber_->view());
+  if (!duplicate) return join_cluster();
+  subscriber_.reset();
+  actions_.tcp_pings.push_back({duplicate->id, duplicate->address, 0});
+}
+
+void gossip_actor::on_subscription_ended(const endpoint& peer, const error& reason) {
+  if (!subscriber_) return;
+  subscriber_->on_ended(peer);
+  on_sync_failed(peer, reason);
+}
+
+/// Passes the changes of an observer's member list to the history and the router.
+void gossip_actor::report_observed(std::vector<membership::member> changed, time_point now) {
+  if (changed.empty() || options_.role != role::observer) return;
+  const auto& members = subscriber_->view().members();
+  for (const auto& member : changed) {
+    const auto reporter = members.find(member.reporter);
+    history_.record_observed(member, reporter != members.end() ? reporter->second.name : "", now);
+  }
+  callbacks_.on_members_changed(apply_filter(std::move(changed)));
 }
 
 void gossip_actor::on_handshake(const std::string& cluster) {
@@ -287,41 +278,22 @@ void gossip_actor::on_ping_result(identity peer, ping_result outcome) {
 void gossip_actor::flush_actions() { flush_actions(runtime::now()); }
 
 void gossip_actor::start_join_check(time_point now) {
-  deadlines_.set(deadline::join_cluster, now + join_check_timeout);
-  bool has_other_seed = false;
-  for (const auto& seed : seeds_.addresses()) {
-    if (seed == shared_.address) continue;
-    streams_.start_sync(seed);
-    has_other_seed = true;
-  }
-  if (!has_other_seed) join_cluster();
+  deadlines_.set_no_later_than(deadline::join_cluster, now + join_check_timeout);
+  auto other_seeds = seeds_.addresses();
+  std::erase(other_seeds, shared_.address);
+  if (other_seeds.empty()) return join_cluster();
+  subscriber_->set_seeds(std::move(other_seeds), now);
 }
 
 void gossip_actor::join_cluster() {
   join_handshake_.complete();
+  subscriber_.reset();
   deadlines_.clear(deadline::join_cluster);
   swim_.join(seeds_.addresses(), runtime::now(), actions_);
 }
 
 void gossip_actor::fail(error reason) {
   if (join_handshake_.fail(std::move(reason))) callbacks_.on_fatal_error(join_handshake_.failure()->message);
-}
-
-/// Requests the member list from the next peer, and schedules the next poll. The interval starts short and
-/// doubles up to `poll_interval`, so that this node keeps up with a cluster that is still starting.
-void gossip_actor::poll_members(time_point now) {
-  const auto doublings = std::min<std::size_t>(polls_.count, 10);
-  deadlines_.set(deadline::poll_members,
-                 now + std::min(poll_interval, initial_poll_interval * (1 << doublings)));
-  // Poll the seed nodes first, then all live members, in case the seed nodes have gone away.
-  auto candidates = seeds_.addresses();
-  for (const auto& [id, entry] : join_handshake_.view.members())
-    if (entry.state == membership::state::alive &&
-        std::find(candidates.begin(), candidates.end(), entry.address) == candidates.end())
-      candidates.push_back(entry.address);
-  if (polls_.failures++ > std::min(candidates.size(), max_failed_polls))
-    seeds_.schedule.set_contact(false, now);
-  if (!candidates.empty()) streams_.start_sync(candidates[polls_.count++ % candidates.size()]);
 }
 
 void gossip_actor::join(std::vector<std::string> seeds) {
@@ -337,18 +309,17 @@ void gossip_actor::on_seeds_resolved(const seed_list::resolution& outcome) {
   const auto now = runtime::now();
   for (const auto& problem : outcome.errors) log_once(problem, last_warning_, options_.role, *shared_.log);
   if (seeds_.has_names()) seeds_.schedule.lookup_finished(has_joined(), now);
-  // A client-only node that has lost contact polls the new seed nodes before the unreachable members.
-  if (outcome.changed && seeds_.schedule.has_lost_contact()) polls_.count = 0;
   // After an explicit `join`, exchange state with the seed nodes even if joined, to merge the clusters.
   if (std::exchange(force_seed_sync_, false) && options_.role == role::member)
     for (const auto& seed : outcome.addresses)
       if (seed != shared_.address) actions_.syncs.push_back(seed);
-  if (options_.role == role::observer)
-    poll_members(now);
-  else if (join_handshake_.is_complete() && !outcome.addresses.empty())
+  if (options_.role == role::observer) {
+    if (outcome.changed) subscriber_->set_seeds(seeds_.addresses(), now);
+  } else if (join_handshake_.is_complete() && !outcome.addresses.empty()) {
     swim_.join(outcome.addresses, now, actions_);
-  else if (!outcome.addresses.empty() && !deadlines_.is_set(deadline::join_cluster))
+  } else if (outcome.changed && join_handshake_.is_fetching()) {
     start_join_check(now);
+  }
   flush_actions(now);
 }
 
@@ -363,9 +334,9 @@ void gossip_actor::set_mode(membership::mode mode) {
 void gossip_actor::report_alive(std::vector<identity> peers) {
   post([this, peers = std::move(peers)] {
     const auto now = runtime::now();
+    const auto alive_until = now + shared_.keepalive.interval + shared_.keepalive.timeout;
     for (const auto& peer : peers)
-      is_observing() ? join_handshake_.view.keep_alive_until(peer, alive_until(shared_, now))
-                     : swim_.record_contact(peer, now);
+      subscriber_ ? subscriber_->view().keep_alive_until(peer, alive_until) : swim_.record_contact(peer, now);
   });
 }
 
@@ -379,15 +350,15 @@ void gossip_actor::leave(std::function<void()> on_left) {
   });
 }
 
-/// `swim_.has_joined()` is not enough here, as it is true even before any seed node's name has resolved.
 std::vector<membership::member> gossip_actor::apply_filter(std::vector<membership::member> members) const {
   if (callbacks_.filter_services)
     for (auto& member : members) callbacks_.filter_services(member);
   return members;
 }
 
+/// `swim_.has_joined()` is not enough here, as it is true even before any seed node's name has resolved.
 bool gossip_actor::has_joined() const {
-  if (options_.role == role::observer) return join_handshake_.view.is_initialized();
+  if (options_.role == role::observer) return subscriber_->view().is_initialized();
   return join_handshake_.is_complete() && swim_.has_joined() &&
          (seeds_.empty() || !seeds_.addresses().empty());
 }
@@ -395,12 +366,14 @@ bool gossip_actor::has_joined() const {
 void gossip_actor::on_timer() {
   const auto now = runtime::now();
   if (options_.role == role::member) swim_.tick(now, actions_);
-  streams_.tick(now);
+  outbound_.tick(now);
   if (deadlines_.is_due(deadline::check_lag, now)) check_loop_lag(now);
   keyring_.expire_keys();
   if (next_resolve(seeds_, options_) <= now) seeds_.resolve();
-  if (deadlines_.is_due(deadline::join_cluster, now) && join_handshake_.is_fetching()) join_cluster();
-  if (deadlines_.is_due(deadline::poll_members, now)) poll_members(now);
+  if (deadlines_.take_if_due(deadline::join_cluster, now) && join_handshake_.is_fetching()) join_cluster();
+  std::vector<membership::member> changed;
+  if (subscriber_) subscriber_->tick(now, changed);
+  report_observed(std::move(changed), now);
   flush_actions(now);
 }
 
@@ -414,8 +387,10 @@ void gossip_actor::check_loop_lag(time_point now) {
 
 void gossip_actor::arm_timer() {
   if (!timer_) return;
-  auto next = std::min({deadlines_.next(), streams_.next_deadline(), next_resolve(seeds_, options_)});
+  auto next = std::min({deadlines_.next(), inbound_.next_deadline(), outbound_.next_deadline(),
+                        next_resolve(seeds_, options_)});
   if (options_.role == role::member) next = std::min(next, swim_.next_deadline());
+  if (subscriber_) next = std::min(next, subscriber_->next_deadline());
   timer_->fire_by(next);
 }
 

@@ -1,5 +1,6 @@
 // The actor that runs the gossip membership protocol. It connects the SWIM state machine, which does no I/O,
-// to the UDP socket, the TCP streams for push-pull sync, the list of seed nodes and gossip encryption.
+// to the UDP socket, the TCP streams, the list of seed nodes and gossip encryption. In an observer (a client
+// that does not gossip), it runs a subscription to a member's list instead.
 //
 // The actor pushes membership changes to the router in batches. The router never polls.
 //
@@ -18,12 +19,14 @@
 
 #include "base/deadline_set.hpp"
 #include "membership/gossip_options.hpp"
+#include "membership/inbound_streams.hpp"
 #include "membership/join_handshake.hpp"
 #include "membership/keyring_manager.hpp"
+#include "membership/outbound_streams.hpp"
 #include "membership/seed_list.hpp"
 #include "membership/swim/event_history.hpp"
+#include "membership/swim/subscriber.hpp"
 #include "membership/swim/swim.hpp"
-#include "membership/sync_streams.hpp"
 #include "net/datagram_socket.hpp"
 #include "net/timer.hpp"
 #include "runtime/node_context.hpp"
@@ -31,7 +34,7 @@
 
 namespace troupe::membership {
 
-class gossip_actor final : public runtime::pinned_actor, private sync_streams::delegate {
+class gossip_actor final : public runtime::pinned_actor, private outbound_streams::delegate {
  public:
   /// Callbacks into the rest of the node. All of them run on the event loop thread.
   struct collaborators {
@@ -70,11 +73,11 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::d
   /// timeout.
   void leave(std::function<void()> on_left);
   void stop(std::function<void()> on_stopped);
-  /// Handles a message of a membership state exchange (sync) that arrived on the inbound connection
+  /// Handles a message of a state exchange (sync) or a subscription that arrived on the inbound connection
   /// `stream_id`. `peer` is the identity in the sender's certificate, if it has one. `respond` is called on
   /// the event loop thread.
   void on_sync_message(std::uint64_t stream_id, const std::optional<principal>& peer,
-                       std::vector<std::byte> message, sync_streams::responder respond);
+                       std::vector<std::byte> message, inbound_streams::responder respond);
   void on_sync_closed(std::uint64_t stream_id);
   struct report {
     std::vector<membership::member> members;
@@ -106,10 +109,9 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::d
   void turn() override;
 
  private:
-  enum class deadline { check_lag, poll_members, join_cluster, count };
+  enum class deadline { check_lag, join_cluster, count };
 
   membership::sync_session begin_sync(endpoint peer, membership::sync_message& opening) override;
-  result<membership::sync_session> serve_sync() override;
   result<std::optional<membership::sync_message>> receive_sync(
       membership::sync_session& session, const membership::sync_message& message) override;
   void end_sync(membership::sync_session& session) override;
@@ -118,19 +120,21 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::d
   void on_handshake(const std::string& cluster) override;
   membership::sync_message make_ping(identity peer) override;
   void on_ping_result(identity peer, ping_result outcome) override;
+  void on_member_list(const endpoint& peer, const membership::sync_message& message) override;
+  void on_subscription_ended(const endpoint& peer, const error& reason) override;
   void flush_actions() override;
 
   void on_packet(std::span<const std::byte> datagram, const endpoint& source);
   void send_packet(const membership::actions::outgoing_packet& action);
   void send_keyring_updates();
   void negotiate_key(time_point now);
-  void poll_members(time_point now);
-  bool is_observing() const { return options_.role == role::observer || !join_handshake_.is_complete(); }
+  void report_observed(std::vector<membership::member> changed, time_point now);
   void start_join_check(time_point now);
   void join_cluster();
   void fail(error reason);
   void on_seeds_resolved(const seed_list::resolution& outcome);
   void flush_actions(time_point now);
+  void perform(membership::actions batch, time_point now, std::vector<membership::member>& changes);
   /// Applies `collaborators::filter_services` to each of `members`.
   std::vector<membership::member> apply_filter(std::vector<membership::member> members) const;
   bool has_joined() const;
@@ -151,12 +155,11 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::d
   std::unique_ptr<net::timer> timer_;
   membership::actions actions_;
   join_handshake join_handshake_;
-  sync_streams streams_;
+  /// An observer subscribes to the member list for its whole lifetime, and a member only until it joins.
+  std::optional<subscriber> subscriber_;
+  inbound_streams inbound_;
+  outbound_streams outbound_;
   seed_list seeds_;
-  struct {
-    std::size_t count = 0;
-    std::size_t failures = 0;  // Member list requests sent since the last response from any member.
-  } polls_;
   membership::event_history history_;
   std::function<void()> on_left_;
   ring_buffer<duration> recent_loop_lags_{10};  // one for each check

@@ -24,7 +24,7 @@ void gossip_actor::inspect(std::function<void(report)> on_result) {
   post([this, on_result = std::move(on_result)] {
     report status;
     if (options_.role == role::observer)
-      for (const auto& [id, entry] : join_handshake_.view.members()) status.members.push_back(entry);
+      for (const auto& [id, entry] : subscriber_->view().members()) status.members.push_back(entry);
     else
       swim_.for_each([&](const membership::member& entry) { status.members.push_back(entry); });
     std::sort(status.members.begin(), status.members.end(),
@@ -37,6 +37,7 @@ void gossip_actor::inspect(std::function<void(report)> on_result) {
     if (!status.joined)
       status.join_error = join_handshake_.failure() ? join_handshake_.failure() : seeds_.join_error();
     const auto stats = swim_.stats();
+    const auto& failures = outbound_.failures();
     status.counters = {{"gossip_pings", stats.pings},
                        {"gossip_acks", stats.acks},
                        {"gossip_indirect_pings", stats.indirect},
@@ -58,8 +59,11 @@ void gossip_actor::inspect(std::function<void(report)> on_result) {
                        {"gossip_isolations", stats.isolations},
                        {"gossip_deferred_deaths", stats.deferred_deaths},
                        {"gossip_tcp_fallback_pings", stats.tcp_fallback_pings},
-                       {"gossip_tcp_fallback_acks", stats.tcp_fallback_acks}};
-    streams_.append_counters(status.counters);
+                       {"gossip_tcp_fallback_acks", stats.tcp_fallback_acks},
+                       {"gossip_malformed_syncs", inbound_.malformed_count() + failures.malformed_messages},
+                       {"gossip_rejected_sync_connections", inbound_.rejected_count()},
+                       {"gossip_failed_syncs", failures.syncs},
+                       {"gossip_failed_tcp_fallback_pings", failures.pings}};
     encryption_.append_counters(status.counters);
     on_result(std::move(status));
   });
@@ -78,7 +82,7 @@ void gossip_actor::inspect_keyring(std::function<void(keyring_manager::report)> 
 
 void gossip_actor::stop(std::function<void()> on_stopped) {
   post([this, on_stopped = std::move(on_stopped)] {
-    streams_.close_all("the node is stopping");
+    outbound_.close_all("the node is stopping");
     if (socket_) socket_->stop();
     timer_->stop();
     loop_.dispose(std::move(socket_));

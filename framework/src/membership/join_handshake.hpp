@@ -1,11 +1,10 @@
 // Checks, before a node joins a cluster, that no running member already uses the node's name.
 //
-// The node first fetches the member list without announcing itself. If a live member at another address has
-// the same name, the node pings that member, and does not join if the member responds. Without this check,
-// two processes with the same name would repeatedly displace each other.
+// The node first subscribes to a member list without announcing itself. If a live member at another address
+// has the same name, the node pings that member, and does not join if the member responds. Without this
+// check, two processes with the same name would repeatedly displace each other.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 
@@ -18,12 +17,7 @@ namespace troupe::membership {
 
 class join_handshake {
  public:
-  join_handshake(const runtime::node_context& shared, std::size_t max_members)
-      : view(max_members), shared_(shared) {}
-
-  /// The member list, as fetched from a member without joining. A client-only node (observer) never joins,
-  /// and uses this list for its whole lifetime.
-  membership::observer_view view;
+  explicit join_handshake(const runtime::node_context& shared) : shared_(shared) {}
 
   bool is_fetching() const { return phase_ == phase::fetching; }
   bool is_complete() const { return phase_ == phase::complete; }
@@ -31,7 +25,7 @@ class join_handshake {
 
   /// Returns the live member that has this node's name at another address, if there is one. The caller must
   /// then ping that member to find out whether it is still running.
-  std::optional<membership::member> find_duplicate();
+  std::optional<membership::member> find_duplicate(const observer_view& view);
   /// Returns the error to report if another member with this node's name responds to a ping, and so is still
   /// running. REQUIRES: `find_duplicate` found such a member.
   error name_taken_error() const;
@@ -45,6 +39,7 @@ class join_handshake {
 
   const runtime::node_context& shared_;
   phase phase_ = phase::fetching;
+  endpoint duplicate_address_;
   std::optional<error> failure_;
 };
 

@@ -30,13 +30,12 @@ class resolve_schedule {
       lost_at_ = now;
     had_contact_ = has_contact;
   }
-  bool has_lost_contact() const { return lost_at_ != never; }
 
   /// Returns the time of the next lookup, or `never` if none is scheduled.
   time_point next(duration retry, duration period) const {
     if (resolved_at_ == never) return never;
     if (!has_joined_) return resolved_at_ + retry;
-    if (!has_lost_contact()) return resolved_at_ + period;
+    if (lost_at_ == never) return resolved_at_ + period;
     return resolved_at_ + std::min(std::max((resolved_at_ - lost_at_) / 4, retry), period);
   }
 

@@ -162,7 +162,7 @@ gossip_encryption::stream_state gossip_encryption::make_outbound_stream(const id
 }
 
 std::vector<std::byte> gossip_encryption::encrypt(stream_state& stream, std::vector<std::byte> message) {
-  if (!is_enabled() || stream.is_plaintext) return message;
+  if (!is_enabled() || stream.is_plaintext || stream.is_certified_client) return message;
   const auto* const entry = stream.used_key ? keyring_.find(*stream.used_key) : nullptr;
   if (entry == nullptr || !entry->secret) {
     ++unencryptable_messages_;
@@ -177,7 +177,7 @@ std::vector<std::byte> gossip_encryption::encrypt(stream_state& stream, std::vec
 
 result<std::vector<std::byte>> gossip_encryption::decrypt(stream_state& stream, bytes_view message,
                                                           std::vector<std::byte>& final_message) {
-  if ((!is_enabled() || allows_plaintext_ || stream.allows_plaintext) && !looks_sealed(message)) {
+  if (stream.is_certified_client || ((!is_enabled() || allows_plaintext_) && !looks_sealed(message))) {
     stream.is_plaintext = true;
     return std::vector<std::byte>(message.begin(), message.end());
   }
@@ -188,7 +188,7 @@ result<std::vector<std::byte>> gossip_encryption::decrypt(stream_state& stream, 
   if (status == decrypt_status::accepted && opened.target == target_epoch::earlier)
     status = decrypt_status::misdirected;
   if (status == decrypt_status::accepted && opened.type != content_type::sync &&
-      (opened.type != content_type::keyring || is_first_message))
+      (opened.type != content_type::keyring || !stream.peer.node))
     status = decrypt_status::malformed;
   if (status != decrypt_status::accepted) {
     record_rejection(status, "a stream", message);
@@ -207,7 +207,8 @@ result<std::vector<std::byte>> gossip_encryption::decrypt(stream_state& stream, 
                  "this node used a retired key, so the peer replied only with the current keyring"};
   }
   const auto* const entry = keyring_.find(opened.used_key);
-  if (is_first_message && entry != nullptr && entry->state != key_state::held) {
+  // Check every message of an inbound stream, because a subscription outlasts key rotations.
+  if (!stream.peer.node && entry != nullptr && entry->state != key_state::held) {
     ++retired_key_messages_;
     const auto text = to_text(keyring_);
     final_message = stream_aead_.seal(*entry, content_type::keyring, recipient::for_response_to(opened.id),

@@ -104,7 +104,7 @@ class gossip_encryption {
   // --- Streams ---
 
   /// The encryption state of one stream. The two sides take turns, and each message is authenticated as the
-  /// response to the previous one.
+  /// response to the previous one. An inbound stream starts with the default state.
   struct stream_state {
     identity peer;  // Set only on outbound streams.
     std::optional<key_id> used_key;
@@ -112,13 +112,14 @@ class gossip_encryption {
     std::optional<message_id> last_received;
     // The peer sent its keyring instead of a response, and that changed this node's keyring.
     bool keyring_updated = false;
-    bool is_plaintext = false;      // The peer does not encrypt.
-    bool allows_plaintext = false;  // The peer presented a certificate, so it does not need the cluster key.
+    bool is_plaintext = false;  // The peer does not encrypt.
+    /// One side has a client or operator certificate. Its messages are protected by TLS alone, and never
+    /// touch the keyring.
+    bool is_certified_client = false;
   };
   /// Chooses a key for a new outbound stream. `peer` is the identity that the other side claimed in the
   /// handshake.
   stream_state make_outbound_stream(const identity& peer) const;
-  stream_state make_inbound_stream() const { return {}; }
   /// Encrypts the next message of `stream`. Returns an empty vector if the stream's key is no longer
   /// available.
   std::vector<std::byte> encrypt(stream_state& stream, std::vector<std::byte> message);

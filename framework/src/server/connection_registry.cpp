@@ -44,9 +44,14 @@ result<std::shared_ptr<peer_budget>> connection_registry::complete_handshake(con
 void connection_registry::remove(connection_id id, const std::string& peer, const endpoint& source) {
   const std::lock_guard lock(mutex_);
   --size_;
-  --loops_[loop_of(id)].connections;
+  if (excluded_.erase(id) == 0) --loops_[loop_of(id)].connections;
   handshakes_.remove(id, source);
   if (!peer.empty()) peers_.remove_connection(peer, source);
+}
+
+void connection_registry::exclude_from_load(connection_id id) {
+  const std::lock_guard lock(mutex_);
+  if (excluded_.insert(id).second) --loops_[loop_of(id)].connections;
 }
 
 void connection_registry::set_blocked(std::size_t loop, bool is_blocked) {

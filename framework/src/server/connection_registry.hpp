@@ -13,6 +13,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 #include "server/partial_messages.hpp"
@@ -38,6 +39,9 @@ class connection_registry {
   /// Assigns a new connection to the loop with the fewest connections; loops with equally few take turns.
   /// Returns nothing if there are too many connections even to send a rejection.
   std::optional<assignment> add(const endpoint& source);
+  /// Stops counting a connection toward its loop's load, because it carries no calls. Otherwise the
+  /// subscriptions of clients could fill one loop while their calls all go to another.
+  void exclude_from_load(connection_id id);
   /// A blocked loop gets no new connections. REQUIRES: `loop` is not the first loop, which accepts them.
   void set_blocked(std::size_t loop, bool is_blocked);
   /// Records that a connection belongs to `peer`; see `peer_table::add_connection`.
@@ -71,6 +75,7 @@ class connection_registry {
   const server_options options_;
   std::mutex mutex_;
   std::vector<loop_load> loops_;
+  std::unordered_set<connection_id> excluded_;
   std::size_t size_ = 0;
   connection_id last_id_ = 0;
   pending_handshakes handshakes_;

@@ -358,7 +358,10 @@ result<void> ingress::read_sync(connection_id id, inbound_connection& peer, cons
   if (previous_state == inbound_connection::sync::responding)
     return error{code::invalid_argument,
                  "received a membership exchange message before the response to the previous one was sent"};
-  counters_.syncs_served += previous_state == inbound_connection::sync::none ? 1 : 0;
+  if (previous_state == inbound_connection::sync::none) {
+    ++counters_.syncs_served;
+    registry_.exclude_from_load(id);
+  }
   callbacks_.on_sync_message(id, peer.session.caller->peer_identity, {payload->begin(), payload->end()},
                              [this, id](const std::vector<std::byte>& response, const std::string& reason) {
                                run_on_connection(

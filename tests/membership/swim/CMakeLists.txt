@@ -11,6 +11,7 @@ troupe_add_test(swim
     isolation_test.cpp
     state_merger_test.cpp
     local_health_test.cpp
+    member_feed_test.cpp
     member_table_test.cpp
     observer_view_test.cpp
     open_suspicions_test.cpp
@@ -25,6 +26,7 @@ troupe_add_test(swim
     seeds_test.cpp
     view_digest_test.cpp
     swim_context_test.cpp
+    subscriber_test.cpp
     suspicion_test.cpp
     push_pull_sessions_test.cpp
     sync_schedule_test.cpp

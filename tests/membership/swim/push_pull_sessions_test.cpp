@@ -247,47 +247,6 @@ TEST_CASE("a joining node has the full member list after one round trip and is k
   CHECK(sync_nodes(joiner, seed).size() == 2);
 }
 
-TEST_CASE("clients get at most half of the sync slots so that nodes can still join") {
-  options config;
-  config.max_concurrent_syncs = 4;
-  test_node seed(1, config), joiner(5001);
-  seed.add_members(2, 50);
-  std::vector<sync_session> open_sessions;
-  std::vector<sync_kind> reply_kinds;
-  for (int i = 0; i < 5; ++i) {
-    sync_message opening;
-    (void)joiner.core.begin_sync(address_of(1), opening);
-    open_sessions.push_back(seed.core.serve_sync());
-    if (i < 4) open_sessions.back().client_id = i;
-    const auto reply = seed.core.receive_sync(open_sessions.back(), opening, time_point{}, seed.out);
-    REQUIRE(reply);
-    reply_kinds.push_back((*reply)->kind);
-  }
-  CHECK(reply_kinds ==
-        std::vector{sync_kind::turn, sync_kind::turn, sync_kind::busy, sync_kind::busy, sync_kind::turn});
-  for (auto& session : open_sessions) seed.core.end_sync(session);
-}
-
-TEST_CASE("one client cannot take all of the clients' sync slots") {
-  options config;
-  config.max_concurrent_syncs = 4;
-  test_node seed(1, config), client(5001);
-  seed.add_members(2, 50);
-  std::vector<sync_session> open_sessions;
-  const auto open_session = [&](std::uint64_t client_id) {
-    sync_message opening;
-    (void)client.core.begin_sync(address_of(1), opening);
-    open_sessions.push_back(seed.core.serve_sync());
-    open_sessions.back().client_id = client_id;
-    return seed.core.receive_sync(open_sessions.back(), opening, time_point{}, seed.out).value()->kind;
-  };
-  CHECK(open_session(1) == sync_kind::turn);
-  CHECK(open_session(1) == sync_kind::busy);
-  CHECK(open_session(2) == sync_kind::turn);
-  seed.core.end_sync(open_sessions[0]);
-  CHECK(open_session(1) == sync_kind::turn);
-}
-
 TEST_CASE("a busy seed names alternatives and the joining node follows up to three referrals") {
   options config;
   config.max_concurrent_syncs = 1;

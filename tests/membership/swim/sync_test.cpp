@@ -305,3 +305,15 @@ TEST_CASE("an out-of-order or out-of-bounds sync message is rejected with a spec
   late_sums.sums = {{0, 1}};
   CHECK(contains(first_error(sync_session::side::initiator, {request, late_sums}), "not expected"));
 }
+
+TEST_CASE("a sync accepts neither an anonymous peer nor the messages of a subscription") {
+  const simple_view view(1);
+  sync_session responder(sync_session::side::responder, identity_of(1), {}, 50);
+  CHECK_FALSE(responder.admit({.kind = sync_kind::open, .log2_buckets = 4}));
+  for (const auto kind : {sync_kind::subscribe, sync_kind::list, sync_kind::changes}) {
+    sync_session initiator(sync_session::side::initiator, identity_of(1), {}, 50);
+    (void)initiator.open(view);
+    CHECK_FALSE(initiator.admit({.kind = kind, .from = identity_of(2)}));
+    CHECK_FALSE(responder.admit({.kind = kind, .from = identity_of(2)}));
+  }
+}

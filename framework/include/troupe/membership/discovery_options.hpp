@@ -9,7 +9,7 @@
 namespace troupe::membership {
 
 /// A `member` runs the gossip protocol, so other members know about it and probe it. An `observer` only
-/// fetches the member list from a member periodically, which suits short-lived tools.
+/// subscribes to the member list of one member, which suits clients and short-lived tools.
 enum class role : std::uint8_t { member, observer };
 
 /// The options of the `discovery` section.

@@ -33,6 +33,10 @@ struct actions {
   std::optional<identity> new_identity;
   std::string stop_reason;  // if not empty, the node must stop for this reason
 
+  bool empty() const {
+    return packets.empty() && tcp_pings.empty() && syncs.empty() && events.empty() && warnings.empty() &&
+           !new_identity && stop_reason.empty();
+  }
   void clear() {
     packets.clear();
     tcp_pings.clear();

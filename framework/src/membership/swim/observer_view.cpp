@@ -1,78 +1,77 @@
 #include "membership/swim/observer_view.hpp"
 
+#include <algorithm>
 #include <utility>
+
+#include "membership/swim/precedence.hpp"
 
 namespace troupe::membership {
 
-using membership::member;
-using membership::state;
-using membership::sync_digest;
-
-namespace {
-
-sync_digest digest_of(const member& record) {
-  return {record.id, record.incarnation, record.registration.version, record.state};
-}
-
-}  // namespace
-
-std::optional<sync_digest> observer_view::find(node_id node) const {
-  const auto found = members_.find(node);
-  return found == members_.end() ? std::nullopt : std::optional(digest_of(found->second));
-}
-
-void observer_view::for_each(const std::function<void(const sync_digest&)>& visit) const {
-  for (const auto& [node, record] : members_) visit(digest_of(record));
-}
-
-/// Returns an update about `node` that omits its mode and services. The omission is harmless, because this
-/// process only pulls the member list (as an observer), and members never request updates from it.
-membership::update observer_view::update_of(node_id node, with_registration) const {
-  membership::update member_update;
-  const auto& record = members_.at(node);
-  member_update.subject = record.id;
-  member_update.incarnation = record.incarnation;
-  member_update.state = record.state;
-  member_update.attributes = membership::make_attributes(record.name, record.address);
-  return member_update;
-}
-
-membership::sync_session observer_view::begin(endpoint peer_address,
-                                              membership::sync_message& opening) const {
-  using membership::sync_session;
-  sync_session session(sync_session::side::initiator, {}, peer_address, max_members_);
-  opening = session.open(*this);
-  return session;
-}
-
-result<std::optional<membership::sync_message>> observer_view::receive(
-    membership::sync_session& session, const membership::sync_message& message, time_point now,
-    std::vector<member>& changed) {
-  if (auto status = session.admit(message); !status) return status.error();
-  if (message.kind == membership::sync_kind::busy) {
-    session.reject();
-    return std::optional<membership::sync_message>();
-  }
-  for (const auto& member_update : message.updates) {
-    if (member_update.state == state::suspect) suspects_.insert(member_update.subject.node);
+void observer_view::apply(const sync_message& message, time_point now, std::vector<member>& changed) {
+  if (message.kind == sync_kind::list)
+    for (const auto& [node, record] : members_) unlisted_.insert(node);
+  for (const auto& member_update : message.updates)
     if (apply_update(member_update, now)) changed.push_back(members_.at(member_update.subject.node));
-  }
-  for (const auto& tombstone : message.tombstones)
-    if (const auto found = members_.find(tombstone.subject.node);
-        found != members_.end() && found->second.id == tombstone.subject &&
-        set_state(found->second, tombstone.state, {}, now))
-      changed.push_back(found->second);
-  auto outcome = session.respond(message, *this);
-  if (!session.is_done()) return std::move(outcome.reply);
+  if (message.more) return;
   initialized_ = true;
-  // A member sends all its current suspects whenever this client fetches the member list, so a suspect that
-  // was not sent this time is alive again.
-  for (auto& [node, record] : members_)
-    if (record.state == state::suspect && !suspects_.contains(node) &&
-        set_state(record, state::alive, {}, now))
+  // A sender that has not joined does not know the other members yet, so their absence means nothing.
+  if (message.member_count > 0) remove_unlisted(now, changed);
+}
+
+/// Copies `member_update` into the member list. Returns true if the member changed.
+bool observer_view::apply_update(const update& member_update, time_point now) {
+  const auto node = member_update.subject.node;
+  unlisted_.erase(node);
+  const auto found = members_.find(node);
+  const bool needs_space = found == members_.end() && members_.size() >= max_members_;
+  if (needs_space && !(is_live(member_update.state) && forget_departed_member())) return false;
+  const bool is_new = found == members_.end() || found->second.id != member_update.subject;
+  if (is_new) {
+    forget(node);
+    members_[node] = {.id = member_update.subject, .state = member_update.state, .state_since = now};
+  }
+  auto& record = members_.at(node);
+  bool has_changed =
+      is_new || record.mode != member_update.mode || record.address != member_update.attributes->address;
+  record.incarnation = member_update.incarnation;
+  record.mode = member_update.mode;
+  record.name = member_update.attributes->name;
+  record.address = member_update.attributes->address;
+  if (member_update.registration && member_update.registration->version > record.registration.version) {
+    record.registration = *member_update.registration;
+    has_changed = true;
+  }
+  return set_state(record, member_update.state, member_update.reporter, now) || has_changed;
+}
+
+void observer_view::remove_unlisted(time_point now, std::vector<member>& changed) {
+  for (const auto node : std::exchange(unlisted_, {})) {
+    auto& record = members_.at(node);
+    if (!is_live(record.state))
+      forget(node);
+    else if (set_state(record, state::dead, {}, now))
       changed.push_back(record);
-  suspects_.clear();
-  return std::move(outcome.reply);
+  }
+}
+
+/// Applies the state that was reported for a member. Returns true if the member changed.
+bool observer_view::set_state(member& record, state reported, node_id reporter, time_point now) {
+  const auto node = record.id.node;
+  if (reported != state::dead)
+    lost_at_.erase(node);
+  else if (is_live(record.state))
+    lost_at_.emplace(node, now);
+  auto shown = reported;
+  overruled_.erase(node);
+  if (reported == state::dead && now < alive_until(node)) {
+    shown = state::suspect;
+    overruled_.insert(node);
+  }
+  if (record.state == shown && record.reporter == reporter) return false;
+  if (record.state != shown) record.state_since = now;
+  record.state = shown;
+  record.reporter = reporter;
+  return true;
 }
 
 void observer_view::keep_alive_until(identity peer, time_point until) {
@@ -80,18 +79,28 @@ void observer_view::keep_alive_until(identity peer, time_point until) {
     alive_until_[peer.node] = until;
 }
 
-bool observer_view::set_state(member& record, state new_state, node_id reporter, time_point now) {
-  if (new_state == state::dead && now < alive_until_[record.id.node]) {
-    new_state = state::suspect;
-    suspects_.insert(record.id.node);
-  }
-  if (record.state == new_state && record.reporter == reporter) return false;
-  digest_.remove(digest_of(record));
-  if (record.state != new_state) record.state_since = now;
-  record.state = new_state;
-  record.reporter = reporter;
-  digest_.add(digest_of(record));
-  return true;
+time_point observer_view::alive_until(node_id node) const {
+  const auto found = alive_until_.find(node);
+  return found == alive_until_.end() ? time_point::min() : found->second;
+}
+
+void observer_view::tick(time_point now, std::vector<member>& changed) {
+  for (const auto node : std::set(overruled_))
+    if (auto& record = members_.at(node); set_state(record, state::dead, record.reporter, now))
+      changed.push_back(record);
+}
+
+time_point observer_view::next_deadline() const {
+  auto next = never;
+  for (const auto node : overruled_) next = std::min(next, alive_until(node));
+  return next;
+}
+
+std::vector<endpoint> observer_view::lost_since(time_point since) const {
+  std::vector<endpoint> addresses;
+  for (const auto& [node, lost_at] : lost_at_)
+    if (lost_at >= since) addresses.push_back(members_.at(node).address);
+  return addresses;
 }
 
 /// Removes the member that has been dead or gone for the longest time. Returns false if all members are live.
@@ -101,43 +110,16 @@ bool observer_view::forget_departed_member() {
     if (!is_live(record.state) && (oldest == nullptr || record.state_since < oldest->state_since))
       oldest = &record;
   if (oldest == nullptr) return false;
-  const node_id node = oldest->id.node;
-  digest_.remove(digest_of(*oldest));
-  alive_until_.erase(node);
-  members_.erase(node);
+  forget(oldest->id.node);
   return true;
 }
 
-/// Merges `member_update` into the member list, unless it is outdated. Returns true if the member changed.
-bool observer_view::apply_update(const membership::update& member_update, time_point now) {
-  const auto node = member_update.subject.node;
-  if (!member_update.attributes) return false;
-  const bool needs_space = !members_.contains(node) && members_.size() >= max_members_;
-  if (needs_space && !(is_live(member_update.state) && forget_departed_member())) return false;
-  const auto [entry, is_new] = members_.try_emplace(node);
-  auto& record = entry->second;
-  const auto is_new_epoch = is_new || member_update.subject.epoch > record.id.epoch;
-  if (!is_new_epoch &&
-      (member_update.subject.epoch < record.id.epoch || member_update.incarnation < record.incarnation))
-    return false;
-  if (!is_new) digest_.remove(digest_of(record));
-  bool changed = is_new_epoch || member_update.incarnation > record.incarnation;
-  if (is_new_epoch) {
-    record = {};
-    record.id = member_update.subject;
-    record.state = member_update.state;
-    record.state_since = now;
-  }
-  record.incarnation = member_update.incarnation;
-  record.mode = member_update.mode;
-  record.name = member_update.attributes->name;
-  record.address = member_update.attributes->address;
-  if (member_update.registration && member_update.registration->version > record.registration.version) {
-    record.registration = *member_update.registration;
-    changed = true;
-  }
-  digest_.add(digest_of(record));
-  return set_state(record, member_update.state, member_update.reporter, now) || changed;
+void observer_view::forget(node_id node) {
+  unlisted_.erase(node);
+  overruled_.erase(node);
+  alive_until_.erase(node);
+  lost_at_.erase(node);
+  members_.erase(node);
 }
 
 }  // namespace troupe::membership

@@ -68,11 +68,7 @@ sync_session push_pull_sessions::serve(const member_table& table, const options&
 }
 
 bool push_pull_sessions::end(sync_session& session) {
-  if (std::exchange(session.admitted, false)) {
-    --active_count_;
-    if (session.client_id)
-      client_ids_.erase(std::find(client_ids_.begin(), client_ids_.end(), *session.client_id));
-  }
+  if (std::exchange(session.admitted, false)) --active_count_;
   return session.local_side() == sync_session::side::responder ||
          (session.is_done() && !session.was_rejected());
 }
@@ -81,12 +77,6 @@ bool push_pull_sessions::end(sync_session& session) {
 
 bool push_pull_sessions::admit(sync_session& session, const swim_context& context) {
   if (!context.table.is_running() || is_busy(context)) return false;
-  if (session.client_id) {
-    const auto client_slots = (context.settings.max_concurrent_syncs + 1) / 2;
-    const auto slots_in_use = std::count(client_ids_.begin(), client_ids_.end(), *session.client_id);
-    if (std::ssize(client_ids_) >= client_slots || slots_in_use >= (client_slots + 1) / 2) return false;
-    client_ids_.push_back(*session.client_id);
-  }
   session.admitted = true;
   ++active_count_;
   return true;

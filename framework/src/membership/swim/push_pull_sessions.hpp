@@ -76,10 +76,6 @@ class push_pull_sessions {
   bool is_busy(const swim_context& context);
 
   int active_count_ = 0;  // member list exchanges in progress that peers started
-  // The `client_id` of each full state exchange (sync) in progress with a client, that is, a peer that is not
-  // a cluster node. All clients together may use at most half of `max_concurrent_syncs`, so that nodes can
-  // still join. A single client may use at most a quarter.
-  std::vector<std::uint64_t> client_ids_;
   /// A token bucket that limits the bytes sent in replies. While it is negative, new state exchanges (syncs)
   /// are rejected.
   double bytes_left_;

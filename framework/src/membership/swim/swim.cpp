@@ -50,6 +50,13 @@ std::optional<member> swim::find(node_id node) const {
   return table_.to_member(*record);
 }
 
+std::optional<update> swim::update_of(node_id node) const {
+  const auto* record = table_.find(node);
+  if (record == nullptr) return std::nullopt;
+  return table_.to_update(*record,
+                          is_live(record->state) ? update_content::full : update_content::version_only);
+}
+
 counters swim::stats() const {
   auto snapshot = stats_;
   snapshot.dropped_broadcasts = gossip_.broadcasts().dropped();

@@ -138,6 +138,9 @@ class swim {
   const member_array& members() const { return table_.members(); }
   /// Returns a snapshot of a member, or `std::nullopt` if it is unknown.
   std::optional<member> find(node_id node) const;
+  /// Returns the update that describes a member, or `std::nullopt` if it is unknown. The update includes the
+  /// registration if the member is live.
+  std::optional<update> update_of(node_id node) const;
   /// Calls `visit(member)` with a snapshot of each member, in no particular order.
   template <class Visit>
   void for_each(Visit&& visit) const {

@@ -201,7 +201,7 @@ result<std::optional<sync_message>> swim::receive_sync(sync_session& session, co
   }
   if (message.kind == sync_kind::open && !sync_sessions_.admit(session, context))
     return push_pull_sessions::reject_as_busy(session, context);
-  if (table_.is_running() && message.from.node) merge_sync_updates(session, message, context);
+  if (table_.is_running()) merge_sync_updates(session, message, context);
   release_events(context);
   if (!table_.is_running())
     return error{code::unavailable, "node " + self().attributes->name + " has left the cluster"};

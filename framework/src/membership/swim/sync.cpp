@@ -57,12 +57,11 @@ result<void> sync_session::admit(const sync_message& message) {
   if (is_first && (side_ == side::initiator) != (phase_ == phase::opened))
     return out_of_order("received a membership sync message before the sync was opened");
   const bool is_opening = message.kind == sync_kind::open || message.kind == sync_kind::ping;
-  if (is_opening != (is_first && side_ == side::responder) || message.kind == sync_kind::pong ||
-      (message.kind == sync_kind::busy && !is_first))
+  const bool is_response = message.kind == sync_kind::turn || (is_first && message.kind == sync_kind::busy);
+  if (!(is_first && side_ == side::responder ? is_opening : is_response))
     return out_of_order("unexpected membership sync message of kind " +
                         std::to_string(static_cast<int>(message.kind)) + " at this stage of the sync");
-  if (static_cast<bool>(message.from.node) != static_cast<bool>(message.from.epoch) ||
-      (!message.from.node && side_ == side::initiator))
+  if (!message.from.node || !message.from.epoch)
     return malformed("membership sync message lacks the sender's node id or epoch");
   if (!is_first && message.from != peer_)
     return malformed("the sender's identity changed during the membership sync");
@@ -172,9 +171,8 @@ sync_outcome sync_session::respond(const sync_message& message, const sync_view&
     compare_sums(message, view);
     compare_digests(message, view, outcome);
     respond_to_wants(message, view, outcome);
-    if (self_.node) respond_to_updates(message, view);
+    respond_to_updates(message, view);
   }
-  if (message.kind == sync_kind::open && !peer_.node) queue_suspects(view);
   if (!expects_reply(message) && !has_more()) {
     done_ = true;
     return outcome;
@@ -200,12 +198,11 @@ void sync_session::compare_sums(const sync_message& message, const sync_view& vi
     differing_members += differs[view_digest::range_of(local.subject.node, level)] ? 1 : 0;
   });
   // The node that responds to the state exchange lists its members in the differing hash ranges if that takes
-  // fewer bytes than another round of checksums. It never does so if the peer is a client without a node id,
-  // because such a client has no updates to send back.
+  // fewer bytes than another round of checksums.
   const bool digests_are_cheaper = extra_bits > 0
                                        ? differing_members * sums_per_digest <= ranges.size() << extra_bits
                                        : differing_members <= 2 * std::size_t{peer_member_count_};
-  const bool send_digests = side_ == side::initiator || (peer_.node && digests_are_cheaper);
+  const bool send_digests = side_ == side::initiator || digests_are_cheaper;
   if (send_digests) {
     digest_level_ = level;
     digest_ranges_.assign(ranges.rbegin(), ranges.rend());
@@ -243,7 +240,7 @@ void sync_session::compare(const sync_digest& remote, const sync_view& view, syn
         tombstones_.push_back({{node, tombstone->epoch}, tombstone->incarnation, 0, tombstone->state});
     } else if (!is_live(remote.state)) {
       outcome.departed.push_back(remote);
-    } else if (peer_.node) {
+    } else {
       wants_.push_back({node, 0});
     }
     return;
@@ -254,31 +251,21 @@ void sync_session::compare(const sync_digest& remote, const sync_view& view, syn
       same_epoch && is_live(remote.state) && remote.registration_version > local->registration_version;
   const bool has_newer_registration =
       same_epoch && is_live(local->state) && remote.registration_version < local->registration_version;
-  if ((supersedes(remote_claim, local_claim) || needs_registration) && peer_.node)
+  if (supersedes(remote_claim, local_claim) || needs_registration)
     wants_.push_back({node, same_epoch ? local->registration_version : 0});
-  if (supersedes(local_claim, remote_claim) || has_newer_registration ||
-      (!peer_.node && remote_claim != local_claim))
+  if (supersedes(local_claim, remote_claim) || has_newer_registration)
     updates_.push_back({node, has_newer_registration || !same_epoch ? sync_view::with_registration::yes
                                                                     : sync_view::with_registration::no});
   if (same_epoch && is_live(remote.state) && local->state == state::dead)
     outcome.disputed_deaths.push_back(node);
 }
 
-/// Queues an update for every suspect member. A client that only observes the cluster needs these updates,
-/// because it receives no gossip and suspicions do not affect the member list's checksums.
-void sync_session::queue_suspects(const sync_view& view) {
-  view.for_each([&](const sync_digest& local) {
-    if (local.state == state::suspect)
-      updates_.push_back({local.subject.node, sync_view::with_registration::no});
-  });
-}
-
 /// Queues information about a member that the peer does not know: either a full update or, for a member that
-/// has died or left, normally just its ID, version and state (a tombstone).
+/// has died or left, just its ID, version and state (a tombstone).
 void sync_session::queue_missing(const sync_digest& local) {
   // For a member that died or left, a brief record (tombstone) is enough for the peer to reject stale
-  // updates. A peer without a node id is a client that displays such members, so it needs the full update.
-  if (is_live(local.state) || !peer_.node)
+  // updates.
+  if (is_live(local.state))
     updates_.push_back({local.subject.node, sync_view::with_registration::yes});
   else
     tombstones_.push_back(local);

@@ -36,6 +36,7 @@
 // from Demers et al., "Epidemic algorithms for replicated database maintenance" (PODC 1987).
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -45,6 +46,7 @@
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
+#include <troupe/base/time.hpp>
 #include <troupe/membership/swim/message.hpp>
 
 #include "membership/swim/precedence.hpp"
@@ -52,6 +54,9 @@
 #include "membership/swim/view_digest.hpp"
 
 namespace troupe::membership {
+
+/// The time after which either side aborts a sync.
+inline constexpr duration sync_timeout = std::chrono::seconds(10);
 
 /// Read-only access to one node's member list, for use during a full state exchange (sync) with a peer.
 class sync_view {
@@ -83,8 +88,7 @@ class sync_session {
  public:
   enum class side : std::uint8_t { initiator, responder };
 
-  /// `self` is this node's identity, or empty if this node only observes the cluster. `max_members` bounds
-  /// the number of entries that the peer may send.
+  /// `self` is this node's identity. `max_members` bounds the number of entries that the peer may send.
   sync_session(side local_side, identity self, endpoint peer_address, std::size_t max_members);
 
   /// Returns the first message of this state exchange. Called on the node that initiates the exchange.
@@ -111,18 +115,12 @@ class sync_session {
   /// Returns the peer's address if this node started the state exchange (sync), or an empty address if the
   /// peer started it.
   const endpoint& peer_address() const { return peer_address_; }
-  /// Returns the peer's identity. It is empty before the peer's first message, and if the peer only fetches
-  /// the member list without being a member (an observer).
+  /// Returns the peer's identity. It is empty before the peer's first message.
   const identity& peer() const { return peer_; }
 
   /// Whether this node gossips the updates that it learns from this state exchange. The code that drives the
   /// session sets this field and the ones below.
   bool rebroadcasts = true;
-  /// True if this node only fetches the member list, without joining the cluster as a member.
-  bool is_observer = false;
-  /// Identifies a peer that is a client rather than a node, for per-client limits. It is a hash of the name
-  /// in the peer's certificate.
-  std::optional<std::uint64_t> client_id;
   /// True while this state exchange, which a peer started, counts toward `options::max_concurrent_syncs`.
   bool admitted = false;
   std::size_t death_notices_sent = 0;
@@ -141,7 +139,6 @@ class sync_session {
   void compare_sums(const sync_message& message, const sync_view& view);
   void compare_digests(const sync_message& message, const sync_view& view, sync_outcome& outcome);
   void compare(const sync_digest& remote, const sync_view& view, sync_outcome& outcome);
-  void queue_suspects(const sync_view& view);
   void queue_missing(const sync_digest& local);
   void respond_to_wants(const sync_message& message, const sync_view& view, sync_outcome& outcome);
   void respond_to_updates(const sync_message& message, const sync_view& view);

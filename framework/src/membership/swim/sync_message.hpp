@@ -1,6 +1,6 @@
-// The messages with which two nodes compare and reconcile their member lists (a push-pull sync), as plain
-// values. sync.hpp describes the protocol, and the gossip codec converts the messages to and from the wire
-// format.
+// The messages that membership sends over TCP, as plain values. With them, two nodes reconcile their member
+// lists (sync.hpp), or a subscriber reads a member's list (member_feed.hpp). The gossip codec converts the
+// messages to and from the wire format.
 #pragma once
 
 #include <cstddef>
@@ -21,19 +21,24 @@ enum class sync_kind : std::uint8_t {
   busy,  // the responder is too busy; the initiator should try one of `alternatives`
   ping,  // a ping over TCP; sent as the first message, in place of `open`
   pong,
+  subscribe,  // requests the next message of a subscription; it has no other fields
+  list,       // the start of the full member list, in response to `subscribe`
+  changes,    // any later response to `subscribe`
 };
 
-/// One message of a full state exchange (sync) between two nodes. Unused fields are empty or zero. The
+/// One message of a full state exchange (sync) or a subscription. Unused fields are empty or zero. The
 /// message's encoded size, as estimated by `size_bound`, is at most `max_sync_message_bytes`.
 struct sync_message {
   sync_kind kind = sync_kind::turn;
-  identity from;    // empty if the sender is a client that only observes the cluster
+  identity from;    // empty in a subscription
   identity target;  // In a `ping` message, the process that must respond.
   /// In an `open` message, log2 of the number of buckets into which members are hashed to compare the member
   /// lists.
   std::uint8_t log2_buckets = 0;
-  std::uint32_t member_count = 0;  // in an `open` message, the size of the sender's member list
-  std::uint64_t digest = 0;        // in an `open` message, the hash of the initiator's whole member list
+  /// In an `open` message, the size of the sender's member list. In `list` and `changes`, the number of live
+  /// members, or 0 if the sender's list may be incomplete.
+  std::uint32_t member_count = 0;
+  std::uint64_t digest = 0;  // in an `open` message, the hash of the initiator's whole member list
 
   /// The checksum of the members in one range of hash buckets, which lets two nodes find where their member
   /// lists differ. The buckets are divided into 2^`sums_level` equal ranges. The `open` message has a

@@ -1,27 +1,26 @@
-// The TCP transport for push-pull syncs (anti-entropy) and TCP fallback pings. It manages the connections
-// that this node dials, and the syncs on connections that the node's server has accepted. The `delegate`
-// implements the protocol itself.
+// The membership connections that this node dials: push-pull syncs (anti-entropy), TCP pings and
+// subscriptions to the member list. The `delegate` implements the protocols. inbound_streams.hpp is the
+// accepting side.
 //
 // The two sides take turns sending messages. Each message is encrypted and carried in an `Item` frame
 // (idl/troupe/call.capnp).
 //
-// All resources are bounded. The timeouts are 3 s for the handshake, 10 s for a sync and 1 s for a ping. At
-// most 8 outbound syncs, 16 outbound pings and 1,024 inbound syncs are in flight at a time.
+// All resources are bounded. The timeouts are 3 s for the handshake, 10 s for a sync, 1 s for a ping and 3 s
+// for each message of a subscription. At most 8 syncs and 16 pings are in flight at a time.
 //
 // Not thread-safe: only the gossip actor uses it.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
 
-#include <troupe/base/principal.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/detail/wire/message.hpp>
 #include <troupe/wire/frame.hpp>
@@ -33,17 +32,13 @@
 
 namespace troupe::membership {
 
-class sync_streams final : public net::connection::owner {
+class outbound_streams final : public net::connection::owner {
  public:
-  /// Implements the protocol logic of a member list exchange (sync); see membership/swim/sync.hpp. It is
-  /// backed by the SWIM state machine or, in a client that only watches the cluster, by an `observer_view`.
+  /// Implements the protocols; see membership/swim/sync.hpp and membership/swim/subscriber.hpp.
   class delegate {
    public:
     virtual ~delegate() = default;
     virtual membership::sync_session begin_sync(endpoint peer, membership::sync_message& opening) = 0;
-    /// Starts a member list exchange (sync) that a peer has requested. Returns an error, which is sent to the
-    /// peer, if this node does not accept such requests.
-    virtual result<membership::sync_session> serve_sync() = 0;
     virtual result<std::optional<membership::sync_message>> receive_sync(
         membership::sync_session& session, const membership::sync_message& message) = 0;
     virtual void end_sync(membership::sync_session& session) = 0;
@@ -59,50 +54,49 @@ class sync_streams final : public net::connection::owner {
     enum class ping_result : bool { failed, acked };
     /// Called with the outcome of `start_ping`.
     virtual void on_ping_result(identity peer, ping_result outcome) = 0;
+    /// Called with each `list` or `changes` message of the subscription to `peer`.
+    virtual void on_member_list(const endpoint& peer, const membership::sync_message& message) = 0;
+    /// Reports that the subscription to `peer` has failed or ended. `reason` is as in `on_sync_failed`.
+    virtual void on_subscription_ended(const endpoint& peer, const error& reason) = 0;
     /// Called after a batch of the callbacks above, so that the delegate can perform the actions they queued.
     virtual void flush_actions() = 0;
   };
 
   /// All arguments must outlive this object. `cluster` is the hash of the cluster name. It is held by
   /// reference because a client that starts without the name learns it later, from a handshake.
-  sync_streams(const runtime::node_context& shared, security::gossip_encryption& encryption,
-               const std::uint64_t& cluster, delegate& handler);
+  outbound_streams(const runtime::node_context& shared, security::gossip_encryption& encryption,
+                   const std::uint64_t& cluster, delegate& handler);
 
   void start_sync(endpoint address);
   void start_ping(identity target, endpoint address);
+  /// Closes the subscriptions that are not in `addresses`, and opens one that is missing. Returns true if
+  /// none was missing. Otherwise call it again with the current addresses, because a dial can fail at once.
+  bool set_subscriptions(const std::set<endpoint>& addresses);
 
-  /// Responds on an inbound connection. Sends `message` if it is not empty, then closes the connection if
-  /// `close_reason` is not empty.
-  using responder = std::function<void(std::vector<std::byte> message, std::string close_reason)>;
-  /// Handles a message on the inbound connection `stream_id`. `peer` is the identity in the sender's
-  /// certificate, if it has one.
-  void on_inbound_message(std::uint64_t stream_id, const std::optional<principal>& peer,
-                          std::span<const std::byte> message, const responder& respond);
-  void on_inbound_closed(std::uint64_t stream_id);
-
-  /// Aborts the state exchanges (syncs) and TCP pings that have timed out.
+  /// Closes the streams that have timed out.
   void tick(time_point now);
   time_point next_deadline() const;
   /// Closes all outbound connections and prevents new ones.
   void close_all(const std::string& reason);
 
-  void append_counters(event_counts& counts) const;
+  struct failure_counts {
+    std::uint64_t syncs = 0, pings = 0, malformed_messages = 0;
+  };
+  const failure_counts& failures() const { return failures_; }
 
  private:
+  enum class purpose : std::uint8_t { sync, ping, subscription };
   struct outbound_stream {
+    purpose kind = purpose::sync;
     std::unique_ptr<net::connection> connection;
     endpoint address;
-    identity ping_target;  // Unset if this is a state exchange rather than a ping.
+    identity ping_target;
     time_point deadline{};
     bool is_established = false;
-    bool succeeded = false;
+    bool has_responded = false;  // The peer has sent a message after the handshake.
+    bool succeeded = false;  // For a subscription: this node has closed it, because it is no longer needed.
     bool is_peer_busy = false;  // The peer declined because it is serving too many member list exchanges.
     std::optional<error> rejection;  // Set if the handshake failed or a message from the peer was invalid.
-    security::gossip_encryption::stream_state encryption;
-    std::optional<membership::sync_session> session;
-  };
-  struct inbound_stream {
-    time_point deadline{};
     security::gossip_encryption::stream_state encryption;
     std::optional<membership::sync_session> session;
   };
@@ -112,21 +106,18 @@ class sync_streams final : public net::connection::owner {
   void on_closed(net::connection& connection, const std::string& reason) override;
   void on_congestion(net::connection&, congestion) override {}
 
-  void dial(endpoint address, identity ping_target, duration timeout);
+  std::size_t count(purpose kind) const;
+  void dial(purpose kind, endpoint address, identity ping_target = {});
+  void report_failure(const outbound_stream& stream, const error& reason);
   /// Handles one frame on an outbound stream. Returns an error if the connection must be closed.
   result<void> read_frame(outbound_stream& stream, wire::frame frame);
   void read_welcome(outbound_stream& stream, const wire::message& response);
   void handle_message(outbound_stream& stream, std::span<const std::byte> bytes);
+  void continue_sync(outbound_stream& stream, const membership::sync_message& message);
+  void request_members(outbound_stream& stream);
   /// Encrypts `message` and sends it on `stream`. Returns false if the connection was closed, in which case
   /// `stream` has been destroyed.
   bool send(outbound_stream& stream, const membership::sync_message& message);
-  /// Decrypts and parses one message of a full state exchange (sync). If the sender used a retired key, this
-  /// fails and stores the current keyring in `final_message`, which the caller must send before closing the
-  /// connection.
-  result<membership::sync_message> decode_message(security::gossip_encryption::stream_state& encryption,
-                                                  std::span<const std::byte> bytes,
-                                                  std::vector<std::byte>& final_message);
-  void end_inbound(inbound_stream& stream);
 
   const runtime::node_context& shared_;
   security::gossip_encryption& encryption_;
@@ -134,13 +125,9 @@ class sync_streams final : public net::connection::owner {
   delegate& delegate_;
   net::event_loop& loop_;
   std::map<std::uint64_t, outbound_stream> outbound_;
-  std::size_t pings_in_flight_ = 0;  // The number of entries in `outbound_` that are pings.
   bool is_closed_ = false;
   std::uint64_t last_stream_id_ = 0;
-  std::map<std::uint64_t, inbound_stream> inbound_;
-  struct {
-    std::uint64_t failed_syncs = 0, failed_pings = 0, malformed_messages = 0, rejected = 0;
-  } counters_;
+  failure_counts failures_;
 };
 
 }  // namespace troupe::membership
