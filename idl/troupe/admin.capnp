@@ -83,9 +83,9 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
   # is the path of the keyring file, or empty if there is none. `error` is set if the last change could not be saved.
 
   updateKeyring @14 (command :Data) -> (message :Text) $Troupe.idempotency(idempotent) $Troupe.allow(.operators);
-  # Applies a key rotation command, whose effect then spreads by gossip. The command is "install KEY", "use ID",
-  # "retire ID" or "retire ID compromised". It must be encrypted for this process instance of the node, with a key in
-  # the state `held`. Fails with UNAUTHENTICATED if the command cannot be decrypted.
+  # Applies a key rotation command: "install KEY", "use ID", "retire ID" or "retire ID compromised". It must be
+  # encrypted for this process instance of the node, with a key in the state `held`. Fails with UNAUTHENTICATED if the
+  # command cannot be decrypted. The change spreads by gossip only in a cluster without certificates.
 
   mayCall @15 (principal :Text, service :Text, method :Text) -> (allowed :Bool, reason :Text)
       $Troupe.idempotency(readOnly);

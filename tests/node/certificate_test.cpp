@@ -1,5 +1,6 @@
 // Tests for mutual TLS between real nodes: authentication, authorization, and rotation of certificates and
 // CAs.
+#include <atomic>
 #include <cstdio>
 #include <memory>
 #include <string>
@@ -16,6 +17,7 @@
 #include "node/raw_peer_fixture.hpp"
 #include "node/test_pki.hpp"
 #include "security/certificates_fixture.hpp"
+#include "security/packet_aead.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;
@@ -314,4 +316,33 @@ TEST_CASE("a certificate does not let a peer impersonate another node or forge m
   keyless_node.send(wire::sync_frame(membership::encode(impersonation, membership::cluster_hash("lab"))));
   CHECK(keyless_node.is_closed());
   CHECK(server.members().size() == 1);
+}
+
+TEST_CASE("gossip under the cluster key stops a node only if its successor has the node's certificate") {
+  const test_pki pki;
+  const auto root = make_root();
+  const auto options = pki.options("n0", pki.issue(root, node_named("n0")));
+  std::atomic<bool> is_stopping{false};
+  node victim(options);
+  victim.on_shutdown_request([&](const std::string&) { is_stopping = true; });
+  const auto keys = security::parse_keyring(options.cluster_key).value();
+  const auto socket = net::listen_on(*parse_endpoint("127.0.0.1:0"));
+  const auto announce_successor = [&](const identity& successor, const endpoint& address) {
+    const auto packet =
+        security::packet_aead("lab", security::generate_salt(), 1)
+            .seal(*keys.primary(), security::content_type::packet,
+                  security::recipient::for_node(victim.self()), 0,
+                  membership::encode(membership::packet{.from = successor, .from_address = address},
+                                     membership::cluster_hash("lab")));
+    const auto destination = net::to_socket_address(victim.address());
+    (void)::sendto(socket->udp.get(), packet.data(), packet.size(), 0, destination.get(), destination.size);
+  };
+  const node other_member(pki.options("n1", pki.issue(root, node_named("n1"))));
+  const identity forged{victim.self().node, {victim.self().epoch.value + 1}};
+  announce_successor(forged, other_member.address());
+  CHECK(eventually([&] { return victim.self().epoch > forged.epoch; }));
+  CHECK_FALSE(is_stopping);
+  const node successor(options);
+  announce_successor(successor.self(), successor.address());
+  CHECK(eventually([&] { return is_stopping.load(); }));
 }

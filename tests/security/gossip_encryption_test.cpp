@@ -13,6 +13,48 @@
 using namespace troupe;
 using namespace troupe::test;
 
+namespace {
+
+/// Returns a keyring in which key 2 is the primary key and key 1 is retired.
+security::keyring rotated_keyring() {
+  auto keys = keyring_of({2, 1});
+  REQUIRE(keys.retire(key_of(1).id(), security::retirement::routine, today));
+  return keys;
+}
+
+/// Sends `victim` a keyring that erases keys 1 and 2, and a member list, in every way that the holder of key
+/// `fill` can. Returns the number of member lists that `victim` has accepted.
+int attack_with_key(peer& victim, std::uint8_t fill) {
+  using security::content_type;
+  using security::recipient;
+  const auto keys = keyring_of({fill});
+  security::packet_aead aead(cluster, security::generate_salt(), 1);
+  const auto seal = [&](content_type type, const recipient& receiver, const std::string& text) {
+    return aead.seal(*keys.primary(), type, receiver, 0, std::as_bytes(std::span(text)));
+  };
+  const auto erasure = "key " + id_of(1) + " forgotten use=1 at=1\nkey " + id_of(2) +
+                       " forgotten use=9 at=1\n" + key_of(7).to_text();
+  auto& encryption = *victim.encryption;
+  const auto to_victim = recipient::for_node(victim.self);
+  int accepted = 0;
+  for (const auto type : {content_type::sync, content_type::keyring}) {
+    bytes response;
+    gossip_encryption::stream_state inbound;
+    accepted += encryption.decrypt(inbound, seal(type, to_victim, erasure), response) ? 1 : 0;
+    // The attacker responds at an address that the victim dials.
+    auto outbound = encryption.make_outbound_stream({{9}, {1}}, address_of(9));
+    const auto request = security::message_id_of(encryption.encrypt(outbound, bytes(8)));
+    accepted +=
+        encryption.decrypt(outbound, seal(type, recipient::for_response_to(request), erasure), response) ? 1
+                                                                                                         : 0;
+  }
+  (void)encryption.decrypt(seal(content_type::keyring, to_victim, std::string(16, 'x') + erasure),
+                           address_of(9), {});
+  return accepted;
+}
+
+}  // namespace
+
 TEST_CASE("membership ignores forged, altered, truncated, replayed, unencrypted and foreign packets") {
   const auto keys = keyring_of({1});
   simulated_network network(3, keys);
@@ -246,4 +288,60 @@ TEST_CASE("a partition heals after both sides have rotated keys independently") 
   const auto primary_id = network.peers.at(0)->encryption->keys().primary()->id;
   for (const auto& [number, member] : network.peers)
     CHECK(member->encryption->keys().primary()->id == primary_id);
+}
+
+TEST_CASE("a retired key changes neither the keyring nor the member list") {
+  peer victim(0, 1, rotated_keyring(), {});
+  CHECK(attack_with_key(victim, 1) == 0);
+  CHECK(victim.encryption->keys() == rotated_keyring());
+  // Without certificates, the current key can do both.
+  CHECK(attack_with_key(victim, 2) == 2);
+  CHECK(victim.encryption->keys() != rotated_keyring());
+}
+
+TEST_CASE("a stream that is open when its key is retired gets the new keyring and ends") {
+  simulated_network network(1, keyring_of({1}));
+  auto& member = *network.peers.at(0)->encryption;
+  const peer client(5, 1, keyring_of({1}), {});
+  auto outbound = client.encryption->make_outbound_stream(network.peers.at(0)->self, address_of(0));
+  gossip_encryption::stream_state inbound;
+  bytes final_message, unused;
+  REQUIRE(member.decrypt(inbound, client.encryption->encrypt(outbound, bytes(8)), final_message));
+  REQUIRE(client.encryption->decrypt(outbound, member.encrypt(inbound, bytes(8)), unused));
+  for (const auto& command : {"install " + key_of(2).to_text(), "use " + id_of(2), "retire " + id_of(1)})
+    REQUIRE(network.run_command(0, keyring_of({1}), command));
+  CHECK_FALSE(member.decrypt(inbound, client.encryption->encrypt(outbound, bytes(8)), final_message));
+  CHECK_FALSE(client.encryption->decrypt(outbound, final_message, unused));
+  CHECK(client.encryption->finish_stream(outbound));
+  CHECK(client.encryption->keys() == member.keys());
+}
+
+TEST_CASE("with certificates, no cluster key can change or fetch a keyring") {
+  peer victim(0, 1, rotated_keyring(), {});
+  victim.encryption->disable_keyring_exchange();
+  (void)attack_with_key(victim, 1);
+  (void)attack_with_key(victim, 2);
+  CHECK(victim.encryption->keys() == rotated_keyring());
+  CHECK(victim.encryption->take_outgoing().empty());
+}
+
+TEST_CASE(
+    "with certificates, a rotation reaches only the nodes that get the commands and revokes all others") {
+  const auto keys = keyring_of({1});
+  simulated_network network(4, keys, simulated_network::trust::certificates);
+  REQUIRE(network.eventually([&] { return network.all_see(4); }));
+  for (const auto& command : {"install " + key_of(2).to_text(), "use " + id_of(2), "retire " + id_of(1)})
+    for (std::size_t node = 0; node < 3; ++node) {
+      REQUIRE(network.run_command(node, keys, command));
+      network.run(200ms);
+    }
+  network.run(30s);
+  CHECK(network.peers.at(3)->encryption->keys() == keys);
+  CHECK(network.peers.at(0)->swim->members().live_count() == 3);
+  network.start(3, keys);
+  network.run(10s);
+  CHECK_FALSE(network.peers.at(3)->swim->has_joined());
+  CHECK(network.counter_sum("keyring_updates_sent") == 0);
+  network.start(3, network.peers.at(0)->encryption->keys());
+  CHECK(network.eventually([&] { return network.all_see(4); }, 5s));
 }

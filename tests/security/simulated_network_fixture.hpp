@@ -87,13 +87,16 @@ struct peer {
 /// A set of peers on a network with a latency of 1 ms. All other peers join through peer 0.
 class simulated_network {
  public:
-  simulated_network(std::size_t count, const security::keyring& keys) {
+  enum class trust : bool { cluster_key, certificates };
+  simulated_network(std::size_t count, const security::keyring& keys, trust mode = trust::cluster_key)
+      : exchanges_keyrings_(mode == trust::cluster_key) {
     for (std::size_t i = 0; i < count; ++i) start(i, keys);
   }
 
   void start(std::size_t number, const security::keyring& keys) {
     peers[number] = std::make_unique<peer>(number, ++last_epoch_, keys, now);
     auto& added = *peers[number];
+    if (!exchanges_keyrings_) added.encryption->disable_keyring_exchange();
     if (number != 0) added.swim->join({address_of(0)}, now, added.actions);
     added.swim->set_mode(membership::mode::ready, now, added.actions);
     flush_actions(added);
@@ -248,7 +251,7 @@ class simulated_network {
     membership::sync_message opening;
     auto initiator_session = initiator.swim->begin_sync(address, opening);
     auto responder_session = responder->swim->serve_sync();
-    auto outbound = initiator.encryption->make_outbound_stream(responder->self);
+    auto outbound = initiator.encryption->make_outbound_stream(responder->self, address);
     gossip_encryption::stream_state inbound;
     const auto encrypt_sync = [](peer& self, gossip_encryption::stream_state& stream,
                                  const membership::sync_message& message) {
@@ -280,6 +283,7 @@ class simulated_network {
     if (should_retry) sync(initiator, address);
   }
 
+  bool exchanges_keyrings_;
   random_source random_{7};
   std::uint64_t last_epoch_ = 1000;
 };

@@ -31,36 +31,38 @@ std::vector<std::string> filter_node_names(const std::vector<node_keys>& keyring
   return names;
 }
 
-/// Encrypts `command` with a key from `keys` and sends it to `member`. If the node cannot decrypt it, retries
-/// with the next key. Throws `command_error` if no key works or the call fails for another reason.
-void send_keyring_command(const connection& cluster, const membership::member& member,
-                          const security::keyring& keys, const std::string& command) {
+/// Encrypts `command` with a key from `keys` and sends it to `receiver`. If the node cannot decrypt it,
+/// retries with the next key. Fails if no key works or the call fails for another reason.
+result<void> send_keyring_command(const connection& cluster, const identity& receiver,
+                                  const security::keyring& keys, const std::string& command) {
   security::packet_aead aead(cluster.cluster_name(), security::generate_salt(), 1);
   const auto* const command_bytes = reinterpret_cast<const std::byte*>(command.data());
   std::string last_error = "keyring " + cluster.keyring() + " contains no usable key";
   for (const auto& entry : keys.entries()) {
     if (!entry.secret) continue;
     const auto ciphertext =
-        aead.seal(entry, security::content_type::command, security::recipient::for_node(member.id),
+        aead.seal(entry, security::content_type::command, security::recipient::for_node(receiver),
                   keys.digest(), {command_bytes, command.size()});
     const auto reply =
         cluster.admin()
             .updateKeyring([&](auto params) {
               params.setCommand({reinterpret_cast<const kj::byte*>(ciphertext.data()), ciphertext.size()});
             })
-            .to_node(member.id.node)
+            .to_node(receiver.node)
             .wait();
-    if (reply) return;
+    if (reply) return {};
     last_error = reply.error().explain();
     if (reply.error().code != code::unauthenticated) break;
   }
-  throw command_error(exit_failed, last_error);
+  return {code::aborted, last_error};
 }
 
-/// Waits until `has_applied` is true for every reachable node. Returns the names of the nodes that are still
-/// pending after `key_propagation_timeout`.
+/// Sends `command` to each reachable node until `has_applied` is true for it. Nodes with certificates take
+/// keys only from an operator, so gossip is not enough. Returns the names of the nodes that are still pending
+/// after `key_propagation_timeout`.
 template <class HasApplied>
-std::vector<std::string> await_key_propagation(const connection& cluster, HasApplied&& has_applied) {
+std::vector<std::string> apply_to_all_nodes(const connection& cluster, const security::keyring& keys,
+                                            const std::string& command, HasApplied&& has_applied) {
   const auto deadline = std::chrono::steady_clock::now() + key_propagation_timeout;
   progress_line progress;
   for (;;) {
@@ -72,6 +74,10 @@ std::vector<std::string> await_key_propagation(const connection& cluster, HasApp
     progress.show(std::to_string(updated.size()) + " of " + std::to_string(keyrings.size()) +
                   " nodes updated");
     if (pending.empty() || std::chrono::steady_clock::now() >= deadline) return pending;
+    // A command may fail because gossip was faster, so only the node's keys show whether it has been applied.
+    for (const auto& node : keyrings)
+      if (node.reachable && !has_applied(node))
+        (void)send_keyring_command(cluster, node.process, keys, command);
     std::this_thread::sleep_for(key_poll_interval);
   }
 }
@@ -95,7 +101,7 @@ void check_safe_to_apply(const connection& cluster, const keyring_options& optio
                     "; wait, or install it there"
               : "cannot confirm that " + join_strings(at_risk) + " stopped encrypting with key " +
                     options.argument + "; wait, or switch to another key first") +
-          " (--force skips this check; offline nodes catch up when they return)");
+          " (--force skips this check)");
 }
 
 /// Applies the `install`, `use` or `retire` action to the CLI's own keyring file (--keyring), so that the CLI
@@ -150,8 +156,9 @@ void run_keyring_command(const common_options& common, keyring_options options) 
                         "cluster is unencrypted, restart its nodes with a keyring instead)");
   const auto keys = value_or_throw(security::read_keyring_file(cluster.keyring()), exit_usage);
   check_safe_to_apply(cluster, options);
-  send_keyring_command(cluster, cluster.select_member(options.node), keys, command);
-  const auto pending = await_key_propagation(cluster, [&](const node_keys& node) {
+  value_or_throw(send_keyring_command(cluster, cluster.select_member(options.node).id, keys, command),
+                 exit_failed);
+  const auto pending = apply_to_all_nodes(cluster, keys, command, [&](const node_keys& node) {
     const auto* const key = node.find(options.argument);
     if (options.action == "install") return key != nullptr;
     if (options.action == "use") return key != nullptr && key->primary;
@@ -163,12 +170,14 @@ void run_keyring_command(const common_options& common, keyring_options options) 
       options.action == "install" ? "key " + options.argument + " is installed; run 'troupe keyring use " +
                                         options.argument + "' to encrypt with it"
       : options.action == "use" ? "key " + options.argument + " is now the primary key"
-      : options.compromised
-          ? "key " + options.argument + " is retired and erased"
-          : "key " + options.argument +
-                " is retired; for three days, nodes that were offline can still use it to rejoin";
+      : options.compromised     ? "key " + options.argument + " is retired and erased"
+                                : "key " + options.argument +
+                                  " is retired; nodes that were offline need the new keyring file if they "
+                                  "have certificates, and otherwise can fetch it for three days";
   if (!pending.empty())
-    std::fprintf(stderr, "troupe: %s did not apply the change within %s; gossip will keep propagating it\n",
+    std::fprintf(stderr,
+                 "troupe: %s did not apply the change within %s; check with 'troupe keyring', and repeat the "
+                 "command with --node\n",
                  join_strings(pending).c_str(), format_duration(key_propagation_timeout).c_str());
   print_outcome(common, message,
                 json::object({{"action", options.action}, {"key", options.argument}, {"pending", pending}}));

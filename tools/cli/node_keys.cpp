@@ -18,6 +18,7 @@ std::vector<node_keys> fetch_node_keys(const connection& cluster) {
   for (const auto& member : cluster.live_members()) {
     auto& entry = keyrings.emplace_back();
     entry.node = member.name;
+    entry.process = member.id;
     const auto reply = cluster.admin().keyring().to_node(member.id.node).timeout(admin_call_timeout).wait();
     if (!reply) continue;
     entry.reachable = true;

@@ -14,9 +14,10 @@ struct key_status {
   bool primary = false;
 };
 
-/// The keyring of one node. If `reachable` is false, only `node` is set.
+/// The keyring of one node. If `reachable` is false, only `node` and `process` are set.
 struct node_keys {
   std::string node;
+  identity process;
   bool reachable = false;
   bool encrypted = false;
   std::vector<key_status> keys;

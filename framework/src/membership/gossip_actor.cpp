@@ -61,6 +61,7 @@ gossip_actor::gossip_actor(const runtime::node_context& shared, const gossip_opt
     socket_ = std::make_unique<net::datagram_socket>(
         loop_, std::move(udp_fd),
         [this](std::span<const std::byte> packet, const endpoint& source) { on_packet(packet, source); });
+  if (options_.requires_certificates) swim_.verify_successors();
   timer_ = std::make_unique<net::timer>(loop_, [this] { on_timer(); });
 }
 
@@ -134,6 +135,7 @@ void gossip_actor::negotiate_key(time_point now) {
   flush_actions(now);
 }
 
+/// Queues the keyring updates that gossip encryption has produced, and sends all queued packets.
 void gossip_actor::send_keyring_updates() {
   if (!socket_) return;
   for (auto& outgoing : encryption_.take_outgoing())
@@ -171,7 +173,7 @@ void gossip_actor::flush_actions(time_point now) {
     while (!actions_.empty()) perform(std::exchange(actions_, {}), now, changes);
   } while (!outbound_.set_subscriptions(subscriber_ ? subscriber_->addresses() : std::set<endpoint>()));
   inbound_.flush(has_joined(), now);
-  if (socket_) socket_->flush();
+  send_keyring_updates();
   if (!changes.empty()) callbacks_.on_members_changed(apply_filter(std::move(changes)));
   if (ready_log_pending_ && has_joined()) {
     ready_log_pending_ = false;
@@ -264,9 +266,14 @@ void gossip_actor::on_handshake(const std::string& cluster) {
 membership::sync_message gossip_actor::make_ping(identity peer) { return swim_.make_tcp_ping(peer); }
 
 void gossip_actor::on_ping_result(identity peer, ping_result outcome) {
-  if (join_handshake_.is_complete()) {
-    if (outcome == ping_result::acked) swim_.on_tcp_ping_ack(peer, runtime::now(), actions_);
-  } else if (outcome == ping_result::acked) {
+  const bool is_acked = outcome == ping_result::acked;
+  if (peer.node != shared_.self.node()) {
+    if (is_acked) swim_.on_tcp_ping_ack(peer, runtime::now(), actions_);
+    return;
+  }
+  swim_.on_successor_pinged(peer, is_acked, runtime::now(), actions_);
+  if (!join_handshake_.is_pinging()) return;
+  if (is_acked) {
     fail(join_handshake_.name_taken_error());
   } else {
     // The silent member with this node's name is an earlier run of this node. Supersede its start time.

@@ -25,6 +25,9 @@ struct gossip_options {
   /// If true, a node with keys also accepts plaintext, and sends every packet both encrypted and in
   /// plaintext. This is used in permissive TLS mode.
   bool allow_plaintext = false;
+  /// True if every peer must present a certificate. The cluster key alone then cannot change this node's keys
+  /// or stop it.
+  bool requires_certificates = false;
   /// The file to which the keyring is saved when it changes. If empty, the keyring is not saved.
   std::string keyring_path;
   /// Called on the event loop thread when the keyring changes.

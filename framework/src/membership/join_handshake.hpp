@@ -20,6 +20,7 @@ class join_handshake {
   explicit join_handshake(const runtime::node_context& shared) : shared_(shared) {}
 
   bool is_fetching() const { return phase_ == phase::fetching; }
+  bool is_pinging() const { return phase_ == phase::pinging; }
   bool is_complete() const { return phase_ == phase::complete; }
   void complete() { phase_ = phase::complete; }
 

@@ -31,6 +31,7 @@ keyring_manager::keyring_manager(const runtime::node_context& shared, const goss
       encryption_(shared.self, shared.name, shared.cluster, options.keys, options.protocol.max_members,
                   *this) {
   if (options.allow_plaintext) encryption_.allow_plaintext();
+  if (options.requires_certificates) encryption_.disable_keyring_exchange();
   expire_keys();
 }
 

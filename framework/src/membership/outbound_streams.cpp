@@ -22,13 +22,13 @@ constexpr std::size_t max_outbound_syncs = 8;
 constexpr std::size_t max_outbound_pings = 16;
 
 /// Builds the error for a connection that closed early. If the peer completed the handshake but sent nothing
-/// more, a likely cause is that the peer requires encryption and this node sent plaintext.
+/// more, a likely cause is that the peer does not accept the way in which this node encrypted its message.
 error no_response_error(bool is_silent_after_handshake, const std::string& reason) {
   return {code::unavailable, !is_silent_after_handshake
                                  ? reason
                                  : "the peer stopped responding after the handshake (" + reason +
-                                       "); it may require encrypted gossip; if so, give this node the "
-                                       "cluster key with the 'keyring' option"};
+                                       "); it may require another cluster key; if so, set this node's "
+                                       "'keyring' option to the current keyring file"};
 }
 
 }  // namespace
@@ -136,14 +136,15 @@ void outbound_streams::read_welcome(outbound_stream& stream, const wire::message
   }
   stream.is_established = true;
   delegate_.on_handshake(welcome->cluster);
-  stream.encryption = encryption_.make_outbound_stream(welcome->from);
+  stream.encryption = encryption_.make_outbound_stream(welcome->from, stream.address);
   stream.encryption.is_plaintext = stream.connection->authentication() == net::peer_auth::none;
   stream.encryption.is_certified_client = stream.connection->peer_identity() != nullptr &&
                                           shared_.certificate_principal &&
                                           shared_.certificate_principal->kind != principal_kind::node;
   if (stream.kind == purpose::subscription) return request_members(stream);
   if (stream.ping_target.node) {
-    if (welcome->from != stream.ping_target)
+    // A node pings its own name to look for another process, so it must not take its own response for proof.
+    if (welcome->from != stream.ping_target || welcome->from == shared_.self)
       return stream.connection->close("a different process is listening at this address");
     (void)send(stream, delegate_.make_ping(stream.ping_target));
     return;

@@ -230,6 +230,8 @@ void node_impl::create_gossip(net::owned_fd socket, security::keyring keys) {
   gossip_settings.keys = std::move(keys);
   gossip_settings.keyring_path = options.keyring;
   gossip_settings.allow_plaintext = options.trust.tls == net::tls_mode::permissive;
+  gossip_settings.requires_certificates =
+      shared->certificate_principal && options.trust.tls == net::tls_mode::strict;
   gossip_settings.on_keyring_changed = [this](const security::keyring& new_keys) {
     tls_->update([new_keys](net::tls& tls) { tls.set_keyring(new_keys); });
   };

@@ -72,30 +72,30 @@ std::optional<gossip_encryption::decrypted_packet> gossip_encryption::decrypt(by
   if (status != decrypt_status::accepted) {
     record_rejection(status, to_string(source), packet);
     const bool lacks_key = status == decrypt_status::unknown_key || status == decrypt_status::forgotten_key;
-    if (lacks_key && now >= next_unknown_key_report_) {
+    if (lacks_key && exchanges_keyrings_ && now >= next_unknown_key_report_) {
       unknown_key_sender_ = source;
       next_unknown_key_report_ = now + unknown_key_report_interval;
     }
     return std::nullopt;
   }
-  const auto* const entry = keyring_.find(opened.used_key);
-  const bool is_retired = entry == nullptr || entry->state != key_state::held;
+  const bool used_retired_key = is_retired(opened.used_key);
+  if (used_retired_key) record_retired_key(opened.used_key, to_string(source));
   if (opened.type == content_type::packet)
     return decrypted_packet{std::move(opened.payload), opened.target, opened.used_key,
-                            opened.keyring_digest != keyring_.digest(), is_retired};
-  if (opened.payload.size() < sender_id_bytes || opened.target == target_epoch::earlier) return std::nullopt;
+                            opened.keyring_digest != keyring_.digest(), used_retired_key};
+  if (used_retired_key || opened.payload.size() < sender_id_bytes || opened.target == target_epoch::earlier)
+    return std::nullopt;
   const identity sender{{load_le<std::uint64_t>(opened.payload.data())},
                         {load_le<std::uint64_t>(opened.payload.data() + 8)}};
-  ++keyring_updates_received_;
-  if (merge_keyring(to_string_view(bytes_view(opened.payload).subspan(sender_id_bytes))) &&
-      keyring_.digest() != opened.keyring_digest)
-    send_keyring(sender, source, opened.used_key, now);
+  const auto peer_keyring = read_keyring(bytes_view(opened.payload).subspan(sender_id_bytes));
+  if (!peer_keyring) return std::nullopt;
+  merge_keyring(*peer_keyring);
+  if (keyring_.digest() != opened.keyring_digest) send_keyring(sender, source, opened.used_key, now);
   return std::nullopt;
 }
 
 bool gossip_encryption::reconcile_keyring(const decrypted_packet& received, const identity& sender,
                                           const endpoint& address, time_point now) {
-  if (received.used_retired_key) ++retired_key_messages_;
   // Do not send the keyring in response to a packet addressed to an earlier run of this node. The packet may
   // be a replay, and replays could exhaust the rate limit on sending the keyring.
   if (received.target == target_epoch::current && (received.keyring_differs || received.used_retired_key))
@@ -105,6 +105,7 @@ bool gossip_encryption::reconcile_keyring(const decrypted_packet& received, cons
 
 void gossip_encryption::send_keyring(const identity& peer, const endpoint& address, key_id shared_key,
                                      time_point now) {
+  if (!exchanges_keyrings_) return;
   if (now - keyring_update_window >= budget_window_start_) {
     budget_window_start_ = now;
     keyring_update_budget_ = max_keyring_updates;
@@ -115,26 +116,50 @@ void gossip_encryption::send_keyring(const identity& peer, const endpoint& addre
   if (keyring_update_budget_ == 0 || entry == nullptr || !entry->secret)
     return void(++keyring_updates_withheld_);
   --keyring_update_budget_;
+  queue_keyring(peer, address, *entry);
+}
+
+void gossip_encryption::queue_keyring(const identity& peer, const endpoint& address,
+                                      const keyring_entry& shared_key) {
   ++keyring_updates_sent_;
   std::vector<std::byte> message(sender_id_bytes);
   store_le(message.data(), self_.node.value);
   store_le(message.data() + 8, self_.epoch.value);
   const auto text = to_text(keyring_);
   message.insert(message.end(), to_bytes(text).begin(), to_bytes(text).end());
-  outgoing_.push_back({address, packet_aead_.seal(*entry, content_type::keyring, recipient::for_node(peer),
-                                                  keyring_.digest(), message)});
+  outgoing_.push_back({address, packet_aead_.seal(shared_key, content_type::keyring,
+                                                  recipient::for_node(peer), keyring_.digest(), message)});
 }
 
-/// Merges a peer's serialized keyring. Returns false if `text` cannot be parsed.
-bool gossip_encryption::merge_keyring(std::string_view text) {
-  const auto peer_keyring = parse_keyring(text);
-  if (!peer_keyring) {
-    owner_.on_notice(owner::severity::error, "ignored a malformed keyring from an authenticated peer: " +
-                                                 peer_keyring.error().message);
-    return false;
-  }
-  if (keyring_.merge(*peer_keyring)) owner_.on_keyring_changed(keyring_);
-  return true;
+/// Parses a keyring that a peer has sent. Returns nullopt if it is malformed or this node accepts none.
+std::optional<keyring> gossip_encryption::read_keyring(bytes_view text) {
+  if (!exchanges_keyrings_) return std::nullopt;
+  ++keyring_updates_received_;
+  auto peer_keyring = parse_keyring(to_string_view(text));
+  if (peer_keyring) return std::move(*peer_keyring);
+  owner_.on_notice(owner::severity::error,
+                   "ignored a malformed keyring from an authenticated peer: " + peer_keyring.error().message);
+  return std::nullopt;
+}
+
+/// Returns true if this node's keyring has changed.
+bool gossip_encryption::merge_keyring(const keyring& peer_keyring) {
+  const bool has_changed = keyring_.merge(peer_keyring);
+  if (has_changed) owner_.on_keyring_changed(keyring_);
+  return has_changed;
+}
+
+bool gossip_encryption::is_retired(key_id id) const {
+  const auto* const entry = keyring_.find(id);
+  return entry == nullptr || entry->state != key_state::held;
+}
+
+void gossip_encryption::record_retired_key(key_id id, const std::string& source) {
+  if (++retired_key_messages_ > 1 || exchanges_keyrings_) return;
+  owner_.on_notice(owner::severity::warning,
+                   "ignored a message from " + source + ": it is encrypted with the retired key " +
+                       to_string(id) +
+                       "; if the sender missed a key rotation, restart it with the current keyring file");
 }
 
 void gossip_encryption::record_rejection(decrypt_status status, const std::string& source,
@@ -150,8 +175,9 @@ void gossip_encryption::record_rejection(decrypt_status status, const std::strin
 
 // --- Streams ---------------------------------------------------------------------------------------
 
-gossip_encryption::stream_state gossip_encryption::make_outbound_stream(const identity& peer) const {
-  stream_state stream{peer, {}, {}, {}};
+gossip_encryption::stream_state gossip_encryption::make_outbound_stream(const identity& peer,
+                                                                        const endpoint& address) const {
+  stream_state stream{.peer = peer, .address = address};
   std::vector<key_id> usable_keys;
   for (const auto& entry : keyring_.entries())
     if (entry.secret) usable_keys.push_back(entry.id);
@@ -199,25 +225,32 @@ result<std::vector<std::byte>> gossip_encryption::decrypt(stream_state& stream, 
   }
   stream.last_received = opened.id;
   stream.used_key = opened.used_key;
-  if (opened.type == content_type::keyring) {
-    ++keyring_updates_received_;
-    const auto old_digest = keyring_.digest();
-    stream.keyring_updated = merge_keyring(to_string_view(opened.payload)) && keyring_.digest() != old_digest;
-    return error{code::unauthenticated,
-                 "this node used a retired key, so the peer replied only with the current keyring"};
+  if (opened.type == content_type::keyring) return receive_keyring(stream, opened);
+  // Check every message, because a subscription outlasts key rotations.
+  if (!is_retired(opened.used_key)) return std::move(opened.payload);
+  record_retired_key(opened.used_key, "a stream");
+  if (exchanges_keyrings_ && !stream.peer.node)
+    final_message = stream_aead_.seal(*keyring_.find(opened.used_key), content_type::keyring,
+                                      recipient::for_response_to(opened.id), keyring_.digest(),
+                                      to_bytes(to_text(keyring_)));
+  // This is not a rejection of this node. The peer is behind, and may still get the current key.
+  return error{code::unavailable, "the peer used the retired key " + to_string(opened.used_key)};
+}
+
+/// Handles a keyring that a peer has sent instead of a response, because it has retired the stream's key.
+/// Returns the reason for which the stream ends.
+error gossip_encryption::receive_keyring(stream_state& stream, const opened_message& opened) {
+  const auto peer_keyring = read_keyring(opened.payload);
+  const auto* const peer_key = peer_keyring ? peer_keyring->primary() : nullptr;
+  if (peer_key != nullptr && !is_retired(opened.used_key)) {
+    stream.keyring_updated = merge_keyring(*peer_keyring);
+  } else if (peer_key != nullptr && keyring_.find(peer_key->id) == nullptr) {
+    // Both sides have rotated keys during a partition. A keyring that arrives under a retired key must not be
+    // merged. Instead, send this node's keyring under the peer's current key, so that the peer can merge it.
+    queue_keyring(stream.peer, stream.address, *peer_key);
   }
-  const auto* const entry = keyring_.find(opened.used_key);
-  // Check every message of an inbound stream, because a subscription outlasts key rotations.
-  if (!stream.peer.node && entry != nullptr && entry->state != key_state::held) {
-    ++retired_key_messages_;
-    const auto text = to_text(keyring_);
-    final_message = stream_aead_.seal(*entry, content_type::keyring, recipient::for_response_to(opened.id),
-                                      keyring_.digest(), to_bytes(text));
-    return error{
-        code::unauthenticated,
-        "the sender used a retired key, so this node rejected its message and sent it the current keyring"};
-  }
-  return std::move(opened.payload);
+  return {code::unauthenticated,
+          "this node used a retired key, so the peer replied only with the current keyring"};
 }
 
 bool gossip_encryption::finish_stream(const stream_state& stream) {
@@ -244,8 +277,7 @@ result<std::string> gossip_encryption::run_command(bytes_view command, std::uint
   if (status == decrypt_status::accepted &&
       (opened.type != content_type::command || opened.target == target_epoch::earlier))
     status = decrypt_status::misdirected;
-  const auto* const entry = status == decrypt_status::accepted ? keyring_.find(opened.used_key) : nullptr;
-  if (status != decrypt_status::accepted || entry == nullptr || entry->state != key_state::held) {
+  if (status != decrypt_status::accepted || is_retired(opened.used_key)) {
     if (status != decrypt_status::accepted) record_rejection(status, "a keyring command", command);
     return error{code::unauthenticated,
                  "node " + node_name_ + " rejected the keyring command: " +

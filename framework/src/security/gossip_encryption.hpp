@@ -7,9 +7,12 @@
 // result back if the two still differ. A change therefore spreads about as fast as any other update, and a
 // node that was offline catches up with its first packet.
 //
-// A message that uses a retired key only causes the current keyring to be sent back. If a peer does not
-// respond on an outbound stream, the node tries its other keys in turn. This lets the two sides of a
-// partition find a shared key after both have rotated keys.
+// A message that uses a retired key changes nothing. It only causes the current keyring to be sent back. If a
+// peer does not respond on an outbound stream, the node tries its other keys in turn. This lets the two sides
+// of a partition find a shared key after both have rotated keys.
+//
+// In a cluster with certificates, only an operator may change keys. There, `disable_keyring_exchange` turns
+// all of this off: the node neither sends nor accepts keyrings, and only `run_command` changes its keys.
 #pragma once
 
 #include <array>
@@ -61,6 +64,8 @@ class gossip_encryption {
   /// Accepts plaintext messages from now on, in addition to encrypted ones. A plaintext stream gets plaintext
   /// responses.
   void allow_plaintext() { allows_plaintext_ = true; }
+  /// Stops sending keyrings to peers and accepting keyrings from them.
+  void disable_keyring_exchange() { exchanges_keyrings_ = false; }
   /// Updates this process's identity after its epoch (the number that tells the runs of a node apart) has
   /// changed.
   void set_identity(const identity& self) { self_ = self; }
@@ -106,7 +111,8 @@ class gossip_encryption {
   /// The encryption state of one stream. The two sides take turns, and each message is authenticated as the
   /// response to the previous one. An inbound stream starts with the default state.
   struct stream_state {
-    identity peer;  // Set only on outbound streams.
+    identity peer;  // `peer` and `address` are set only on outbound streams.
+    endpoint address;
     std::optional<key_id> used_key;
     std::optional<message_id> last_sent;
     std::optional<message_id> last_received;
@@ -119,12 +125,13 @@ class gossip_encryption {
   };
   /// Chooses a key for a new outbound stream. `peer` is the identity that the other side claimed in the
   /// handshake.
-  stream_state make_outbound_stream(const identity& peer) const;
+  stream_state make_outbound_stream(const identity& peer, const endpoint& address) const;
   /// Encrypts the next message of `stream`. Returns an empty vector if the stream's key is no longer
   /// available.
   std::vector<std::byte> encrypt(stream_state& stream, std::vector<std::byte> message);
-  /// Decrypts the next message of `stream`. Returns unauthenticated, with the reason, if the message is
-  /// rejected. If `final_message` is then not empty, the caller must send it before closing the stream.
+  /// Decrypts the next message of `stream`. Returns unauthenticated if the message is rejected, or
+  /// unavailable if it uses a retired key. If `final_message` is then not empty, the caller must send it
+  /// before closing the stream. Call `take_outgoing` afterwards.
   result<std::vector<std::byte>> decrypt(stream_state& stream, bytes_view message,
                                          std::vector<std::byte>& final_message);
   /// Handles the close of an outbound stream; call it once per stream. Returns true if the stream may have
@@ -146,14 +153,20 @@ class gossip_encryption {
  private:
   recipient self() const { return recipient::for_node(self_); }
   void record_rejection(decrypt_status status, const std::string& source, bytes_view message);
-  bool merge_keyring(std::string_view text);
+  bool is_retired(key_id id) const;
+  void record_retired_key(key_id id, const std::string& source);
+  std::optional<keyring> read_keyring(bytes_view text);
+  bool merge_keyring(const keyring& peer_keyring);
+  error receive_keyring(stream_state& stream, const opened_message& opened);
   void send_keyring(const identity& peer, const endpoint& address, key_id shared_key, time_point now);
+  void queue_keyring(const identity& peer, const endpoint& address, const keyring_entry& shared_key);
 
   identity self_;
   std::string node_name_;
   owner& owner_;
   keyring keyring_;
   bool allows_plaintext_ = false;
+  bool exchanges_keyrings_ = true;
   packet_aead packet_aead_;
   packet_aead stream_aead_;
   std::vector<outgoing_packet> outgoing_;

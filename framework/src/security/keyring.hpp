@@ -15,7 +15,8 @@
 // A node that was offline during a rotation comes back with a retired key. Any peer that still has that key
 // responds only with the current keyring, encrypted with the retired key. This works for `grace_period` after
 // the retirement. A key that is retired as compromised is forgotten immediately, so such a node must be given
-// the new key manually.
+// the new key manually. In a cluster with certificates it always must, because nodes exchange no keyrings
+// there.
 //
 // The same text format is used in the keyring file and between nodes:
 //

@@ -2,7 +2,7 @@
 //
 //   install KEY             adds a key for decryption, without making it primary
 //   use ID                  makes an installed key the primary key, which encrypts
-//   retire ID               retires a key; offline nodes can still rejoin with it during the grace period
+//   retire ID               retires a key; see keyring.hpp for its grace period
 //   retire ID compromised   erases a key immediately, so that no node accepts it any more
 #pragma once
 

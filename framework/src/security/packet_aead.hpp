@@ -41,8 +41,8 @@
 //   read, modify, forge or replay a message. Drops and delays are handled like any other network problem. A
 //   forged packet costs a node 2.5 us, and a valid one 0.5 us (tools/benchmarks/encryption_bench.cpp).
 // - An insider has a cluster key. It is indistinguishable from any other member, and can forge updates about
-//   any node. A new key is distributed under the old one, so an attacker who has the old key and recorded the
-//   rotation has the new key too. After a key is stolen, distribute the new key manually.
+//   any node. Without certificates, a new key is distributed under the old one, so an attacker who has the
+//   old key gets the new key too. After a key is stolen from such a cluster, distribute the new key manually.
 // - There is no forward secrecy. A key that is stolen later decrypts recorded traffic.
 #pragma once
 

@@ -29,8 +29,7 @@ TEST_CASE("keyring rotates the cluster key and a node that was offline can rejoi
   CHECK(contains(rejected.err, "stopped encrypting with key " + old_key));
   // greeter-3 was killed but is still a member, and cannot confirm the new key, so `--force` is required.
   (void)cli.run_ok("keyring use --force " + new_key);
-  CHECK(contains(cli.run_ok("keyring retire --force " + old_key).out,
-                 "is retired; for three days, nodes that were offline can still use it to rejoin"));
+  CHECK(contains(cli.run_ok("keyring retire --force " + old_key).out, "can fetch it for three days"));
   (void)cli.run_ok("restart greeter-3");
   const auto rejoined_keys = keys_of(2);
   CHECK(rejoined_keys.at(0).at("id").get<std::string>() == new_key);
@@ -52,6 +51,29 @@ TEST_CASE("keyring rotates the cluster key and a node that was offline can rejoi
   CHECK(cli.run("keyring install nonsense").exit_code == 2);
   CHECK(cli.run("keyring burn").exit_code == 2);
   CHECK(cli.run("keyring use --compromised " + new_key).exit_code == 2);
+}
+
+TEST_CASE("keyring updates each node of a cluster with certificates and restart updates a stopped one") {
+  const cli_fixture cli;
+  cli.directory().write("cluster.toml",
+                        "[cluster]\nname = 'signed'\ncertificates = true\n[[node]]\nname = 'greeter'\n"
+                        "run = 'hello_greeter'\nreplicas = 3\n");
+  (void)cli.run_ok("up --no-gateway .");
+  const auto nodes = [&] { return cli.run_ok("keyring -o json").as_json().at("nodes"); };
+  const auto old_key = nodes().at(0).at("keys").at(0).at("id").get<std::string>();
+  (void)cli.run_ok("kill greeter-3");
+  const auto installed = cli.run_ok("keyring install -o json").as_json();
+  CHECK(installed.at("pending").empty());
+  const auto new_key = installed.at("key").get<std::string>();
+  (void)cli.run_ok("keyring use --force " + new_key);
+  (void)cli.run_ok("keyring retire --force " + old_key);
+  (void)cli.run_ok("restart greeter-3");
+  const auto rotated = nodes();
+  CHECK(rotated.size() == 3);
+  for (const auto& node : rotated) {
+    CHECK(node.at("keys").at(0).at("id").get<std::string>() == new_key);
+    CHECK(node.at("keys").at(1).at("state").get<std::string>() == "retired");
+  }
 }
 
 TEST_CASE("certs issues certificates from one CA and shows whether they are valid") {

@@ -275,3 +275,38 @@ TEST_CASE("a node that is wrongly reported as left continues with the next epoch
   CHECK(env.node.self().state == state::alive);
   CHECK(find_update(env.take_actions().packets.front().payload, 1)->subject == env.node.self().id);
 }
+
+TEST_CASE("a node that verifies successors stops only if the newer process responds") {
+  swim_fixture env;
+  env.node.verify_successors();
+  env.add_peers(3);
+  auto claim = make_update(1, state::alive, 0, 20);
+  claim.attributes = make_attributes("node-1", address_of(50));
+  auto from_successor = env.make_packet(50, packet_kind::gossip);
+  from_successor.from = claim.subject;
+  env.gossip(2, {claim});
+  env.receive(from_successor);
+  REQUIRE(env.out.tcp_pings.size() == 1);
+  CHECK(env.out.tcp_pings[0].target == claim.subject);
+  CHECK(env.out.tcp_pings[0].address == address_of(50));
+  env.node.on_successor_pinged(identity_of(1, 21), true, env.now, env.out);  // not the reported process
+  CHECK(env.take_actions().stop_reason.empty());
+  SUBCASE("the process responds") {
+    env.node.on_successor_pinged(claim.subject, true, env.now, env.out);
+    CHECK(env.out.stop_reason.find("another process has started") == 0);
+  }
+  SUBCASE("the report is false") {
+    env.node.on_successor_pinged(claim.subject, false, env.now, env.out);
+    CHECK(env.node.self().id == identity_of(1, 21));
+    CHECK(env.take_actions().warnings.size() == 1);
+    env.gossip(2, {claim});
+    CHECK(env.out.tcp_pings.empty());
+    CHECK(env.node.self().state == state::alive);
+  }
+  SUBCASE("the node has been led to take the reported epoch itself") {
+    env.gossip(2, {make_update(1, state::left, 0, 19)});
+    REQUIRE(env.node.self().id == claim.subject);
+    env.node.on_successor_pinged(claim.subject, true, env.now, env.out);
+    CHECK(env.node.self().state == state::alive);
+  }
+}

@@ -99,11 +99,11 @@ void add_keyring_command(command_line& cli) {
       "  troupe keyring install\n"
       "  troupe keyring use 3f9a01bc\n"
       "  troupe keyring retire 51c2e07d\n\n"
-      "A node that missed a rotation can rejoin for three days after the old key is retired.\n"
-      "Retire a stolen key with --compromised, which disables this grace period.\n\n"
-      "A new key is distributed encrypted with the old one, so an attacker who has the old key\n"
-      "and captures that traffic also learns the new key. After a theft, stop all nodes, replace\n"
-      "their keyring files manually, and restart them.\n",
+      "With certificates, only this command changes a node's keys, and retiring a key revokes\n"
+      "it at once. A node that missed the rotation needs a copy of the new keyring file.\n\n"
+      "Without certificates, any holder of a retired key can fetch the new one for three days,\n"
+      "unless you retire it with --compromised. After a theft, stop all nodes, replace their\n"
+      "keyring files manually, and restart them.\n",
       [&common = cli.common, options] { run_keyring(common, *options); });
   command
       ->add_option("ACTION", options->action,
@@ -112,8 +112,7 @@ void add_keyring_command(command_line& cli) {
   command->add_option("ARG", options->argument,
                       "for 'new', the output file (default: print the key); for 'install', a key, a keyring "
                       "file, or - for stdin (default: generate a key); for 'use' and 'retire', the key id");
-  command->add_option("--node", options->node, "node that receives the change first and spreads it by gossip")
-      ->type_name("NODE");
+  command->add_option("--node", options->node, "node that receives the change first")->type_name("NODE");
   command->add_flag("--compromised", options->compromised,
                     "with 'retire', delete the key on all nodes without a grace period");
   command->add_flag(

@@ -71,17 +71,17 @@ result<void> create_certificates(const fs::path& directory, const std::string& c
                            operator_certificate_path(directory));
 }
 
-/// Gives a node that has no keyring yet a copy of another node's keyring.
-result<void> copy_keyring_if_missing(const fs::path& directory, const cluster_state& state,
-                                     const std::string& node) {
+/// Gives a node the keys of all other nodes, if it has no keyring yet or the cluster uses certificates. Nodes
+/// with certificates do not fetch the keys that were rotated while they were stopped.
+result<void> update_keyring(const fs::path& directory, const cluster_state& state, const std::string& node) {
   const auto node_keyring = keyring_file(directory, node);
   std::error_code ignored;
-  for (const auto& other : state.nodes) {
-    if (fs::exists(node_keyring, ignored)) break;
+  if (fs::exists(node_keyring, ignored) && !fs::exists(authority_file(directory), ignored)) return {};
+  security::keyring merged;
+  for (const auto& other : state.nodes)
     if (const auto keys = security::read_keyring_file(keyring_file(directory, other.name).string()))
-      if (auto copied = security::write_keyring_file(node_keyring.string(), *keys); !copied) return copied;
-  }
-  return {};
+      merged.merge(*keys);
+  return merged.empty() ? result<void>() : security::write_keyring_file(node_keyring.string(), merged);
 }
 
 }  // namespace
@@ -113,8 +113,7 @@ result<std::vector<option_setting>> prepare_node_secrets(const fs::path& directo
   std::vector<option_setting> options;
   std::error_code ignored;
   if (!fs::exists(keys_directory(directory), ignored)) return options;
-  if (const auto shared = copy_keyring_if_missing(directory, state, node.name); !shared)
-    return shared.error();
+  if (const auto shared = update_keyring(directory, state, node.name); !shared) return shared.error();
   const auto node_keyring = keyring_file(directory, node.name);
   options = {{"keyring", node_keyring.string()}};
   // The symlink lets a client that is started manually find the keyring from the node's port.

@@ -65,7 +65,9 @@ merge_result state_merger::merge_self(const update& incoming, const swim_context
     const bool was_this_node =
         !is_live(incoming.state) || incoming.attributes->address == local.attributes->address;
     if (was_this_node) return {.conflicting_epoch = incoming.subject.epoch};
-    return {.stop = merge_result::stop_cause::superseded, .successor = incoming.attributes->address};
+    return {.stop = merge_result::stop_cause::superseded,
+            .successor = incoming.attributes->address,
+            .successor_epoch = incoming.subject.epoch};
   }
   if (incoming.subject.epoch < local.id.epoch) {
     if (!context.gossip.broadcasts().contains(local.id.node))

@@ -36,6 +36,7 @@ struct merge_result {
   /// Set if this node must stop.
   stop_cause stop = stop_cause::none;
   endpoint successor;  // the address of the newer process that took over this node's name
+  epoch successor_epoch;
   /// If set, this node must raise its epoch (the number that distinguishes the runs of its process) above
   /// this value.
   epoch conflicting_epoch;

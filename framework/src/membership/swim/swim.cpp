@@ -267,6 +267,30 @@ void swim::leave(time_point now, actions& out) {
 
 bool swim::is_leave_done() const { return !table_.is_running() && leave_.is_done(); }
 
+/// Handles a report that a newer process at `address` has this node's name.
+void swim::on_successor(epoch successor_epoch, const endpoint& address, const swim_context& context) {
+  if (!verifies_successors_) return stop(superseded_message(address), context);
+  if (successor_ping_) return;
+  successor_ping_ = {{table_.self_id(), successor_epoch}, address, 0};
+  context.out.tcp_pings.push_back(*successor_ping_);
+}
+
+void swim::on_successor_pinged(identity successor, bool has_responded, time_point now, actions& out) {
+  if (!successor_ping_ || successor_ping_->target != successor) return;
+  const auto address = std::exchange(successor_ping_, std::nullopt)->address;
+  if (!table_.is_running() || successor.epoch <= self().id.epoch) return;
+  const auto context = make_context(now, out);
+  if (has_responded) {
+    stop(superseded_message(address), context);
+  } else {
+    context.log_warning("gossip reports that another process has this node's name at " + to_string(address) +
+                        ", but none with this node's certificate responds there; if this repeats, rotate the "
+                        "cluster key");
+    renew_epoch(successor.epoch, context);
+  }
+  release_events(context);
+}
+
 void swim::stop(std::string reason, const swim_context& context) {
   const auto& local = failure_detector_.set_state(table_.self(), state::left, {}, context);
   cancel_probes();

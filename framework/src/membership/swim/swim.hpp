@@ -68,6 +68,13 @@ class swim {
   /// `join`.
   void advance_epoch_past(epoch previous, actions& out);
 
+  /// Makes this node verify a report that a newer process has taken its name, instead of stopping at once.
+  /// The node requests a TCP ping of that process, which the caller must authenticate with a certificate.
+  void verify_successors() { verifies_successors_ = true; }
+  /// Reports the result of a TCP ping of a process with this node's name. If it is the reported successor,
+  /// this node stops if the process has responded, and otherwise refutes the report with a higher epoch.
+  void on_successor_pinged(identity successor, bool has_responded, time_point now, actions& out);
+
   /// Joins the cluster by syncing with every seed node, and retries every `options::join_retry_interval`
   /// (with jitter) until one responds. If `seeds` contains this node's own address, the node counts as joined
   /// at once. The addresses are kept for reconnecting after a partition.
@@ -174,6 +181,7 @@ class swim {
   void renew_epoch(epoch conflicting_epoch, const swim_context& context);
 
   // Shutdown.
+  void on_successor(epoch successor_epoch, const endpoint& address, const swim_context& context);
   void stop(std::string reason, const swim_context& context);
   void cancel_probes();
   std::string superseded_message(const endpoint& successor) const;
@@ -199,6 +207,8 @@ class swim {
   state_merger merger_;
   push_pull_sessions sync_sessions_;
   graceful_leave leave_;
+  bool verifies_successors_ = false;
+  std::optional<actions::tcp_ping> successor_ping_;  // set while it is in flight
 };
 
 }  // namespace troupe::membership

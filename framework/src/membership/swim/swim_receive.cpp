@@ -66,7 +66,7 @@ std::size_t swim::max_response_bytes(const packet& incoming, const endpoint& rep
 /// node. Runs are identified by an increasing number, the epoch, and such a packet is handled here:
 /// - If the other run's epoch is lower, this node replies with its current epoch.
 /// - If it is higher and that run sent the packet from another address, that run has taken over the node's
-///   name, and this node stops.
+///   name; see `on_successor`.
 /// - If it is higher in any other case, this node switches to an epoch above it.
 bool swim::is_for_this_node(const packet& incoming, const endpoint& reply_to, const swim_context& context) {
   const auto& local = table_.self_identity();
@@ -78,7 +78,7 @@ bool swim::is_for_this_node(const packet& incoming, const endpoint& reply_to, co
   const auto& other_instance = is_from_other_epoch ? incoming.from : incoming.target;
   if (other_instance.epoch > local.epoch) {
     if (is_from_other_epoch && reply_to != self().attributes->address)
-      return stop(superseded_message(reply_to), context), false;
+      return on_successor(other_instance.epoch, reply_to, context), false;
     renew_epoch(other_instance.epoch, context);  // outrank an earlier run at this address
   }
   if (other_instance.epoch < local.epoch) {
@@ -151,7 +151,7 @@ void swim::apply_merge_result(const merge_result& merged, const swim_context& co
     case merge_result::stop_cause::none:
       break;
     case merge_result::stop_cause::superseded:
-      return stop(superseded_message(merged.successor), context);
+      return on_successor(merged.successor_epoch, merged.successor, context);
   }
   if (merged.conflicting_epoch) renew_epoch(merged.conflicting_epoch, context);
   if (merged.new_suspect) prober_.consider_witnessing(merged.new_suspect, context);
