@@ -2,6 +2,7 @@
 
 #include <deque>
 #include <functional>
+#include <future>
 #include <mutex>
 #include <string>
 #include <vector>
@@ -47,38 +48,52 @@ endpoint endpoint_of(const std::string& text) { return *parse_endpoint(text); }
 
 TEST_CASE("seeds that are IP addresses resolve immediately without a DNS lookup") {
   fake_owner owner;
-  std::vector<endpoint> found;
+  int resolutions = 0;
   seed_list seeds(
       {"10.0.0.1:7000", "10.0.0.2:7000"},
       [](const std::string&) -> result<std::vector<endpoint>> {
         FAIL("an IP address must not trigger a DNS lookup");
         return error{};
       },
-      owner.post(), [&](const seed_list::resolution& resolved) { found = resolved.addresses; });
+      owner.post(), [&](const seed_list::resolution&) { ++resolutions; });
   seeds.resolve();
-  CHECK(found == std::vector{endpoint_of("10.0.0.1:7000"), endpoint_of("10.0.0.2:7000")});
-  CHECK(seeds.addresses() == found);
+  CHECK(resolutions == 1);
+  CHECK(seeds.addresses() == std::vector{endpoint_of("10.0.0.1:7000"), endpoint_of("10.0.0.2:7000")});
   CHECK_FALSE(seeds.has_names());
 }
 
-TEST_CASE("seed names resolve on another thread and failures are reported along with the addresses") {
+TEST_CASE("a lookup that hangs delays neither the other seeds nor one that is added meanwhile") {
   fake_owner owner;
+  std::promise<void> timeout;
   std::vector<seed_list::resolution> resolutions;
   seed_list seeds(
-      {"here:7000", "10.0.0.2:7000", "nowhere:7000"},
-      [](const std::string& name) -> result<std::vector<endpoint>> {
+      {"nowhere:7000", "10.0.0.2:7000"},
+      [timed_out = timeout.get_future().share()](const std::string& name) -> result<std::vector<endpoint>> {
         if (name == "here:7000") return std::vector{endpoint_of("10.0.0.9:7000")};
+        timed_out.wait();
         return error{code::not_found, name + " does not resolve"};
       },
       owner.post(), [&](const seed_list::resolution& resolved) { resolutions.push_back(resolved); });
   CHECK(seeds.has_names());
   seeds.resolve();
-  seeds.resolve();  // ignored, because a lookup is in flight
-  CHECK(resolutions.empty());
-  REQUIRE(test::eventually([&] { return owner.run_next(); }));
+  seeds.resolve();  // ignored, because the lookup is in flight
   REQUIRE(resolutions.size() == 1);
-  CHECK(resolutions[0].addresses == std::vector{endpoint_of("10.0.0.2:7000"), endpoint_of("10.0.0.9:7000")});
-  CHECK(resolutions[0].errors == std::vector<std::string>{"nowhere:7000 does not resolve"});
+  CHECK(resolutions[0].added.empty());
+  CHECK(seeds.addresses() == std::vector{endpoint_of("10.0.0.2:7000")});
+  seeds.record_failure(endpoint_of("10.0.0.2:7000"), {code::unavailable, "connection refused"});
+  CHECK_FALSE(seeds.join_error());  // The name may still resolve to a live seed.
+
+  seeds.add({"here:7000", "10.0.0.3:7000"});
+  seeds.resolve();
+  CHECK(resolutions.back().added == std::vector{endpoint_of("10.0.0.3:7000")});
+  REQUIRE(test::eventually([&] { return owner.run_next(); }));
+  CHECK(resolutions.back().added == std::vector{endpoint_of("10.0.0.9:7000")});
+
+  timeout.set_value();
+  REQUIRE(test::eventually([&] { return owner.run_next(); }));
+  CHECK(resolutions.back().error == "nowhere:7000 does not resolve");
+  CHECK_FALSE(resolutions.back().changed);
+  CHECK(seeds.addresses().size() == 3);
   CHECK_FALSE(owner.run_next());
 }
 
@@ -130,9 +145,8 @@ TEST_CASE("the join error is unavailable until every seed has rejected this node
 
 TEST_CASE("the seed list drops duplicates and keeps the newest seeds if it is full") {
   fake_owner owner;
-  std::vector<endpoint> found;
-  seed_list seeds({"10.0.0.1:1"}, nullptr, owner.post(),
-                  [&](const seed_list::resolution& resolved) { found = resolved.addresses; });
+  seed_list seeds({"10.0.0.1:1"}, nullptr, owner.post(), [](const seed_list::resolution&) {});
+  const auto& found = seeds.addresses();
   std::vector<std::string> many_seeds;
   for (std::size_t i = 0; i < seed_list::max_seeds; ++i)
     many_seeds.push_back("10.0.0.2:" + std::to_string(i + 1));

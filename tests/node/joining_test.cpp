@@ -3,6 +3,7 @@
 #include <future>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <doctest/doctest.h>
 
@@ -118,4 +119,17 @@ TEST_CASE("an observer needs only an address and adopts the cluster name") {
   CHECK_THROWS_WITH_AS(connect(lab::address_of(seed), {.cluster = "shop", .log = {.level = "off"}}),
                        doctest::Contains("belongs to cluster 'lab', but the caller belongs to 'shop'"),
                        start_error);
+}
+
+TEST_CASE("seeds that never respond delay neither a node nor a client") {
+  const node seed(lab::options_of("seed"));
+  std::vector<net::listening_sockets> silent_seeds;
+  auto options = lab::options_of("late");
+  for (int i = 0; i < 40; ++i) {
+    silent_seeds.push_back(net::listen_on(*parse_endpoint("127.0.0.1:0")).value());
+    options.join.push_back(to_string(silent_seeds.back().bound));
+  }
+  // Both calls throw unless the seed responds within 5 s. A silent seed is given up after 3 s.
+  const auto member = node::join(lab::address_of(seed), options);
+  CHECK(connect(lab::address_of(seed), options).members().size() == 2);
 }

@@ -288,7 +288,7 @@ void gossip_actor::start_join_check(time_point now) {
   deadlines_.set_no_later_than(deadline::join_cluster, now + join_check_timeout);
   auto other_seeds = seeds_.addresses();
   std::erase(other_seeds, shared_.address);
-  if (other_seeds.empty()) return join_cluster();
+  if (other_seeds.empty() && !seeds_.is_incomplete()) return join_cluster();
   subscriber_->set_seeds(std::move(other_seeds), now);
 }
 
@@ -306,7 +306,6 @@ void gossip_actor::fail(error reason) {
 void gossip_actor::join(std::vector<std::string> seeds) {
   post([this, seeds = std::move(seeds)] {
     seeds_.add(seeds);
-    force_seed_sync_ = true;
     seeds_.resolve();
   });
 }
@@ -314,16 +313,15 @@ void gossip_actor::join(std::vector<std::string> seeds) {
 /// Handles the result of a periodic lookup of the seed nodes, whose addresses change as nodes come and go.
 void gossip_actor::on_seeds_resolved(const seed_list::resolution& outcome) {
   const auto now = runtime::now();
-  for (const auto& problem : outcome.errors) log_once(problem, last_warning_, options_.role, *shared_.log);
+  if (!outcome.error.empty()) log_once(outcome.error, last_warning_, options_.role, *shared_.log);
   if (seeds_.has_names()) seeds_.schedule.lookup_finished(has_joined(), now);
-  // After an explicit `join`, exchange state with the seed nodes even if joined, to merge the clusters.
-  if (std::exchange(force_seed_sync_, false) && options_.role == role::member)
-    for (const auto& seed : outcome.addresses)
-      if (seed != shared_.address) actions_.syncs.push_back(seed);
   if (options_.role == role::observer) {
     if (outcome.changed) subscriber_->set_seeds(seeds_.addresses(), now);
-  } else if (join_handshake_.is_complete() && !outcome.addresses.empty()) {
-    swim_.join(outcome.addresses, now, actions_);
+  } else if (join_handshake_.is_complete() && !seeds_.addresses().empty()) {
+    // After an explicit `join`, exchange state with the new seeds even if joined, to merge the clusters.
+    for (const auto& seed : outcome.added)
+      if (seed != shared_.address) actions_.syncs.push_back(seed);
+    swim_.join(seeds_.addresses(), now, actions_);
   } else if (outcome.changed && join_handshake_.is_fetching()) {
     start_join_check(now);
   }

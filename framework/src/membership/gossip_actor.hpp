@@ -164,9 +164,6 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   std::function<void()> on_left_;
   ring_buffer<duration> recent_loop_lags_{10};  // one for each check
   bool ready_log_pending_ = false;              // The node is ready, but has not logged that yet.
-  /// If true, this node exchanges state with the seed nodes once their addresses are resolved, even if it has
-  /// already joined.
-  bool force_seed_sync_ = false;
   std::string last_warning_;
   deadline_set<deadline> deadlines_;
   struct {

@@ -7,6 +7,7 @@
 
 #include "membership/codec/gossip_codec.hpp"
 #include "membership/swim/member_feed.hpp"
+#include "membership/swim/seeds.hpp"
 #include "runtime/clock.hpp"
 #include "wire/control_frame_builder.hpp"
 #include "wire/hello.hpp"
@@ -18,7 +19,10 @@ namespace {
 constexpr duration handshake_timeout = std::chrono::seconds(3);
 constexpr duration subscription_timeout = 3 * member_feed::heartbeat_interval;
 constexpr duration ping_timeout = std::chrono::seconds(1);
-constexpr std::size_t max_outbound_syncs = 8;
+/// Includes the syncs that are still connecting. All seeds fit, so that dead ones cannot crowd out a live
+/// one.
+constexpr std::size_t max_outbound_syncs = seeds::max_seeds + 16;
+constexpr std::size_t max_established_syncs = 8;
 constexpr std::size_t max_outbound_pings = 16;
 
 /// Builds the error for a connection that closed early. If the peer completed the handshake but sent nothing
@@ -45,10 +49,10 @@ outbound_streams::outbound_streams(const runtime::node_context& shared,
 // --- Opening streams -------------------------------------------------------------------------------
 
 void outbound_streams::start_sync(endpoint address) {
-  // An unresponsive seed node is retried every second. Allow only one pending handshake per address, so that
+  // An unresponsive seed node is retried every second. Allow only one unanswered sync per address, so that
   // the retries cannot use up `max_outbound_syncs`.
   const auto is_pending = [&](const auto& entry) {
-    return entry.second.kind == purpose::sync && !entry.second.is_established &&
+    return entry.second.kind == purpose::sync && !entry.second.has_responded &&
            entry.second.address == address;
   };
   if (std::ranges::any_of(outbound_, is_pending)) return;
@@ -149,6 +153,10 @@ void outbound_streams::read_welcome(outbound_stream& stream, const wire::message
     (void)send(stream, delegate_.make_ping(stream.ping_target));
     return;
   }
+  const auto is_syncing = [](const auto& entry) { return entry.second.session.has_value(); };
+  stream.is_busy =
+      std::cmp_greater_equal(std::ranges::count_if(outbound_, is_syncing), max_established_syncs);
+  if (stream.is_busy) return stream.connection->close("enough other membership exchanges are in flight");
   stream.deadline = runtime::now() + sync_timeout;
   membership::sync_message opening;
   stream.session.emplace(delegate_.begin_sync(stream.address, opening));
@@ -205,7 +213,7 @@ void outbound_streams::continue_sync(outbound_stream& stream, const membership::
   if (*response && !send(stream, **response)) return;
   if (!stream.session->is_done()) return;
   stream.succeeded = !stream.session->was_rejected();
-  stream.is_peer_busy = !stream.succeeded;
+  stream.is_busy = !stream.succeeded;
   stream.connection->close(stream.succeeded ? "sync complete"
                                             : "the peer is busy with other membership exchanges");
 }
@@ -226,7 +234,7 @@ void outbound_streams::on_closed(net::connection& connection, const std::string&
     delegate_.on_sync_not_started();
   if (should_try_next_key && stream.kind != purpose::ping)
     dial(stream.kind, stream.address, stream.ping_target);
-  else if (stream.is_peer_busy)
+  else if (stream.is_busy)
     ++failures_.syncs;
   else if (!stream.succeeded)
     report_failure(stream, rejection == net::auth_rejection::all_credentials

@@ -6,7 +6,8 @@
 // (idl/troupe/call.capnp).
 //
 // All resources are bounded. The timeouts are 3 s for the handshake, 10 s for a sync, 1 s for a ping and 3 s
-// for each message of a subscription. At most 8 syncs and 16 pings are in flight at a time.
+// for each message of a subscription. At most 16 pings and 80 syncs are in flight, and at most 8 of those
+// syncs are past the handshake.
 //
 // Not thread-safe: only the gossip actor uses it.
 #pragma once
@@ -95,7 +96,7 @@ class outbound_streams final : public net::connection::owner {
     bool is_established = false;
     bool has_responded = false;  // The peer has sent a message after the handshake.
     bool succeeded = false;  // For a subscription: this node has closed it, because it is no longer needed.
-    bool is_peer_busy = false;  // The peer declined because it is serving too many member list exchanges.
+    bool is_busy = false;    // This node or the peer declined the sync, which is not a fault of the peer.
     std::optional<error> rejection;  // Set if the handshake failed or a message from the peer was invalid.
     security::gossip_encryption::stream_state encryption;
     std::optional<membership::sync_session> session;

@@ -7,33 +7,26 @@
 
 namespace troupe::membership {
 
-namespace {
-
-/// Removes duplicates, preserving order. A DNS name and an IP address may refer to the same node.
-std::vector<endpoint> deduplicate(const std::vector<endpoint>& addresses) {
-  std::vector<endpoint> distinct;
-  for (const auto& address : addresses)
-    if (std::find(distinct.begin(), distinct.end(), address) == distinct.end()) distinct.push_back(address);
-  return distinct;
-}
-
-}  // namespace
-
 seed_list::seed_list(std::vector<std::string> seeds, resolver lookup, runtime::poster post,
                      std::function<void(resolution)> on_resolved)
-    : seeds_(std::move(seeds)),
-      lookup_(std::move(lookup)),
-      post_(std::move(post)),
-      on_resolved_(std::move(on_resolved)) {}
-
-bool seed_list::has_names() const {
-  return std::any_of(seeds_.begin(), seeds_.end(), [](const auto& seed) { return !parse_endpoint(seed); });
+    : lookup_(std::move(lookup)), post_(std::move(post)), on_resolved_(std::move(on_resolved)) {
+  for (auto& name : seeds)
+    if (std::ranges::find(seeds_, name, &seed::name) == seeds_.end()) seeds_.push_back({std::move(name)});
 }
 
+bool seed_list::has_names() const {
+  return std::ranges::any_of(seeds_, [](const seed& entry) { return !parse_endpoint(entry.name); });
+}
+
+bool seed_list::is_incomplete() const { return !std::ranges::all_of(seeds_, &seed::was_resolved); }
+
 void seed_list::add(const std::vector<std::string>& seeds) {
-  for (const auto& seed : seeds) {
-    std::erase(seeds_, seed);
-    seeds_.push_back(seed);
+  for (const auto& name : seeds) {
+    if (const auto known = std::ranges::find(seeds_, name, &seed::name); known != seeds_.end())
+      std::rotate(known, known + 1, seeds_.end());
+    else
+      seeds_.push_back({name});
+    seeds_.back().is_added = true;
   }
   failures_.clear();
   const auto excess = seeds_.size() - std::min(seeds_.size(), max_seeds);
@@ -43,40 +36,46 @@ void seed_list::add(const std::vector<std::string>& seeds) {
 void seed_list::resolve() {
   schedule.lookup_started();
   resolution outcome;
-  std::vector<std::string> names;
-  for (const auto& seed : seeds_) {
-    if (const auto address = parse_endpoint(seed))
-      outcome.addresses.push_back(*address);
-    else
-      names.push_back(seed);
+  bool has_new_address = false;
+  for (auto& entry : seeds_) {
+    if (const auto address = parse_endpoint(entry.name)) {
+      has_new_address = has_new_address || entry.is_added || !entry.was_resolved;
+      record_lookup(entry, std::vector{*address}, outcome);
+    } else if (!std::exchange(entry.is_resolving, true)) {
+      start_lookup(entry.name);
+    }
   }
-  if (names.empty()) return apply_resolution(std::move(outcome));
-  if (std::exchange(is_resolving_, true)) return;
+  if (has_new_address) report(std::move(outcome));
+}
+
+void seed_list::start_lookup(const std::string& name) {
   // The detached thread may outlive this object, so it uses `this` only inside the function that it posts.
   // That function is discarded if the owning actor has stopped.
-  auto resolve_names = [this, post = post_, lookup = lookup_, names = std::move(names), outcome]() mutable {
-    for (const auto& name : names) {
-      const auto addresses = lookup(name);
-      if (addresses)
-        outcome.addresses.insert(outcome.addresses.end(), addresses->begin(), addresses->end());
-      else
-        outcome.errors.push_back(addresses.error().message);
-    }
-    post([this, outcome = std::move(outcome)] {
-      is_resolving_ = false;
-      apply_resolution(outcome);
+  const auto finish = [this, post = post_, name](result<std::vector<endpoint>> found) {
+    post([this, name, found = std::move(found)] {
+      resolution outcome;
+      if (const auto entry = std::ranges::find(seeds_, name, &seed::name); entry != seeds_.end())
+        record_lookup(*entry, found, outcome);
+      report(std::move(outcome));
     });
   };
   try {
-    os::start_thread("DNS resolver thread", std::move(resolve_names)).detach();
+    os::start_thread("DNS resolver thread", [finish, lookup = lookup_, name] {
+      finish(lookup(name));
+    }).detach();
   } catch (const os::thread_error& failure) {
-    // Treat a failure to start the thread like a failed lookup: log, retry later and keep the known
-    // addresses.
-    is_resolving_ = false;
-    if (!addresses_.empty()) outcome.addresses = addresses_;
-    outcome.errors.emplace_back(failure.what());
-    apply_resolution(std::move(outcome));
+    finish(error{code::resource_exhausted, failure.what()});
   }
+}
+
+void seed_list::record_lookup(seed& entry, const result<std::vector<endpoint>>& found, resolution& outcome) {
+  entry.is_resolving = false;
+  entry.was_resolved = true;
+  entry.dns_error = outcome.error = found ? std::string() : found.error().message;
+  if (!found || found->empty()) return;
+  entry.addresses = *found;
+  if (std::exchange(entry.is_added, false))
+    outcome.added.insert(outcome.added.end(), found->begin(), found->end());
 }
 
 void seed_list::record_failure(const endpoint& address, const error& reason) {
@@ -90,7 +89,9 @@ void seed_list::record_failure(const endpoint& address, const error& reason) {
 }
 
 std::optional<error> seed_list::join_error() const {
-  if (addresses_.empty() && !dns_error_.empty()) return error{code::unavailable, dns_error_};
+  if (is_incomplete()) return std::nullopt;
+  for (const auto& entry : seeds_)
+    if (addresses_.empty() && !entry.dns_error.empty()) return error{code::unavailable, entry.dns_error};
   if (addresses_.empty() || failures_.size() < addresses_.size()) return std::nullopt;
   const auto is_unreachable = [](const auto& failure) { return failure.second.code == code::unavailable; };
   const auto rejection = std::find_if_not(failures_.begin(), failures_.end(), is_unreachable);
@@ -101,18 +102,21 @@ std::optional<error> seed_list::join_error() const {
   return error{all_rejected ? rejection->second.code : code::unavailable, rejection->second.message};
 }
 
-void seed_list::apply_resolution(resolution outcome) {
-  outcome.addresses = deduplicate(outcome.addresses);
+void seed_list::report(resolution outcome) {
+  // A DNS name and an IP address may refer to the same node.
+  std::vector<endpoint> distinct;
+  for (const auto& entry : seeds_)
+    for (const auto& address : entry.addresses)
+      if (std::ranges::find(distinct, address) == distinct.end()) distinct.push_back(address);
   // Ignore the order when comparing, because DNS servers may return the same addresses in a different order
   // each time.
-  if (!outcome.addresses.empty() &&
-      !std::is_permutation(addresses_.begin(), addresses_.end(), outcome.addresses.begin(),
-                           outcome.addresses.end())) {
-    addresses_ = outcome.addresses;
-    outcome.changed = true;
-    failures_.clear();
+  outcome.changed = !std::ranges::is_permutation(addresses_, distinct);
+  if (outcome.changed) {
+    addresses_ = std::move(distinct);
+    std::erase_if(failures_, [&](const auto& failure) {
+      return std::ranges::find(addresses_, failure.first) == addresses_.end();
+    });
   }
-  dns_error_ = addresses_.empty() && !outcome.errors.empty() ? outcome.errors.front() : std::string();
   on_resolved_(std::move(outcome));
 }
 

@@ -1,7 +1,8 @@
 // The seed nodes: the addresses that a node contacts to join its cluster, and their DNS resolution.
 //
-// DNS lookups can block indefinitely, so they run on a detached thread, one batch at a time. That thread does
-// not access the list; it only posts its result to the owning actor. The class is otherwise not thread-safe.
+// DNS lookups can block indefinitely, so each name is looked up on a detached thread of its own, and delays
+// no other seed. That thread does not access the list; it only posts its result to the owning actor. The
+// class is otherwise not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -24,14 +25,14 @@ class seed_list {
   static constexpr std::size_t max_seeds = 64;  // Matches the SWIM state machine's limit on seed nodes.
 
   struct resolution {
-    std::vector<endpoint> addresses;
-    std::vector<std::string> errors;  // One message for each name that failed to resolve.
-    bool changed = false;             // True if the lookup changed `addresses()`.
+    std::vector<endpoint> added;  // The first addresses of the seeds that were passed to `add`.
+    std::string error;            // Why the lookup failed. Empty if it succeeded.
+    bool changed = false;         // True if the lookup changed `addresses()`.
   };
   /// Resolves "host:port" to addresses. It may block, and must be thread-safe.
   using resolver = std::function<result<std::vector<endpoint>>(const std::string& name)>;
   /// Each entry of `seeds` is the "host:port" of a seed node. `post` queues a function to run later on the
-  /// actor that owns this list. `on_resolved` receives the result of `resolve`, and always runs on that
+  /// actor that owns this list. `on_resolved` receives the results of `resolve`, and always runs on that
   /// actor.
   seed_list(std::vector<std::string> seeds, resolver lookup, runtime::poster post,
             std::function<void(resolution)> on_resolved);
@@ -43,7 +44,9 @@ class seed_list {
   bool empty() const { return seeds_.empty(); }
   /// Returns true if any seed node is given by DNS name, so that its addresses may change.
   bool has_names() const;
-  /// Returns the addresses from the most recent lookup that found any.
+  /// Returns true until the first lookup of every name has finished.
+  bool is_incomplete() const;
+  /// Returns the addresses of all seeds. A name keeps its previous addresses if its lookup fails.
   const std::vector<endpoint>& addresses() const { return addresses_; }
 
   /// Records a failed attempt to contact the seed node at `address`. Does nothing if `address` is not in
@@ -60,21 +63,30 @@ class seed_list {
   /// Adds seed nodes and clears all recorded failures. Duplicates are removed, and the oldest entries are
   /// dropped if there are more than `max_seeds`.
   void add(const std::vector<std::string>& seeds);
-  /// Resolves the seed nodes' addresses and passes them to `on_resolved`. Completes synchronously if all
-  /// entries are IP addresses. Does not start a DNS lookup if one is already in flight.
+  /// Resolves the seed nodes' addresses. Calls `on_resolved` at once if there are new IP addresses, and later
+  /// for each DNS name. Does not look up a name whose lookup is still in flight.
   void resolve();
 
  private:
-  void apply_resolution(resolution outcome);
+  struct seed {
+    std::string name;
+    std::vector<endpoint> addresses;
+    std::string dns_error;
+    bool is_added = false;  // The seed came from `add`, and has had no address since.
+    bool is_resolving = false;
+    bool was_resolved = false;
+  };
 
-  std::vector<std::string> seeds_;
+  void start_lookup(const std::string& name);
+  static void record_lookup(seed& entry, const result<std::vector<endpoint>>& found, resolution& outcome);
+  void report(resolution outcome);
+
+  std::vector<seed> seeds_;
   resolver lookup_;
   runtime::poster post_;
   std::function<void(resolution)> on_resolved_;
   std::vector<endpoint> addresses_;
   std::map<endpoint, error> failures_;  // Why joining through an address in `addresses_` last failed.
-  std::string dns_error_;               // The latest DNS error, if `addresses_` is empty.
-  bool is_resolving_ = false;
 };
 
 }  // namespace troupe::membership

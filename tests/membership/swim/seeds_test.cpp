@@ -130,6 +130,14 @@ TEST_CASE("a node that is its own seed counts as joined but still contacts the o
   CHECK(has_sync_request(env.out, 2));  // The node keeps contacting the other seed node until it has a peer.
 }
 
+TEST_CASE("a node counts as its own seed even if its address is resolved after the others") {
+  swim_fixture env;
+  env.node.join({address_of(2)}, env.now, env.out);
+  CHECK_FALSE(env.node.has_joined());
+  env.node.join({address_of(1), address_of(2)}, env.now, env.out);
+  CHECK(env.node.has_joined());
+}
+
 TEST_CASE("a dead member is pinged with a death notice and returns by refuting it") {
   swim_fixture env;
   env.add_peers(2);

@@ -23,17 +23,17 @@ constexpr int max_referrals = 3;
 }  // namespace
 
 void seeds::join(std::vector<endpoint> addresses, const swim_context& context) {
+  const bool is_own_seed =
+      std::ranges::find(addresses, context.table.self().attributes->address) != addresses.end();
   if (addresses.size() > max_seeds) {
-    context.log_warning("too many seeds: using only the first " + std::to_string(max_seeds) + " of " +
+    context.log_warning("too many seeds: using only " + std::to_string(max_seeds) + " random ones of " +
                         std::to_string(addresses.size()));
-    addresses.resize(max_seeds);
+    context.random.sample(addresses, max_seeds);
   }
   const bool is_first_call = addresses_.empty();
   addresses_ = std::move(addresses);
   if (!context.table.is_running() || !context.table.is_alone()) return;
-  const bool is_own_seed = std::find(addresses_.begin(), addresses_.end(),
-                                     context.table.self().attributes->address) != addresses_.end();
-  if (is_first_call) joined_ = addresses_.empty() || is_own_seed;
+  if (is_first_call || is_own_seed) joined_ = addresses_.empty() || is_own_seed;
   sync_with_seeds(context);
 }
 

@@ -17,7 +17,7 @@ struct swim_context;
 
 class seeds {
  public:
-  /// The maximum number of seed node addresses. `join` ignores any further ones with a warning.
+  /// The maximum number of seed node addresses. If there are more, `join` warns and picks at random.
   static constexpr std::size_t max_seeds = 64;
 
   /// `first_heal` is the time of the first attempt to recover from a possible network partition, which `heal`
