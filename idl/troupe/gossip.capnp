@@ -210,6 +210,10 @@ enum SyncKind {
   # change of a member that was since removed. If `more` is set, the list continues in the following `changes`.
   changes @7;
   # The current state of each member that has changed since the previous response.
+
+  unreachable @8;
+  # Sent instead of the first `turn` if the initiator cannot be dialed. A node that knows no other member puts its own
+  # `Update` into `open`. If that process is new to the responder, the responder first sends a `ping` to its address.
 }
 
 struct Sync {

@@ -43,7 +43,7 @@ sync_message opening_of(identity sender) {
 
 /// Returns a message of any kind. It is usually valid, and makes claims about nodes that exist or will join.
 sync_message random_client_message(random_source& random) {
-  sync_message message{.kind = static_cast<sync_kind>(random.below(8))};
+  sync_message message{.kind = static_cast<sync_kind>(random.below(9))};
   if (random.below(4) == 0) return {.kind = sync_kind::subscribe};
   const auto random_node = [&] { return std::uint64_t{1} + random.below(fuzz::client_harness::last_node); };
   if (random.below(2) == 0) message.kind = sync_kind::open;
@@ -116,4 +116,45 @@ TEST_CASE("subscribers do not use up the slots for syncs") {
   CHECK(env.responses.back().kind == sync_kind::turn);
   env.streams.flush(true, env.now + sync_timeout);
   CHECK(env.streams.next_deadline() == never);
+}
+
+TEST_CASE("a node is listed only after it has been reached at the address with which it joins") {
+  inbound_fixture env;
+  auto opening = opening_of(identity_of(9));
+  opening.updates = {make_update(9)};
+  env.send(1, opening);
+  env.send(2, opening);
+  env.streams.on_closed(2);
+  REQUIRE(env.out.address_checks.size() == 1);
+  CHECK(env.take_actions().address_checks[0].address == address_of(9));
+  CHECK(env.responses.empty());
+  env.streams.on_address_checked(identity_of(9), false, env.now, env.out);
+  REQUIRE(env.responses.size() == 1);
+  CHECK(env.responses[0].kind == sync_kind::unreachable);
+  env.send(1, opening);  // A rejected sync cannot be continued.
+  CHECK_FALSE(env.has_member(9));
+
+  env.send(3, opening);
+  env.streams.on_address_checked(identity_of(9), true, env.now, env.out);
+  CHECK(env.responses.back().kind == sync_kind::turn);
+  CHECK(env.has_member(9));
+  env.take_actions();
+  env.send(4, opening);
+  CHECK(env.out.address_checks.empty());
+  CHECK(env.responses.size() == 3);
+}
+
+TEST_CASE("joining nodes are referred to other members while too many address checks are in flight") {
+  inbound_fixture env;
+  env.add_peers(5);
+  for (std::uint64_t node = 100; node <= 164; ++node) {
+    auto opening = opening_of(identity_of(node));
+    opening.updates = {make_update(node)};
+    env.send(node, opening);
+    env.streams.on_closed(node);
+  }
+  CHECK(env.out.address_checks.size() == 64);
+  REQUIRE(env.responses.size() == 1);
+  CHECK(env.responses[0].kind == sync_kind::busy);
+  CHECK(env.responses[0].alternatives.size() == 3);
 }

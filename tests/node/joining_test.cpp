@@ -133,3 +133,15 @@ TEST_CASE("seeds that never respond delay neither a node nor a client") {
   const auto member = node::join(lab::address_of(seed), options);
   CHECK(connect(lab::address_of(seed), options).members().size() == 2);
 }
+
+TEST_CASE("a node that advertises an address where it cannot be reached is told so and never listed") {
+  const node seed(lab::options_of("seed"));
+  const node bystander(lab::options_of("bystander"));
+  auto options = lab::options_of("misplaced");
+  options.advertise = lab::address_of(bystander);
+  CHECK_THROWS_WITH_AS(
+      node::join(lab::address_of(seed), options),
+      doctest::Contains(("cannot connect to this node at " + options.advertise + "; set 'listen'").c_str()),
+      start_error);
+  CHECK(seed.members().size() == 1);
+}

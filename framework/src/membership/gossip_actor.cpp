@@ -163,6 +163,7 @@ void gossip_actor::perform(membership::actions batch, time_point now,
     if (event.kind != membership::event_kind::forgotten) changes.push_back(event.subject);
   }
   for (const auto& ping : batch.tcp_pings) outbound_.start_ping(ping.target, ping.address);
+  for (const auto& ping : batch.address_checks) outbound_.start_address_check(ping.target, ping.address);
   for (const auto& peer : batch.syncs) outbound_.start_sync(peer);
 }
 
@@ -280,6 +281,10 @@ void gossip_actor::on_ping_result(identity peer, ping_result outcome) {
     swim_.advance_epoch_past(peer.epoch, actions_);
     join_cluster();
   }
+}
+
+void gossip_actor::on_address_checked(identity peer, ping_result outcome) {
+  inbound_.on_address_checked(peer, outcome == ping_result::acked, runtime::now(), actions_);
 }
 
 void gossip_actor::flush_actions() { flush_actions(runtime::now()); }

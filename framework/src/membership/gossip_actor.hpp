@@ -120,6 +120,7 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   void on_handshake(const std::string& cluster) override;
   membership::sync_message make_ping(identity peer) override;
   void on_ping_result(identity peer, ping_result outcome) override;
+  void on_address_checked(identity peer, ping_result outcome) override;
   void on_member_list(const endpoint& peer, const membership::sync_message& message) override;
   void on_subscription_ended(const endpoint& peer, const error& reason) override;
   void flush_actions() override;

@@ -35,7 +35,9 @@ void gossip_actor::inspect(std::function<void(report)> on_result) {
     status.cluster = cluster_name_;
     status.seed_failures = seeds_.failures();
     if (!status.joined)
-      status.join_error = join_handshake_.failure() ? join_handshake_.failure() : seeds_.join_error();
+      status.join_error = join_handshake_.failure() ? join_handshake_.failure()
+                          : swim_.address_error()   ? swim_.address_error()
+                                                    : seeds_.join_error();
     const auto stats = swim_.stats();
     const auto& failures = outbound_.failures();
     status.counters = {{"gossip_pings", stats.pings},

@@ -10,6 +10,7 @@ namespace troupe::membership {
 namespace {
 
 constexpr std::size_t max_inbound_syncs = 1024;
+constexpr std::size_t max_address_checks = 64;
 
 /// Checks a message of a sync against the sender's certificate. Errors: permission_denied.
 result<void> authorize_sync(const principal& sender, const sync_message& message) {
@@ -56,6 +57,8 @@ result<void> inbound_streams::receive_sync(std::uint64_t stream_id, const std::o
     if (auto authorized = authorize_sync(*peer, message); !authorized) return authorized;
   if (feed_.contains(stream_id))
     return {code::permission_denied, "a subscription can only read the member list"};
+  if (waiting_.contains(stream_id))
+    return {code::failed_precondition, "received a membership sync message before the response to the first"};
   if (!syncs_.contains(stream_id)) {
     if (syncs_.size() >= max_inbound_syncs) {
       ++rejected_count_;
@@ -64,7 +67,40 @@ result<void> inbound_streams::receive_sync(std::uint64_t stream_id, const std::o
       return {};
     }
     syncs_.emplace(stream_id, open_sync{swim_.serve_sync(), now + sync_timeout});
+    if (const auto ping = swim_.address_check_for(message))
+      return check_address(stream_id, message, *ping, now, out), result<void>();
   }
+  return continue_sync(stream_id, message, now, out);
+}
+
+void inbound_streams::check_address(std::uint64_t stream_id, const sync_message& opening,
+                                    const actions::tcp_ping& ping, time_point now, actions& out) {
+  if (waiting_.size() >= max_address_checks)
+    return send(stream_id, swim_.reject_as_busy(syncs_.at(stream_id).session, now, out));
+  if (std::ranges::none_of(waiting_, [&](const auto& entry) { return entry.second.from == ping.target; }))
+    out.address_checks.push_back(ping);
+  waiting_.emplace(stream_id, opening);
+}
+
+void inbound_streams::on_address_checked(identity joiner, bool is_reachable, time_point now, actions& out) {
+  for (auto next = waiting_.begin(); next != waiting_.end();) {
+    const auto entry = next++;
+    if (entry->second.from != joiner) continue;
+    const auto checked = waiting_.extract(entry);
+    const auto stream_id = checked.key();
+    if (!syncs_.contains(stream_id)) continue;
+    if (!is_reachable) {
+      syncs_.at(stream_id).session.reject();
+      send(stream_id, {.kind = sync_kind::unreachable, .from = swim_.self().id});
+    } else if (const auto status = continue_sync(stream_id, checked.mapped(), now, out); !status) {
+      ++malformed_count_;
+      close(stream_id, status.error().message);
+    }
+  }
+}
+
+result<void> inbound_streams::continue_sync(std::uint64_t stream_id, const sync_message& message,
+                                            time_point now, actions& out) {
   const auto response = swim_.receive_sync(syncs_.at(stream_id).session, message, now, out);
   if (!response) return response.error();
   if (*response) send(stream_id, **response);

@@ -5,6 +5,8 @@
 // A peer with a client or operator certificate may only subscribe. A peer with a node certificate may also
 // sync, under its own id. A peer without a certificate has the cluster key, and is trusted like a member.
 //
+// The sync of a joining node waits until this node has dialed it back. At most 64 syncs wait at a time.
+//
 // At most 1,024 syncs are in flight, for at most 10 s each. Subscriptions do not count toward that limit.
 // They need a fixed amount of memory, and the server's limits on connections bound their number.
 //
@@ -43,6 +45,8 @@ class inbound_streams {
   void on_message(std::uint64_t stream_id, const std::optional<principal>& peer,
                   std::span<const std::byte> message, responder respond, time_point now, actions& out);
   void on_closed(std::uint64_t stream_id);
+  /// Reports the result of a ping in `actions::address_checks`. Call it once for each.
+  void on_address_checked(identity joiner, bool is_reachable, time_point now, actions& out);
 
   /// Records a change of the member list for the subscribers. Call it for every event of the state machine.
   void record(event_kind kind, node_id node) { feed_.record(kind, node); }
@@ -69,6 +73,10 @@ class inbound_streams {
   result<void> subscribe(std::uint64_t stream_id, const sync_message& message, time_point now);
   result<void> receive_sync(std::uint64_t stream_id, const std::optional<principal>& peer,
                             const sync_message& message, time_point now, actions& out);
+  void check_address(std::uint64_t stream_id, const sync_message& opening, const actions::tcp_ping& ping,
+                     time_point now, actions& out);
+  result<void> continue_sync(std::uint64_t stream_id, const sync_message& message, time_point now,
+                             actions& out);
   void send(std::uint64_t stream_id, const sync_message& message);
   void close(std::uint64_t stream_id, std::string reason, std::vector<std::byte> final_message = {});
 
@@ -78,6 +86,9 @@ class inbound_streams {
   member_feed feed_;
   std::map<std::uint64_t, open_stream> streams_;
   std::map<std::uint64_t, open_sync> syncs_;
+  /// The first message of each sync that waits for an address check. An entry stays until the check ends,
+  /// even if its connection closes, so that the limit also bounds the pings.
+  std::map<std::uint64_t, sync_message> waiting_;
   std::uint64_t malformed_count_ = 0, rejected_count_ = 0;
 };
 

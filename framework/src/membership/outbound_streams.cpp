@@ -17,6 +17,7 @@ namespace troupe::membership {
 namespace {
 
 constexpr duration handshake_timeout = std::chrono::seconds(3);
+constexpr duration address_check_timeout = std::chrono::seconds(5);
 constexpr duration subscription_timeout = 3 * member_feed::heartbeat_interval;
 constexpr duration ping_timeout = std::chrono::seconds(1);
 /// Includes the syncs that are still connecting. All seeds fit, so that dead ones cannot crowd out a live
@@ -94,7 +95,9 @@ void outbound_streams::dial(purpose kind, endpoint address, identity ping_target
     if (kind == purpose::sync) delegate_.on_sync_not_started();
     return report_failure(stream, connection.error());
   }
-  stream.deadline = runtime::now() + (kind == purpose::ping ? ping_timeout : handshake_timeout);
+  stream.deadline = runtime::now() + (kind == purpose::ping            ? ping_timeout
+                                      : kind == purpose::address_check ? address_check_timeout
+                                                                       : handshake_timeout);
   stream.connection = std::move(*connection);
   stream.connection->tag = ++last_stream_id_;
   outbound_.emplace(last_stream_id_, std::move(stream)).first->second.connection->start();
@@ -191,7 +194,7 @@ void outbound_streams::handle_message(outbound_stream& stream, std::span<const s
   }
   if (stream.ping_target.node) {
     stream.succeeded = message->kind == membership::sync_kind::pong && message->from == stream.ping_target;
-    if (stream.succeeded) delegate_.on_ping_result(stream.ping_target, delegate::ping_result::acked);
+    if (stream.succeeded) report_ping(stream, delegate::ping_result::acked);
     return stream.connection->close(stream.succeeded ? "ping acknowledged"
                                                      : "a different process is listening at this address");
   }
@@ -215,7 +218,7 @@ void outbound_streams::continue_sync(outbound_stream& stream, const membership::
   stream.succeeded = !stream.session->was_rejected();
   stream.is_busy = !stream.succeeded;
   stream.connection->close(stream.succeeded ? "sync complete"
-                                            : "the peer is busy with other membership exchanges");
+                                            : "the peer has declined the membership exchange");
 }
 
 // --- Closing streams -------------------------------------------------------------------------------
@@ -244,6 +247,11 @@ void outbound_streams::on_closed(net::connection& connection, const std::string&
   delegate_.flush_actions();
 }
 
+void outbound_streams::report_ping(const outbound_stream& stream, delegate::ping_result outcome) {
+  if (stream.kind == purpose::address_check) return delegate_.on_address_checked(stream.ping_target, outcome);
+  delegate_.on_ping_result(stream.ping_target, outcome);
+}
+
 void outbound_streams::report_failure(const outbound_stream& stream, const error& reason) {
   shared_.log->debug("a membership connection to {} failed: {}", to_string(stream.address), reason.message);
   ++(stream.kind == purpose::ping ? failures_.pings : failures_.syncs);
@@ -251,7 +259,8 @@ void outbound_streams::report_failure(const outbound_stream& stream, const error
     case purpose::sync:
       return delegate_.on_sync_failed(stream.address, reason);
     case purpose::ping:
-      return delegate_.on_ping_result(stream.ping_target, delegate::ping_result::failed);
+    case purpose::address_check:
+      return report_ping(stream, delegate::ping_result::failed);
     case purpose::subscription:
       return delegate_.on_subscription_ended(stream.address, reason);
   }

@@ -55,6 +55,8 @@ class outbound_streams final : public net::connection::owner {
     enum class ping_result : bool { failed, acked };
     /// Called with the outcome of `start_ping`.
     virtual void on_ping_result(identity peer, ping_result outcome) = 0;
+    /// Called with the outcome of `start_address_check`.
+    virtual void on_address_checked(identity peer, ping_result outcome) = 0;
     /// Called with each `list` or `changes` message of the subscription to `peer`.
     virtual void on_member_list(const endpoint& peer, const membership::sync_message& message) = 0;
     /// Reports that the subscription to `peer` has failed or ended. `reason` is as in `on_sync_failed`.
@@ -70,6 +72,11 @@ class outbound_streams final : public net::connection::owner {
 
   void start_sync(endpoint address);
   void start_ping(identity target, endpoint address);
+  /// Pings a joining node. Unlike `start_ping`, it waits for 5 s and tries all keys, because a false failure
+  /// would keep the node out. The caller limits the number of checks.
+  void start_address_check(identity target, endpoint address) {
+    dial(purpose::address_check, address, target);
+  }
   /// Closes the subscriptions that are not in `addresses`, and opens one that is missing. Returns true if
   /// none was missing. Otherwise call it again with the current addresses, because a dial can fail at once.
   bool set_subscriptions(const std::set<endpoint>& addresses);
@@ -86,7 +93,7 @@ class outbound_streams final : public net::connection::owner {
   const failure_counts& failures() const { return failures_; }
 
  private:
-  enum class purpose : std::uint8_t { sync, ping, subscription };
+  enum class purpose : std::uint8_t { sync, ping, address_check, subscription };
   struct outbound_stream {
     purpose kind = purpose::sync;
     std::unique_ptr<net::connection> connection;
@@ -109,6 +116,7 @@ class outbound_streams final : public net::connection::owner {
 
   std::size_t count(purpose kind) const;
   void dial(purpose kind, endpoint address, identity ping_target = {});
+  void report_ping(const outbound_stream& stream, delegate::ping_result outcome);
   void report_failure(const outbound_stream& stream, const error& reason);
   /// Handles one frame on an outbound stream. Returns an error if the connection must be closed.
   result<void> read_frame(outbound_stream& stream, wire::frame frame);

@@ -28,18 +28,23 @@ class networked_cluster {
  public:
   explicit networked_cluster(std::size_t hosts) : network_(hosts) {
     for (std::size_t i = 0; i < hosts; ++i) {
-      troupe::node_options options;
-      options.name = name_of(i);
-      options.cluster = "town";
-      options.listen = private_network::address_of(i) + ":7000";
-      options.cluster_key = key_;
-      options.profile = troupe::membership_profile::local;
-      options.log.level = "off";
-      options.pool_threads = 1;
-      if (i > 0) options.join = {private_network::address_of(0) + ":7000"};
+      const auto options = options_of(i);
       network_.run_on(i, [&] { nodes_.push_back(std::make_unique<troupe::node>(options)); });
     }
     REQUIRE(eventually(20s, [this] { return all_see_each_other(state::alive); }));
+  }
+
+  troupe::node_options options_of(std::size_t host) const {
+    troupe::node_options options;
+    options.name = name_of(host);
+    options.cluster = "town";
+    options.listen = private_network::address_of(host) + ":7000";
+    options.cluster_key = key_;
+    options.profile = troupe::membership_profile::local;
+    options.log.level = "off";
+    options.pool_threads = 1;
+    if (host > 0) options.join = {private_network::address_of(0) + ":7000"};
+    return options;
   }
 
   const private_network& network() const { return network_; }
@@ -135,6 +140,21 @@ TEST_CASE("a node that receives no packets is the only one declared dead and lat
   std::printf("rejoined after %.2f s\n", seconds_since(restored_at));
   for (std::size_t i = 0; i < 5; ++i)
     for (const auto& name : cluster.deaths_seen_by(i)) CHECK(name == networked_cluster::name_of(5));
+}
+
+TEST_CASE("a node cannot join from another host with a loopback address or one that no host has") {
+  if (!can_run()) return;
+  const networked_cluster cluster(2);
+  for (const auto& address : {std::string("127.0.0.1:0"), private_network::address_of(99) + ":0"}) {
+    CAPTURE(address);
+    auto options = cluster.options_of(2);
+    options.listen = "0.0.0.0:0";
+    options.advertise = address;
+    std::unique_ptr<troupe::node> misplaced;
+    cluster.network().run_on(1, [&] { misplaced = std::make_unique<troupe::node>(options); });
+    CHECK_FALSE(networked_cluster::eventually(
+        2s, [&] { return misplaced->joined() || cluster.state_seen_by(0, 2) != state::left; }));
+  }
 }
 
 TEST_CASE("no node is declared dead when one node loses a fifth of its packets") {

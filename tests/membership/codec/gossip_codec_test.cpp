@@ -79,7 +79,7 @@ sync_digest random_digest(random_source& random) {
 
 sync_message random_sync_message(random_source& random) {
   sync_message generated;
-  generated.kind = static_cast<sync_kind>(random.below(8));
+  generated.kind = static_cast<sync_kind>(random.below(9));
   generated.from = {{random()}, {random()}};
   generated.target = {{random()}, {random()}};
   generated.log2_buckets = static_cast<std::uint8_t>(random());

@@ -138,6 +138,39 @@ TEST_CASE("a node counts as its own seed even if its address is resolved after t
   CHECK(env.node.has_joined());
 }
 
+TEST_CASE("a node that members cannot dial has not joined until one reaches it, even if it is its own seed") {
+  swim_fixture env;
+  const auto refuse_join = [&] {
+    sync_message opening;
+    auto session = env.node.begin_sync(address_of(2), opening);
+    REQUIRE(env.node.receive_sync(session, {.kind = sync_kind::unreachable, .from = identity_of(2)}, env.now,
+                                  env.out));
+    env.node.end_sync(session);
+  };
+  const auto respond_to = [&](const sync_message& message) {
+    auto session = env.node.serve_sync();
+    return env.node.receive_sync(session, message, env.now, env.out).value()->kind;
+  };
+  env.node.join({address_of(1), address_of(2)}, env.now, env.out);
+  refuse_join();
+  refuse_join();
+  CHECK_FALSE(env.node.has_joined());
+  REQUIRE(env.out.warnings.size() == 1);
+  CHECK(env.take_actions().warnings[0].find("at 10.0.0.1:7000; set 'listen' (or 'advertise'") !=
+        std::string::npos);
+  CHECK(respond_to({.kind = sync_kind::open, .from = identity_of(3), .log2_buckets = 4}) == sync_kind::busy);
+  env.run(10s);
+  CHECK(has_sync_request(env.out, 2));
+
+  CHECK(respond_to({.kind = sync_kind::ping, .from = identity_of(2), .target = identity_of(1)}) ==
+        sync_kind::pong);
+  CHECK(env.node.has_joined());
+  env.add_peers(3);
+  refuse_join();  // Other members have reached this node, so the fault is the reporter's.
+  CHECK(env.node.has_joined());
+  CHECK(env.out.warnings.empty());
+}
+
 TEST_CASE("a dead member is pinged with a death notice and returns by refuting it") {
   swim_fixture env;
   env.add_peers(2);

@@ -273,7 +273,7 @@ result<void> read_sums(idl::Sync::Reader reader, sync_message& message) {
 result<sync_message> read(idl::Sync::Reader reader, std::size_t bytes, std::uint64_t cluster) {
   if (auto status = check_header(reader.getProtocol(), reader.getCluster(), cluster); !status)
     return status.error();
-  if (reader.getKind() > idl::SyncKind::CHANGES)
+  if (reader.getKind() > idl::SyncKind::UNREACHABLE)
     return protocol_error("unknown membership sync message kind");
   sync_message message;
   message.kind = static_cast<membership::sync_kind>(reader.getKind());

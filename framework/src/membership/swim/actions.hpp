@@ -26,6 +26,9 @@ struct actions {
   };
   /// Pings to send over TCP. If the target responds, the caller reports it with `swim::on_tcp_ping_ack`.
   std::vector<tcp_ping> tcp_pings;
+  /// Pings that test whether a joining node can be reached at its address. Only the receiver of the node's
+  /// sync requests them; see `swim::address_check_for`.
+  std::vector<tcp_ping> address_checks;
   std::vector<endpoint> syncs;        // peers to run a push-pull sync with (see sync.hpp)
   std::vector<event> events;          // oldest first
   std::vector<std::string> warnings;  // single-line messages to log
@@ -34,12 +37,13 @@ struct actions {
   std::string stop_reason;  // if not empty, the node must stop for this reason
 
   bool empty() const {
-    return packets.empty() && tcp_pings.empty() && syncs.empty() && events.empty() && warnings.empty() &&
-           !new_identity && stop_reason.empty();
+    return packets.empty() && tcp_pings.empty() && address_checks.empty() && syncs.empty() &&
+           events.empty() && warnings.empty() && !new_identity && stop_reason.empty();
   }
   void clear() {
     packets.clear();
     tcp_pings.clear();
+    address_checks.clear();
     syncs.clear();
     events.clear();
     warnings.clear();

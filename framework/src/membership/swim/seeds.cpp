@@ -50,7 +50,19 @@ void seeds::sync_with_seeds(const swim_context& context) {
 
 void seeds::on_response() {
   joined_ = true;
+  address_error_.reset();
   alarms_.clear(alarm::retry_join);
+}
+
+void seeds::on_unreachable(const endpoint& reporter, const swim_context& context) {
+  if (address_error_ || !context.table.is_alone()) return;
+  address_error_ = {
+      code::unavailable,
+      "the member at " + to_string(reporter) + " cannot connect to this node at " +
+          to_string(context.table.self().attributes->address) +
+          "; set 'listen' (or 'advertise', behind NAT) to an address that other nodes can reach, "
+          "and open its port for TCP and UDP"};
+  context.log_warning("cannot join yet: " + address_error_->message);
 }
 
 void seeds::follow_referral(const std::vector<endpoint>& alternatives, const swim_context& context) {

@@ -4,9 +4,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include <troupe/base/endpoint.hpp>
+#include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 
 #include "base/deadline_set.hpp"
@@ -33,8 +35,15 @@ class seeds {
   /// Tries to join through one of `alternatives`, the members that a busy member suggested in its place. Does
   /// nothing if this node has already joined. Only a few such referrals are followed per join attempt.
   void follow_referral(const std::vector<endpoint>& alternatives, const swim_context& context);
-  /// Returns true if a seed node has responded or none is configured.
-  bool has_joined() const { return joined_; }
+  /// Returns true if a seed node has responded or none is configured, unless there is an `address_error`.
+  bool has_joined() const { return joined_ && !address_error_; }
+
+  /// Records that the member at `reporter` cannot connect to this node. Ignored if this node has live peers.
+  void on_unreachable(const endpoint& reporter, const swim_context& context);
+  /// Records that a peer has reached this node at its advertised address.
+  void on_reached() { address_error_.reset(); }
+  /// Returns the error if a member could not connect to this node, and no peer has reached it since.
+  const std::optional<error>& address_error() const { return address_error_; }
 
   /// Tries again to join the cluster through the seed nodes, if a retry is due.
   void tick(const swim_context& context);
@@ -52,6 +61,7 @@ class seeds {
 
   std::vector<endpoint> addresses_;
   bool joined_ = true;
+  std::optional<error> address_error_;
   /// How many more times this join attempt may try another member that a busy member suggests.
   int referrals_left_ = 0;
   deadline_set<alarm> alarms_;

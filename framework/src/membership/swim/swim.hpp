@@ -101,6 +101,12 @@ class swim {
   /// Returns an error, which ends the session, if the message is invalid or this node has left the cluster.
   result<std::optional<sync_message>> receive_sync(sync_session& session, const sync_message& message,
                                                    time_point now, actions& out);
+  /// Returns the TCP ping that must succeed before `message` is passed to `receive_sync`, if any. That is the
+  /// case if the message opens a sync with which a new process joins. If the ping fails, respond with
+  /// `sync_kind::unreachable` instead, so that no member ever lists an address that cannot be dialed.
+  std::optional<actions::tcp_ping> address_check_for(const sync_message& message) const;
+  /// Declines a sync that a peer has opened, and returns the response, which names other members to try.
+  sync_message reject_as_busy(sync_session& session, time_point now, actions& out);
   /// Ends a push-pull state exchange (sync). Must be called once for each session, even one that failed.
   void end_sync(sync_session& session);
   /// Reports that a full state exchange (sync) that this class requested has failed, because the peer was
@@ -132,8 +138,10 @@ class swim {
   /// of `peer` succeeds, but the UDP ping counts as a lost packet.
   void on_tcp_ping_ack(identity peer, time_point now, actions& out);
 
-  /// Returns true if a seed node has responded or none is configured.
+  /// Returns true if a seed node has responded or none is configured, unless there is an `address_error`.
   bool has_joined() const { return seeds_.has_joined(); }
+  /// Returns the error while this node cannot join because members cannot connect to its address.
+  const std::optional<error>& address_error() const { return seeds_.address_error(); }
   /// Returns Lifeguard's local health score, from 0 (healthy) to `options::max_local_health_multiplier`.
   int local_health() const { return health_.value(); }
   /// Returns true while this node suspects its own network because most of its probes fail (see

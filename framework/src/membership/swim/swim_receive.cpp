@@ -25,6 +25,7 @@ void swim::handle_packet(const packet& incoming, const endpoint& from, const swi
     return;
   }
   on_contact(context);
+  seeds_.on_reached();
   const bool needs_correction = has_stale_view_of_self(incoming);
   const update_source source{channel::packet, propagation_mode::rebroadcast, incoming.from, reply_to};
   for (const auto& member_update : incoming.updates) {
@@ -180,6 +181,18 @@ sync_message swim::make_tcp_ping(identity target) const {
   return ping;
 }
 
+std::optional<actions::tcp_ping> swim::address_check_for(const sync_message& message) const {
+  const auto* const known = table_.find(message.from.node);
+  if (message.kind != sync_kind::open || (known != nullptr && known->id == message.from)) return std::nullopt;
+  const auto own_update = std::ranges::find(message.updates, message.from, &update::subject);
+  if (own_update == message.updates.end()) return std::nullopt;
+  return actions::tcp_ping{message.from, own_update->attributes->address, 0};
+}
+
+sync_message swim::reject_as_busy(sync_session& session, time_point now, actions& out) {
+  return *push_pull_sessions::reject_as_busy(session, make_context(now, out)).value();
+}
+
 result<std::optional<sync_message>> swim::receive_sync(sync_session& session, const sync_message& message,
                                                        time_point now, actions& out) {
   if (auto status = session.admit(message); !status) {
@@ -189,17 +202,22 @@ result<std::optional<sync_message>> swim::receive_sync(sync_session& session, co
   const auto context = make_context(now, out);
   table_.record_contact(message.from, now);
   on_contact(context);
-  if (message.kind == sync_kind::ping) return push_pull_sessions::respond_to_ping(session, message, context);
-  if (message.kind == sync_kind::busy) {
+  if (message.kind == sync_kind::ping) {
+    if (message.target == table_.self_identity()) seeds_.on_reached();
+    return push_pull_sessions::respond_to_ping(session, message, context);
+  }
+  if (message.kind == sync_kind::busy || message.kind == sync_kind::unreachable) {
     session.reject();
+    if (message.kind == sync_kind::unreachable) seeds_.on_unreachable(session.peer_address(), context);
     seeds_.follow_referral(message.alternatives, context);
     return std::optional<sync_message>();
   }
   if (message.from == table_.self_identity()) {
-    seeds_.on_response();
+    if (!address_error()) seeds_.on_response();
     return push_pull_sessions::finish_self_sync(session, context);
   }
-  if (message.kind == sync_kind::open && !sync_sessions_.admit(session, context))
+  // A node with a wrong address must not join by being dialed at another one, such as its DNS record.
+  if (message.kind == sync_kind::open && (address_error() || !sync_sessions_.admit(session, context)))
     return push_pull_sessions::reject_as_busy(session, context);
   if (table_.is_running()) merge_sync_updates(session, message, context);
   release_events(context);

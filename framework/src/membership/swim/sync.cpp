@@ -57,7 +57,8 @@ result<void> sync_session::admit(const sync_message& message) {
   if (is_first && (side_ == side::initiator) != (phase_ == phase::opened))
     return out_of_order("received a membership sync message before the sync was opened");
   const bool is_opening = message.kind == sync_kind::open || message.kind == sync_kind::ping;
-  const bool is_response = message.kind == sync_kind::turn || (is_first && message.kind == sync_kind::busy);
+  const bool is_refusal = message.kind == sync_kind::busy || message.kind == sync_kind::unreachable;
+  const bool is_response = message.kind == sync_kind::turn || (is_first && is_refusal);
   if (!(is_first && side_ == side::responder ? is_opening : is_response))
     return out_of_order("unexpected membership sync message of kind " +
                         std::to_string(static_cast<int>(message.kind)) + " at this stage of the sync");

@@ -105,8 +105,7 @@ class sync_session {
 
   /// Returns true if this state exchange (sync) is over, so that no more messages will be sent or received.
   bool is_done() const { return done_; }
-  /// Returns true if the responding node declined this state exchange because it was too busy. It suggests
-  /// other members to try in `sync_message::alternatives`.
+  /// Returns true if the responding node declined this state exchange, with `busy` or `unreachable`.
   bool was_rejected() const { return rejected_; }
   void finish() { done_ = true; }
   void reject() { done_ = rejected_ = true; }

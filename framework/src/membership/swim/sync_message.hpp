@@ -21,9 +21,10 @@ enum class sync_kind : std::uint8_t {
   busy,  // the responder is too busy; the initiator should try one of `alternatives`
   ping,  // a ping over TCP; sent as the first message, in place of `open`
   pong,
-  subscribe,  // requests the next message of a subscription; it has no other fields
-  list,       // the start of the full member list, in response to `subscribe`
-  changes,    // any later response to `subscribe`
+  subscribe,    // requests the next message of a subscription; it has no other fields
+  list,         // the start of the full member list, in response to `subscribe`
+  changes,      // any later response to `subscribe`
+  unreachable,  // the responder cannot connect to the address with which the initiator wants to join
 };
 
 /// One message of a full state exchange (sync) or a subscription. Unused fields are empty or zero. The
