@@ -6,6 +6,7 @@ troupe_add_test(gateway
     end_user_test.cpp
     event_loops_test.cpp
     executor_test.cpp
+    fairness_test.cpp
     gateway_test.cpp
     grpc/grpc_test.cpp
     health_test.cpp
@@ -29,4 +30,4 @@ troupe_add_test(gateway
   LINKS troupe_test_schemas troupe_static_gateway nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL nghttp2::nghttp2
   SECONDS 120)
 troupe_add_idl(troupe_test_gateway
-  ../guides/authentication.capnp ../guides/custom_metrics.capnp public_api.capnp)
+  ../guides/authentication.capnp ../guides/custom_metrics.capnp portal.capnp public_api.capnp)

@@ -1,4 +1,4 @@
-// Tests for backpressure on large requests and responses at a gateway with a small memory budget.
+// Tests for large requests and responses at a gateway with a small memory budget.
 #include <future>
 #include <memory>
 #include <string>
@@ -17,14 +17,16 @@ using namespace troupe;
 namespace {
 
 struct small_budget_fixture {
-  explicit small_budget_fixture(duration timeout = 30s) : server(options(timeout)) {
+  /// One client may use half of `mebibytes`.
+  explicit small_budget_fixture(duration timeout = 30s, std::size_t mebibytes = 36)
+      : server(options(timeout, mebibytes)) {
     lab::host_bench(server, handler_state);
     server.mark_ready();
   }
-  static node_options options(duration timeout) {
+  static node_options options(duration timeout, std::size_t mebibytes) {
     auto config = lab::options_of("small-budget");
     config.gateway.listen = config.gateway.rpc_listen = "127.0.0.1:0";
-    config.gateway.max_buffer_bytes_per_address = 1u << 20;
+    config.gateway.max_buffer_bytes = mebibytes << 20;
     config.gateway.write_timeout = config.gateway.body_timeout = timeout;
     return config;
   }
@@ -37,11 +39,12 @@ struct small_budget_fixture {
 /// A request whose response is larger than the socket buffers.
 const std::string large_download =
     "GET /lab.Bench/bulk?message=%7B%22bytes%22:8000000%7D HTTP/1.1\r\nHost: localhost\r\n\r\n";
+/// Its response fits in a client's share, but not together with that of `large_download`.
+const std::string medium_download_path = "/lab.Bench/bulk?message=%7B%22bytes%22:5000000%7D";
 
 }  // namespace
 
-TEST_CASE_FIXTURE(small_budget_fixture,
-                  "concurrent large HTTP calls from one address wait for memory and all succeed") {
+TEST_CASE_FIXTURE(small_budget_fixture, "concurrent large HTTP calls within a client's share all succeed") {
   const auto upload = R"({"data": ")" + std::string(400'000, 'A') + "\"}";
   std::vector<std::future<raw_http::response>> responses;
   for (int i = 0; i < 12; ++i)
@@ -56,38 +59,37 @@ TEST_CASE_FIXTURE(small_budget_fixture,
   CHECK(chunked.status == 200);
 }
 
-TEST_CASE_FIXTURE(small_budget_fixture, "pipelined large RPC calls wait for memory and all succeed") {
-  capnp::EzRpcClient client(to_string(*server.rpc_address()));
+TEST_CASE("pipelined large RPC requests wait for memory, and a response that does not fit fails its call") {
+  const small_budget_fixture fixture(30s, 2);
+  capnp::EzRpcClient client(to_string(*fixture.server.rpc_address()));
   auto lookup = client.getMain<gateway::idl::Gateway>().serviceRequest();
   lookup.setName("lab.Bench");
   auto bench = lookup.send().wait(client.getWaitScope()).getService().castAs<lab::Bench>();
-  for (const bool is_upload : {true, false}) {
-    const unsigned response_bytes = is_upload ? 0 : 300'000;
-    std::vector<capnp::RemotePromise<lab::Bench::BulkResults>> responses;
-    for (int i = 0; i < 20; ++i) {
-      auto request = bench.bulkRequest();
-      request.initData(is_upload ? 200'000 : 0);
-      request.setBytes(response_bytes);
-      responses.push_back(request.send());
-    }
-    for (auto& response : responses)
-      CHECK(response.wait(client.getWaitScope()).getData().size() == response_bytes);
-  }
+  const auto send = [&](unsigned request_bytes, unsigned response_bytes) {
+    auto request = bench.bulkRequest();
+    request.initData(request_bytes);
+    request.setBytes(response_bytes);
+    return request.send();
+  };
+  std::vector<capnp::RemotePromise<lab::Bench::BulkResults>> uploads;
+  for (int i = 0; i < 20; ++i) uploads.push_back(send(200'000, 0));
+  for (auto& upload : uploads) CHECK_NOTHROW(upload.wait(client.getWaitScope()));
+  CHECK_THROWS(send(0, 600'000).wait(client.getWaitScope()));
+  CHECK(send(0, 300'000).wait(client.getWaitScope()).getData().size() == 300'000);
 }
 
-TEST_CASE_FIXTURE(small_budget_fixture,
-                  "a client that does not read delays only large calls from its own address") {
+TEST_CASE_FIXTURE(small_budget_fixture, "a client that does not read fails only its own large calls") {
   raw_http::connection stalled(address());
   stalled.send(large_download);
   REQUIRE(raw_http::parse_response(stalled.read_until("\r\n\r\n")).status == 200);
   CHECK(raw_http::post(address(), "/lab.Bench/echo", "{}").status == 200);
   raw_http::connection other(address(), "127.0.0.2");
-  other.send("GET /lab.Bench/bulk?message=%7B%22bytes%22:300000%7D HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  other.send("GET " + medium_download_path + " HTTP/1.1\r\nHost: localhost\r\n\r\n");
   CHECK(raw_http::parse_response(other.read_until("\r\n\r\n")).status == 200);
-  const auto delayed =
-      raw_http::post(address(), "/lab.Bench/bulk", R"({"bytes": 300000})", {"Connect-Timeout-Ms: 1000"});
-  CHECK(delayed.status == 429);
-  CHECK(delayed.body.find("gateway.max_buffer_bytes_per_address") != std::string::npos);
+  const auto dropped = raw_http::get(address(), medium_download_path);
+  CHECK(dropped.status == 429);
+  CHECK(dropped.body.find("was executed") != std::string::npos);
+  CHECK(dropped.body.find("gateway.max_buffer_bytes") != std::string::npos);
 }
 
 TEST_CASE("the write timeout closes a connection whose client does not read and frees its memory") {
@@ -95,12 +97,13 @@ TEST_CASE("the write timeout closes a connection whose client does not read and 
   raw_http::connection stalled(fixture.address());
   stalled.send(large_download);
   REQUIRE(raw_http::parse_response(stalled.read_until("\r\n\r\n")).status == 200);
-  CHECK(raw_http::get(fixture.address(), "/lab.Bench/bulk?message=%7B%22bytes%22:300000%7D").status == 200);
+  CHECK(
+      lab::eventually([&] { return raw_http::get(fixture.address(), medium_download_path).status == 200; }));
   CHECK(stalled.read_all().size() < 8'000'000);
 }
 
 TEST_CASE("an RPC connection is closed if it accumulates capabilities but not if it releases them") {
-  const small_budget_fixture fixture(500ms);
+  const small_budget_fixture fixture(500ms, 4);
   capnp::EzRpcClient client(to_string(*fixture.server.rpc_address()));
   auto directory = client.getMain<gateway::idl::Gateway>();
   std::vector<capnp::Capability::Client> capabilities;
@@ -117,26 +120,37 @@ TEST_CASE("an RPC connection is closed if it accumulates capabilities but not if
   CHECK(capabilities.size() > 100);
 }
 
-TEST_CASE_FIXTURE(small_budget_fixture, "a body that is declared but not sent reserves no memory") {
-  raw_http::connection headers_only(address());
+TEST_CASE("a body that is declared but not sent reserves no memory") {
+  const small_budget_fixture fixture(30s, 8);
+  raw_http::connection headers_only(fixture.address());
   headers_only.send(
       "POST /lab.Bench/bulk HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
       "Expect: 100-continue\r\nContent-Length: 4000000\r\n\r\n");
   REQUIRE(raw_http::parse_response(headers_only.read_until("\r\n\r\n")).status == 100);
-  CHECK(raw_http::post(address(), "/lab.Bench/echo", "{" + std::string(40'000, ' ') + "}").status == 200);
+  CHECK(raw_http::post(fixture.address(), "/lab.Bench/echo", "{" + std::string(400'000, ' ') + "}").status ==
+        200);
 }
 
-TEST_CASE_FIXTURE(small_budget_fixture,
-                  "a large body that waits for memory is read once the memory is free") {
-  auto stalled = std::make_unique<raw_http::connection>(address());
-  stalled->send(large_download);
-  REQUIRE(raw_http::parse_response(stalled->read_until("\r\n\r\n")).status == 200);
-  raw_http::connection waiting(address());
-  waiting.send(
-      "POST /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
-      "Content-Length: 40002\r\n\r\n{" +
-      std::string(40'000, ' ') + "}");
-  CHECK(raw_http::post(address(), "/lab.Bench/echo", "{}").status == 200);
+TEST_CASE("a large body is rejected unexecuted while memory is short, and accepted once it is free") {
+  const small_budget_fixture fixture(30s, 8);
+  const auto upload = [&] {
+    return raw_http::post(fixture.address(), "/lab.Bench/echo", "{" + std::string(200'000, ' ') + "}");
+  };
+  std::unique_ptr<raw_http::connection> stalled;
+  raw_http::response rejected;
+  REQUIRE(lab::eventually([&] {
+    // If an upload overtakes the stalled body, that body is the one to be rejected. So start it again.
+    stalled = nullptr;
+    stalled = std::make_unique<raw_http::connection>(fixture.address());
+    stalled->send(
+        "POST /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
+        "Content-Length: 4100000\r\n\r\n{" +
+        std::string(40'000, ' '));
+    rejected = upload();
+    return rejected.status == 429;
+  }));
+  CHECK(rejected.body.find("was not read") != std::string::npos);
+  CHECK(raw_http::post(fixture.address(), "/lab.Bench/echo", "{}").status == 200);
   stalled = nullptr;
-  CHECK(raw_http::parse_response(waiting.read_until("\r\n\r\n")).status == 200);
+  CHECK(lab::eventually([&] { return upload().status == 200; }));
 }

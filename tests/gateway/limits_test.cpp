@@ -1,14 +1,16 @@
-// Tests for the gateway's connection table, memory budget and limit on calls in flight, in virtual time.
+// Tests for the gateway's connection table and its clients' accounts, in virtual time.
 #include <chrono>
+#include <coroutine>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include <doctest/doctest.h>
 
-#include "gateway/call_limits.hpp"
+#include <troupe/detail/runtime/run_queue.hpp>
+
+#include "gateway/client_limits.hpp"
 #include "gateway/connection_table.hpp"
-#include "gateway/memory_budget.hpp"
 #include "gateway/stream_memory.hpp"
 
 using namespace troupe;
@@ -38,15 +40,28 @@ struct connection_table_fixture {
   time_point now{};
 };
 
-struct memory_budget_fixture {
-  std::unique_ptr<reservation> reserve(int host, std::size_t bytes = 0) const {
-    auto memory = std::make_unique<reservation>(budget, address_of_host(host));
-    REQUIRE(memory->try_resize(bytes));
-    return memory;
+struct accounts_fixture {
+  static gateway::options small_options() { return {.max_calls = 80, .max_buffer_bytes = 32 * mebibyte}; }
+  /// Admits requests until the account is full, and returns their number.
+  std::size_t fill(const account_ptr& account, slot kind = slot::call) {
+    const auto before = held.size();
+    while (auto admitted = account->admit(kind)) held.push_back(*std::move(admitted));
+    return held.size() - before;
+  }
+  account_ptr user(const std::string& name, int host = 1) {
+    return limits.account_of("user:" + name, address_of_host(host));
   }
 
-  std::shared_ptr<memory_budget> budget = std::make_shared<memory_budget>(16 * mebibyte, 48 * mebibyte);
+  client_limits limits{small_options(), 4};
+  std::vector<permit> held;
 };
+
+task<> occupy_pool_thread(account_ptr account, int& running_jobs) {
+  auto acquiring = account->pool_jobs.acquire();
+  const auto granted = co_await std::move(acquiring);
+  ++running_jobs;
+  co_await std::suspend_always();
+}
 
 }  // namespace
 
@@ -101,80 +116,99 @@ TEST_CASE_FIXTURE(
   CHECK(connect(3).evicted == idle);
 }
 
-TEST_CASE_FIXTURE(memory_budget_fixture,
-                  "a full budget rejects only large reservations of the same address") {
-  const auto full_budget = reserve(1, 16 * mebibyte);
-  CHECK(!reserve(1)->try_resize(mebibyte));
-  CHECK(reserve(1)->try_resize(memory_budget::small_bytes));
-  CHECK(reserve(2)->try_resize(16 * mebibyte));
-  const auto second = reserve(2, 16 * mebibyte), third = reserve(3, 16 * mebibyte);
-  CHECK(!reserve(4)->try_resize(mebibyte));
-  CHECK(full_budget->try_resize(15 * mebibyte));
-  CHECK(reserve(4)->try_resize(mebibyte));
+TEST_CASE_FIXTURE(accounts_fixture,
+                  "a principal may use 90% of the calls that others leave, from any address") {
+  CHECK(fill(user("eve")) == 72);
+  CHECK(fill(user("eve", 2)) == 0);
+  CHECK(fill(user("ann")) == 8);
+  CHECK(user("eve")->admit(slot::call).error().message.find("gateway.max_calls") != std::string::npos);
+  CHECK(user("eve")->admit(slot::stream));
+  held.clear();
+  CHECK(limits.is_idle());
+  CHECK(fill(user("eve")) == 72);
 }
 
-TEST_CASE_FIXTURE(memory_budget_fixture,
-                  "a single message may exceed the memory budget but a second one may not") {
-  const auto modest = reserve(1, mebibyte);
-  const auto huge = reserve(1, 100 * mebibyte);
-  CHECK(!reserve(1)->try_resize(100 * mebibyte));
+TEST_CASE_FIXTURE(accounts_fixture, "the clients of an open gateway have the full limits, by address") {
+  CHECK(fill(limits.account_of("anonymous", address_of_host(1))) == 72);
+  CHECK(fill(limits.account_of("anonymous", address_of_host(2))) == 8);
 }
 
-TEST_CASE_FIXTURE(memory_budget_fixture,
-                  "waiting reservations are granted in order and do not delay other addresses") {
-  std::string granted;
-  {
-    auto holder = reserve(1, 7 * mebibyte);
-    auto first = reserve(1), cancelled = reserve(1), second = reserve(1), other = reserve(2),
-         small = reserve(1);
-    first->resize_when_available(4 * mebibyte, [&] { granted += "first "; });
-    cancelled->resize_when_available(mebibyte, [&] { granted += "cancelled "; });
-    second->resize_when_available(mebibyte, [&] { granted += "second "; });
-    other->resize_when_available(4 * mebibyte, [&] { granted += "other "; });
-    small->resize_when_available(100, [&] { granted += "small "; });
-    cancelled = nullptr;
-    CHECK(granted == "other small ");
-    // Reservations made with `resize_when_available` may fill only half of the client's 16 MiB limit, but
-    // `try_resize` may use all of it.
-    CHECK(reserve(1)->try_resize(8 * mebibyte));
-    holder = nullptr;
-    CHECK(granted == "other small first second ");
-    CHECK(budget->used() == 9 * mebibyte);
+TEST_CASE_FIXTURE(accounts_fixture,
+                  "anonymous clients together count as one if the gateway also has principals") {
+  auto config = small_options();
+  config.tokens = "file";
+  config.allow_anonymous = true;
+  client_limits mixed(config, 4);
+  for (int host = 1; host < 100; ++host) fill(mixed.account_of("anonymous", address_of_host(host)));
+  CHECK(held.size() == 72);
+  CHECK(mixed.account_of("user:ann", address_of_host(1))->admit(slot::call));
+}
+
+TEST_CASE_FIXTURE(accounts_fixture,
+                  "unauthenticated requests share a small pool that takes nothing from principals") {
+  std::size_t calls = 0, bytes = 0;
+  for (int host = 1; host < 100; ++host) {
+    const auto stranger = limits.unauthenticated_account(address_of_host(host));
+    calls += fill(stranger);
+    fill(stranger, slot::other);
+    bytes += held.emplace_back(stranger->memory, stranger->memory->limit()).size();
   }
-  CHECK(budget->used() == 0);
+  CHECK(calls == 10);
+  CHECK(bytes == 4 * mebibyte);
+  CHECK_FALSE(limits.is_idle());
+  CHECK(limits.unauthenticated_account(address_of_host(1))->admit(slot::authentication));
+  CHECK(fill(user("ann")) == 72);
+  CHECK(user("ann")->memory->has_room(16 * mebibyte));
 }
 
-TEST_CASE_FIXTURE(memory_budget_fixture,
-                  "stream items are charged on arrival and only large ones are rejected") {
-  auto stream = std::make_shared<stream_memory>(reserve(1), false);
+TEST_CASE_FIXTURE(accounts_fixture, "unused accounts are removed, and those in use are kept") {
+  const auto busy = user("ann");
+  for (int i = 0; i < 10'000; ++i) user(std::to_string(i));
+  CHECK(limits.account_count() < 2000);
+  CHECK(user("ann") == busy);
+}
+
+TEST_CASE_FIXTURE(accounts_fixture, "a principal's jobs take at most half of the worker pool") {
+  const auto queue = std::make_shared<runtime::run_queue>();
+  const runtime::run_queue::scope scope(queue);
+  int greedy_jobs = 0, modest_jobs = 0, unauthenticated_jobs = 0;
+  std::vector<task<>> jobs;
+  for (int host = 1; host <= 10; ++host) {
+    jobs.push_back(occupy_pool_thread(user("eve", host), greedy_jobs));
+    jobs.push_back(
+        occupy_pool_thread(limits.unauthenticated_account(address_of_host(host)), unauthenticated_jobs));
+  }
+  jobs.push_back(occupy_pool_thread(user("ann"), modest_jobs));
+  for (auto& job : jobs) job.start();
+  CHECK(greedy_jobs == 2);
+  CHECK(unauthenticated_jobs == 1);
+  CHECK(modest_jobs == 1);
+}
+
+TEST_CASE_FIXTURE(accounts_fixture,
+                  "a full share of memory rejects only large messages of the same principal") {
+  permit full(user("eve")->memory), further(user("eve")->memory), other(user("ann")->memory);
+  CHECK(reserve(full, 16 * mebibyte, call_not_executed));
+  CHECK_FALSE(reserve(further, mebibyte, call_not_executed));
+  CHECK(reserve(further, max_uncounted_bytes, call_not_executed));
+  CHECK(reserve(other, 8 * mebibyte, call_not_executed));
+  full.resize(0);
+  CHECK(reserve(further, mebibyte, call_not_executed));
+}
+
+TEST_CASE("stream items are charged on arrival and only large ones are rejected") {
+  const auto memory = std::make_shared<runtime::budget>(16 * mebibyte);
+  auto stream = std::make_shared<stream_memory>(memory, false);
   const auto admit = stream->admission();
   CHECK(admit(8 * mebibyte));
-  CHECK(budget->used() >= 8 * mebibyte);
+  CHECK(memory->used() >= 8 * mebibyte);
   stream->release_item(8 * mebibyte);
-  CHECK(budget->used() == 0);
-  const auto full_budget = reserve(1, 16 * mebibyte);
+  CHECK(memory->used() == 0);
+  const permit full_budget(memory, 16 * mebibyte);
   CHECK(!admit(mebibyte));
   for (int i = 0; i < 100; ++i) CHECK(admit(1000));
   CHECK(stream->try_resize_output(2000));
   stream = nullptr;
-  CHECK(budget->used() == 16 * mebibyte);
+  CHECK(memory->used() == 16 * mebibyte);
   CHECK(!admit(1000));
-}
-
-TEST_CASE("one address may use at most 90% of the limit on calls in flight") {
-  gateway::options config;
-  config.max_calls = 20;
-  call_limits limits(config);
-  std::vector<permit> in_flight;
-  const auto fill = [&](int host) {
-    while (auto admitted = limits.admit_call(address_of_host(host)))
-      in_flight.push_back(*std::move(admitted));
-    return in_flight.size();
-  };
-  CHECK(fill(1) == 18);
-  CHECK(fill(2) == 20);
-  CHECK(limits.admit_stream(address_of_host(1)));
-  in_flight.clear();
-  CHECK(limits.is_idle());
-  CHECK(fill(1) == 18);
 }

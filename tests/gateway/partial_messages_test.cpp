@@ -52,7 +52,7 @@ struct remote_replica {
   static node_options proxy_options(const node& seed) {
     auto config = lab::options_of("proxy", {lab::address_of(seed)});
     config.gateway.listen = "127.0.0.1:0";
-    config.gateway.max_buffer_bytes_per_address = 1u << 20;
+    config.gateway.max_buffer_bytes = 36u << 20;
     return config;
   }
   /// Sends a POST to the gateway from the client IP address `source`, and returns the raw response.
@@ -92,18 +92,17 @@ TEST_CASE_FIXTURE(remote_replica,
                 "octet-stream", "x");
   };
   const auto is_dropped = [](const std::string& response) {
-    return response.find("raise gateway.max_buffer_bytes_per_address") != std::string::npos;
+    return response.find("raise gateway.max_buffer_bytes") != std::string::npos;
   };
   raw_http::connection stalled(*proxy.gateway_address(), "127.0.0.2");
   stalled.send("GET /lab.Bench/bulk?message=%7B%22bytes%22:8000000%7D HTTP/1.1\r\nHost: localhost\r\n\r\n");
   REQUIRE(raw_http::parse_response(stalled.read_until("\r\n\r\n")).status == 200);
   const auto before = received_bytes();
 
-  raw_http::connection waiting(*proxy.gateway_address(), "127.0.0.2");
-  waiting.send("GET /lab.Bench/bulk?message=%7B%22bytes%22:" + std::to_string(huge_bytes) +
-               "%7D HTTP/1.1\r\nHost: localhost\r\nConnect-Timeout-Ms: 2000\r\n\r\n");
-  // The status is normally 429, but on a slow machine the call may time out first (504).
-  CHECK(raw_http::parse_response(waiting.read_until("\r\n\r\n")).status >= 429);
+  raw_http::connection download(*proxy.gateway_address(), "127.0.0.2");
+  download.send("GET /lab.Bench/bulk?message=%7B%22bytes%22:" + std::to_string(huge_bytes) +
+                "%7D HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  CHECK(raw_http::parse_response(download.read_until("\r\n\r\n")).status == 429);
   CHECK(is_dropped(stream("127.0.0.2", huge_bytes)));
   CHECK(is_dropped(upload("127.0.0.2", huge_bytes)));
   CHECK(raw_http::parse_response(bulk("127.0.0.2", 10)).status == 200);

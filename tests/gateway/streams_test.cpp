@@ -208,20 +208,21 @@ TEST_CASE("a reset cancels an upload whose service is not reading") {
   CHECK(lab::eventually([&] { return is_cancelled.load(); }));
 }
 
-TEST_CASE("the memory that open streams retain is limited per client address") {
+TEST_CASE("the memory that open streams retain is limited for each client") {
   std::string request = "GET /test.Post/parcels?message=%7B%22after%22:%22";
   std::string first_item;
+  auto config = streaming_fixture::options();
   SUBCASE("request metadata counts against the limit") {
     request += "m%22%7D HTTP/1.1\r\nTroupe-Meta-Padding: " + std::string(20'000, 'x');
     first_item = "\"n\"}";
+    config.gateway.max_buffer_bytes = 4u << 20;
   }
   SUBCASE("the last item of a resumable stream counts against the limit") {
     request += "large%22%7D HTTP/1.1";
     first_item = "!\"}";
+    config.gateway.max_buffer_bytes = 2u << 20;
   }
-  auto config = streaming_fixture::options();
   config.gateway.allowed_metadata = {"padding"};
-  config.gateway.max_buffer_bytes_per_address = 1u << 20;
   const streaming_fixture fixture(config);
   std::vector<std::unique_ptr<raw_http::connection>> streams;
   const auto open = [&](const char* source) {
@@ -234,6 +235,6 @@ TEST_CASE("the memory that open streams retain is limited per client address") {
   do response = open("127.0.0.2");
   while (response.find(first_item) != std::string::npos && streams.size() < 20);
   CHECK(streams.size() > 5);
-  CHECK(response.find("gateway.max_buffer_bytes_per_address") != std::string::npos);
+  CHECK(response.find("gateway.max_buffer_bytes") != std::string::npos);
   CHECK(open("127.0.0.3").find(first_item) != std::string::npos);
 }

@@ -1,5 +1,6 @@
 troupe_add_test(runtime
   SOURCES
+    budget_test.cpp
     pinned_actor_test.cpp
     rate_limited_logger_test.cpp
     resource_limits_test.cpp

@@ -1,4 +1,4 @@
-// The key that identifies a client in the gateway's per-client limits on connections, calls and memory.
+// The key that identifies a client in the gateway's limits, as long as it has no principal.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,7 @@
 #include "gateway/custom_authenticator.hpp"
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -63,17 +64,14 @@ struct authenticator_task {
   authentication_request request;
   duration limit;
   std::function<void(authenticator_outcome)> on_done;
-  std::shared_ptr<const int> counter;
+  std::shared_ptr<const runtime::permit> admitted;
 };
 
 }  // namespace
 
-task<result<authentication>> custom_authenticator::authenticate(authentication_request request) {
-  auto counted = task_counter_;  // before the check, so that two loops cannot both take the last place
-  if (static_cast<std::size_t>(counted.use_count() - 1) > config_.max_calls)
-    co_return result<authentication>(
-        code::resource_exhausted,
-        "too many requests are being authenticated (gateway.max_calls); retry later");
+task<result<authentication>> custom_authenticator::authenticate(authentication_request request,
+                                                                runtime::permit admitted) {
+  auto counted = std::make_shared<const runtime::permit>(std::move(admitted));
   const auto limit = config_.authenticator_timeout;
   auto finished = await_callback<authenticator_outcome>([&](auto on_done) {
     node_.run_task(

@@ -1,9 +1,8 @@
 // Runs the application's `troupe::authenticator` on the node, and brings its result to the gateway.
 #pragma once
 
-#include <memory>
-
 #include <troupe/authenticator.hpp>
+#include <troupe/detail/runtime/budget.hpp>
 #include <troupe/gateway/interface/options.hpp>
 
 #include "gateway/node_interface.hpp"
@@ -20,15 +19,14 @@ class custom_authenticator {
 
   /// Returns the authenticator's result, in which a user is valid. If the authenticator throws, hangs or
   /// returns an invalid user, logs the cause and returns an error that does not reveal it.
+  /// Holds `admitted` until the authenticator has finished, even if the task is destroyed earlier.
   /// REQUIRES: `config.authenticator` is not null.
-  task<result<authentication>> authenticate(authentication_request request);
+  task<result<authentication>> authenticate(authentication_request request, runtime::permit admitted);
 
  private:
   const options& config_;
   const node_interface& node_;
   const log_function log_fault_;
-  /// Each task holds a copy, so the use count includes the tasks whose clients have disconnected.
-  const std::shared_ptr<const int> task_counter_ = std::make_shared<const int>();
 };
 
 }  // namespace troupe::gateway

@@ -48,6 +48,8 @@ class executor {
   /// Await this before work whose amount a client controls. If the coroutines have used up their share of the
   /// current loop iteration, it suspends until a later one, so that the node's other work is not starved.
   yield_awaiter yield_if_busy() { return yield_awaiter(*this); }
+  /// Returns true if `yield_if_busy` would not suspend.
+  bool has_time_left();
   /// Runs `work` immediately if called on the executor's loop, and otherwise posts it to `queue`. The work
   /// that one thread dispatches runs in order.
   void dispatch(std::function<void()> work) const;
@@ -59,7 +61,6 @@ class executor {
 
  private:
   task<> log_failure_of(task<> work);
-  bool has_time_left();
   void run_when_time_is_left(std::function<void()> continuation);
   void end_time_slice();
   void run_queued_work();

@@ -118,7 +118,7 @@ void call_frontend::remove_last_loop() { loops_.pop_back(); }
 void call_frontend::add_port(listening_port port) {
   acceptor_.add_port(std::move(port), [this](route_set routes, accepted_connection accepted) {
     if (routes == route_set::rpc)
-      return worker_->serve_rpc(std::move(accepted), port_.connections, port_.budget, rpc_);
+      return worker_->serve_rpc(std::move(accepted), port_.connections, port_.limits, rpc_);
     least_loaded_server().serve(std::move(accepted));
   });
 }
@@ -146,7 +146,7 @@ monitoring_frontend::monitoring_frontend(net::event_loop& loop, const options& c
                                          listening_port port)
     : tasks_(loop, std::make_shared<runtime::run_queue>(), node.make_throttled_log()),
       port_(route_set::monitoring, config, node, connection_limit(config, 1)),
-      routes_(node, port_, authenticator, draining_),
+      routes_(node, authenticator, draining_),
       http_(port_, routes_, tasks_, config, node),
       acceptor_(loop, config, port_.connections, node.make_throttled_log(),
                 [this](connection_id id) { http_.close_connection(id); }) {

@@ -42,6 +42,7 @@ class call_frontend {
   void remove_last_loop();
 
   void add_port(listening_port port);
+  const client_limits& limits() const { return port_.limits; }
   const http_authenticator& authenticator() const { return authenticator_; }
   /// Starts a graceful shutdown. `drained` completes when no HTTP call is in flight.
   void drain(completion_group& drained);
@@ -59,7 +60,7 @@ class call_frontend {
   const node_interface& node_;
   kj_worker* const worker_;
   dashboard::cluster_monitor* const monitor_;
-  port_state port_;  // RPC connections use its connection table and memory budget too
+  port_state port_;  // RPC connections use its connection table and limits too
   executor tasks_;   // loads schemas and JWT keys, and runs RPC calls
   schema_cache schemas_;
   client_authenticator clients_;

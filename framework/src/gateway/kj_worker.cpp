@@ -100,10 +100,9 @@ class kj_worker::state final : private kj::TaskSet::ErrorHandler {
     stop_.fulfiller->fulfill();
   }
 
-  void serve_rpc(accepted_connection& connection, connection_table& table,
-                 std::shared_ptr<memory_budget> budget, rpc_backend& backend) {
-    const client_connection client{table, std::move(budget), timer_, connection.id,
-                                   client_address_of(connection.peer)};
+  void serve_rpc(accepted_connection& connection, connection_table& table, client_limits& limits,
+                 rpc_backend& backend) {
+    const client_connection client{table, limits, timer_, connection.id, client_address_of(connection.peer)};
     auto eviction = kj::newPromiseAndFulfiller<void>();
     evictions_.emplace(client.id, kj::mv(eviction.fulfiller));
     // `evalNow` is needed because `serve` can throw if the client has already reset the connection.
@@ -123,12 +122,13 @@ class kj_worker::state final : private kj::TaskSet::ErrorHandler {
   void close_connection(connection_id id) {
     if (const auto found = evictions_.find(id); found != evictions_.end()) found->second->fulfill();
   }
-  void drain(const std::function<void()>& on_drained) {
+  void drain(const client_limits& limits, const std::function<void()>& on_drained) {
     rpc_.drain();
     // The delay also gives Cap'n Proto time to write the last response.
-    tasks_->add(timer_.afterDelay(kj::MILLISECONDS).then([this, was_idle = rpc_.is_idle(), on_drained] {
-      was_idle ? on_drained() : drain(on_drained);
-    }));
+    tasks_->add(
+        timer_.afterDelay(kj::MILLISECONDS).then([this, &limits, was_idle = limits.is_idle(), on_drained] {
+          was_idle ? on_drained() : drain(limits, on_drained);
+        }));
   }
 
   void fetch_url(const std::string& url, const std::function<void(result<std::string>)>& on_done) {
@@ -204,11 +204,10 @@ kj_worker::kj_worker(const options& config, const node_interface& node) {
   }
 }
 
-void kj_worker::serve_rpc(accepted_connection connection, connection_table& table,
-                          std::shared_ptr<memory_budget> budget, rpc_backend& backend) {
-  jobs_.post([accepted = std::make_shared<accepted_connection>(std::move(connection)), &table,
-              budget = std::move(budget),
-              &backend](state& worker) { worker.serve_rpc(*accepted, table, budget, backend); });
+void kj_worker::serve_rpc(accepted_connection connection, connection_table& table, client_limits& limits,
+                          rpc_backend& backend) {
+  jobs_.post([accepted = std::make_shared<accepted_connection>(std::move(connection)), &table, &limits,
+              &backend](state& worker) { worker.serve_rpc(*accepted, table, limits, backend); });
 }
 
 void kj_worker::close_connection(connection_id id) {
@@ -219,8 +218,9 @@ void kj_worker::fetch_url(const std::string& url, std::function<void(result<std:
   jobs_.post([url, on_done = std::move(on_done)](state& worker) { worker.fetch_url(url, on_done); });
 }
 
-void kj_worker::drain(std::function<void()> on_drained) {
-  jobs_.post([on_drained = std::move(on_drained)](state& worker) { worker.drain(on_drained); });
+void kj_worker::drain(const client_limits& limits, std::function<void()> on_drained) {
+  jobs_.post(
+      [&limits, on_drained = std::move(on_drained)](state& worker) { worker.drain(limits, on_drained); });
 }
 
 void kj_worker::stop(duration timeout) {

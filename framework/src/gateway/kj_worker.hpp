@@ -3,7 +3,6 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <string>
 #include <thread>
 
@@ -27,17 +26,17 @@ class kj_worker {
   kj_worker(const options& config, const node_interface& node);
   ~kj_worker() { stop(duration{0}); }
 
-  /// Serves Cap'n Proto RPC on `connection`. `table` and `backend` must remain valid until `stop` has
+  /// Serves Cap'n Proto RPC on `connection`. The other arguments must remain valid until `stop` has
   /// returned.
-  void serve_rpc(accepted_connection connection, connection_table& table,
-                 std::shared_ptr<memory_budget> budget, rpc_backend& backend);
+  void serve_rpc(accepted_connection connection, connection_table& table, client_limits& limits,
+                 rpc_backend& backend);
   /// Ignores an unknown `id`.
   void close_connection(connection_id id);
   /// Downloads at most 1 MiB within five seconds. HTTPS servers are verified against the system's trust
   /// store.
   void fetch_url(const std::string& url, std::function<void(result<std::string>)> on_done);
-  /// Rejects new RPC calls, and calls `on_drained` when the calls in flight have completed.
-  void drain(std::function<void()> on_drained);
+  /// Rejects new RPC calls, and calls `on_drained` when `limits` has no calls in flight.
+  void drain(const client_limits& limits, std::function<void()> on_drained);
   /// Exports the remaining spans for at most `timeout`, closes all connections and joins the thread. Not
   /// thread-safe.
   void stop(duration timeout);

@@ -4,6 +4,7 @@
 // first, `on_done` is destroyed without being called.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <string>
@@ -57,6 +58,7 @@ struct collector_settings {
 struct node_interface {
   std::string name;
   std::string cluster;
+  std::size_t pool_threads = 1;
   reflection::dynamic_client cluster_client;
   std::shared_ptr<router::channel> channel;  // the one behind `cluster_client`
   interface_finder find_interface;

@@ -79,7 +79,7 @@ void server::drain(duration timeout) {
   const auto deadline = runtime::now() + timeout;
   completion_group drained;
   if (monitoring_) run_and_wait(*monitoring_loop_, [&] { monitoring_->drain(); });
-  if (worker_) worker_->drain(drained.add());
+  if (worker_ && calls_) worker_->drain(calls_->limits(), drained.add());
   if (calls_) run_and_wait(engine_.loop(), [&] { calls_->drain(drained); });
   drained.wait_until(deadline);
 }

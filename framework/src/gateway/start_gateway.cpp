@@ -50,6 +50,7 @@ node_interface make_node_interface(managed_node& node) {
   return {
       .name = node.shared->name,
       .cluster = node.shared->cluster,
+      .pool_threads = node.options.pool_threads,
       .cluster_client = reflection::dynamic_client(node.port),
       .channel = node.port,
       .find_interface =

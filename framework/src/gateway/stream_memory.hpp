@@ -12,7 +12,7 @@
 #include <troupe/detail/router/incoming_stream.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
 
-#include "gateway/memory_budget.hpp"
+#include "gateway/message_memory.hpp"
 
 namespace troupe::gateway {
 
@@ -21,10 +21,10 @@ namespace troupe::gateway {
 /// run on another event loop.
 class stream_memory : public std::enable_shared_from_this<stream_memory> {
  public:
-  /// Tracks the memory of one stream in the reservation `memory`. If `is_resumable` is true, the latest item
+  /// Tracks the memory of one stream in the budget `memory`. If `is_resumable` is true, the latest item
   /// stays counted until the next one arrives, because the router keeps that item in order to resume the
   /// stream after a failure.
-  stream_memory(std::shared_ptr<reservation> memory, bool is_resumable)
+  stream_memory(runtime::budget_ptr memory, bool is_resumable)
       : memory_(std::move(memory)), is_resumable_(is_resumable) {}
   stream_memory(const stream_memory&) = delete;
   stream_memory& operator=(const stream_memory&) = delete;
@@ -59,7 +59,7 @@ class stream_memory : public std::enable_shared_from_this<stream_memory> {
   /// budget, unless `ignore_limits` is set. REQUIRES: `mutex_` is held.
   bool update(const usage& next, bool ignore_limits);
 
-  const std::shared_ptr<reservation> memory_;
+  permit memory_;
   const bool is_resumable_;
   std::mutex mutex_;
   usage usage_;

@@ -24,8 +24,10 @@ class http2_client {
     bool is_closed = false;
   };
 
-  /// With a `window` of 0, the server cannot send any response body.
-  explicit http2_client(const troupe::endpoint& server, std::uint32_t window = 1 << 24) : socket_(server) {
+  /// With a `window` of 0, the server cannot send any response body. For `source`, see `connection`.
+  explicit http2_client(const troupe::endpoint& server, std::uint32_t window = 1 << 24,
+                        const std::string& source = "")
+      : socket_(server, source) {
     nghttp2_session_callbacks* callbacks = nullptr;
     nghttp2_session_callbacks_new(&callbacks);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, [](nghttp2_session*,

@@ -1,13 +1,11 @@
 // The handle through which a Cap'n Proto RPC connection applies the gateway's connection and memory limits.
 #pragma once
 
-#include <memory>
-
 #include <kj/common.h>
 #include <kj/timer.h>
 
+#include "gateway/client_limits.hpp"
 #include "gateway/connection_table.hpp"
-#include "gateway/memory_budget.hpp"
 #include "runtime/clock.hpp"
 
 namespace troupe::gateway {
@@ -15,7 +13,7 @@ namespace troupe::gateway {
 /// It is copyable, may outlive the connection, and must be used only on the KJ thread.
 struct client_connection {
   connection_table& table;
-  std::shared_ptr<memory_budget> budget;
+  client_limits& limits;
   kj::Timer& timer;
   connection_id id;
   client_address address;
@@ -25,9 +23,6 @@ struct client_connection {
   auto begin_request() const {
     table.begin_request(id);
     return kj::defer([&table = table, id = id] { table.end_request(id, runtime::now()); });
-  }
-  std::shared_ptr<reservation> new_reservation() const {
-    return std::make_shared<reservation>(budget, address);
   }
 };
 

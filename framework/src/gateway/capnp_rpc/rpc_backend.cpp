@@ -66,15 +66,13 @@ task<result<raw_response>> rpc_backend::send(credentials presented, rpc_request 
   const auto found = find_method(**service, request);
   if (!found) co_return found.error();
   const auto* const method = *found;
-  auto build = [calls = node_.cluster_client.on_behalf_of(*principal), method,
-                params = std::move(request.params)] {
-    return calls.start(
-        *method, params->getRoot<capnp::AnyPointer>().asReader().getAs<capnp::DynamicStruct>(method->params));
-  };
-  const auto& traits = method->info.traits;
-  buffered_call unary({std::move(build), request.params_bytes, traits.idempotency, traits.timeout},
-                      request.memory);
-  auto outcome = co_await unary.run();
+  const auto params =
+      request.params->getRoot<capnp::AnyPointer>().asReader().getAs<capnp::DynamicStruct>(method->params);
+  auto sending = send_within(request.memory, node_.cluster_client.on_behalf_of(*principal)
+                                                 .start(*method, params)
+                                                 .timeout(method->info.traits.timeout));
+  request.params = nullptr;
+  auto outcome = co_await std::move(sending);
   if (!outcome || *outcome) co_return outcome;
   const auto failure = errors.apply(outcome->error());
   co_return error{failure.code,

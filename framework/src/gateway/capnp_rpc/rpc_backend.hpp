@@ -3,7 +3,6 @@
 // rpc_protocol.hpp.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -13,9 +12,9 @@
 
 #include <troupe/task.hpp>
 
-#include "gateway/buffered_call.hpp"
 #include "gateway/client_authenticator.hpp"
 #include "gateway/executor.hpp"
+#include "gateway/message_memory.hpp"
 #include "gateway/schema_cache.hpp"
 
 namespace troupe::gateway {
@@ -25,8 +24,7 @@ struct rpc_request {
   std::uint64_t interface_id;
   std::uint16_t ordinal;
   std::shared_ptr<capnp::MallocMessageBuilder> params;
-  std::size_t params_bytes;
-  std::shared_ptr<reservation> memory;
+  memory_ptr memory;  // covers the parameters, and then the response
 };
 
 /// Any thread may create the tasks, but they must run on `queue`. Each of them first checks the credentials,

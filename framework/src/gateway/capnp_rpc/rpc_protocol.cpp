@@ -6,12 +6,12 @@
 
 #include <capnp/rpc-twoparty.h>
 
+#include <troupe/base/principal.hpp>
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/gateway.capnp.h>
 
 #include "gateway/capnp_rpc/rpc_stream.hpp"
 #include "gateway/promise_adapter.hpp"
-#include "gateway/response_charge.hpp"
 #include "os/free_memory.hpp"
 
 namespace troupe::gateway {
@@ -61,7 +61,8 @@ task<> report_outcome(task<result<T>> work, Callback on_done) {
 /// running after the client disconnects.
 struct rpc_peer {
   client_connection client;
-  rpc_stream* stream;  // null once the connection has closed
+  account_ptr account;  // of the principal that authenticated last
+  rpc_stream* stream;   // null once the connection has closed
   rpc_protocol& port;
   rpc_backend& backend;
 
@@ -97,19 +98,19 @@ class routed_service final : public capnp::Capability::Server {
 
   DispatchCallResult dispatchCall(std::uint64_t interface_id, std::uint16_t ordinal,
                                   any_context context) override {
-    auto in_flight = value_or_throw(peer_->port.admit_call(peer_->client.address));
-    const auto memory = peer_->client.new_reservation();
+    auto in_flight = value_or_throw(peer_->port.admit_call(*peer_->account));
     const auto words = context.getParams().targetSize().wordCount;
     const auto bytes = words * sizeof(capnp::word);
-    if (!memory->try_resize(bytes)) throw_rpc_error(buffers_full_error(bytes, "the call was not executed"));
+    // This takes over the memory that `rpc_stream` has reserved for the message.
+    const auto memory = std::make_shared<permit>(peer_->account->memory, counted_bytes(bytes));
     // The event loop needs a copy, because Cap'n Proto frees the original on this thread.
     auto params = std::make_shared<capnp::MallocMessageBuilder>(static_cast<capnp::uint>(words + 1));
     params->getRoot<capnp::AnyPointer>().set(context.getParams());
     context.releaseParams();
     auto completion =
         peer_
-            ->run(peer_->backend.send(credentials_,
-                                      {name_, interface_id, ordinal, std::move(params), bytes, memory}))
+            ->run(
+                peer_->backend.send(credentials_, {name_, interface_id, ordinal, std::move(params), memory}))
             .then([this, context](const raw_response& outcome) { set_results(context, outcome); });
     return {completion.attach(std::move(in_flight), peer_->client.begin_request(), std::shared_ptr(memory)),
             false};
@@ -119,7 +120,7 @@ class routed_service final : public capnp::Capability::Server {
   void set_results(any_context context, const raw_response& outcome) const {
     if (peer_->stream == nullptr) return;
     const auto bytes = outcome.message_bytes();
-    if (!peer_->stream->charge_results(bytes)) throw_rpc_error(response_dropped_error(bytes));
+    if (!peer_->stream->charge_results(bytes)) throw_rpc_error(buffers_full_error(bytes, response_dropped));
     os::release_free_memory_before_copying(bytes);
     context.getResults(outcome->targetSize()).set(*outcome);
   }
@@ -139,14 +140,16 @@ class gateway_server final : public idl::Gateway::Server {
     const auto token = context.getParams().getToken();
     const credentials presented{"Bearer " + std::string(token.begin(), token.size()), ""};
     return peer_->run(peer_->backend.authenticate(presented))
-        .then([this, context, presented](const std::string&) mutable {
+        .then([this, context, presented](const std::string& principal) mutable {
+          peer_->account = peer_->client.limits.account_of(principal, peer_->client.address);
+          if (peer_->stream != nullptr) peer_->stream->charge_to(peer_->account);
           context.getResults(capability_result_size)
               .setGateway(peer_->charge(kj::heap<gateway_server>(presented, peer_), presented));
         });
   }
 
   kj::Promise<void> service(ServiceContext context) override {
-    auto in_flight = value_or_throw(peer_->port.admit_call(peer_->client.address));
+    auto in_flight = value_or_throw(peer_->port.admit_call(*peer_->account));
     return peer_->run(peer_->backend.find_service(credentials_, context.getParams().getName().cStr()))
         .then([this, context](const service_ptr& found) mutable {
           context.getResults(capability_result_size)
@@ -189,9 +192,9 @@ struct session {
 
 }  // namespace
 
-result<permit> rpc_protocol::admit_call(const client_address& address) {
+result<permit> rpc_protocol::admit_call(const client_account& account) const {
   if (is_draining_) return shutting_down_error();
-  return limits_.admit_call(address);
+  return account.admit(slot::call);
 }
 
 kj::Promise<void> rpc_protocol::serve(kj::Own<kj::AsyncIoStream> connection, const client_connection& client,
@@ -201,8 +204,11 @@ kj::Promise<void> rpc_protocol::serve(kj::Own<kj::AsyncIoStream> connection, con
   capnp::ReaderOptions limits;
   limits.traversalLimitInWords = kj::maxValue;
   auto write_disconnected = connection->whenWriteDisconnected();
-  auto stream = kj::heap<rpc_stream>(kj::mv(connection), client, config_, state_budget_);
-  const auto peer = std::make_shared<rpc_peer>(rpc_peer{client, stream.get(), *this, backend});
+  const auto account = config_.requires_credentials()
+                           ? client.limits.unauthenticated_account(client.address)
+                           : client.limits.account_of(principal_kind::anonymous, client.address);
+  auto stream = kj::heap<rpc_stream>(kj::mv(connection), client, config_, account);
+  const auto peer = std::make_shared<rpc_peer>(rpc_peer{client, account, stream.get(), *this, backend});
   auto rpc_session = kj::heap<session>(kj::mv(stream), limits, kj::heap<gateway_server>(credentials(), peer));
   auto disconnected = rpc_session->network.onDisconnect().exclusiveJoin(kj::mv(write_disconnected));
   return disconnected.attach(kj::mv(rpc_session), kj::defer([peer] { peer->stream = nullptr; }));

@@ -8,14 +8,11 @@
 // This is the part that runs on the KJ thread. For the other part, see rpc_backend.hpp.
 #pragma once
 
-#include <memory>
-
 #include <kj/async-io.h>
 #include <kj/async.h>
 
 #include <troupe/gateway/interface/options.hpp>
 
-#include "gateway/call_limits.hpp"
 #include "gateway/capnp_rpc/client_connection.hpp"
 #include "gateway/capnp_rpc/rpc_backend.hpp"
 
@@ -26,28 +23,19 @@ namespace troupe::gateway {
 class rpc_protocol {
  public:
   /// `config` must outlive this object.
-  explicit rpc_protocol(const options& config)
-      : config_(config),
-        limits_(config),
-        state_budget_(std::make_shared<memory_budget>(config.max_buffer_bytes_per_address / 4,
-                                                      config.max_buffer_bytes / 4)) {}
+  explicit rpc_protocol(const options& config) : config_(config) {}
 
   /// Serves `connection`, and resolves when it has closed. `backend` must outlive all calls.
   kj::Promise<void> serve(kj::Own<kj::AsyncIoStream> connection, const client_connection& client,
                           rpc_backend& backend);
   /// Counts a call as in flight. Returns an error if it must be rejected.
-  result<permit> admit_call(const client_address& address);
+  result<permit> admit_call(const client_account& account) const;
   /// Rejects new calls from now on.
   void drain() { is_draining_ = true; }
-  bool is_idle() const { return limits_.is_idle(); }
 
  private:
   const options& config_;
-  call_limits limits_;
   bool is_draining_ = false;
-  /// Limits the memory that Cap'n Proto uses to track unfinished calls and capabilities, across all
-  /// connections. See `rpc_stream`.
-  const std::shared_ptr<memory_budget> state_budget_;
 };
 
 }  // namespace troupe::gateway

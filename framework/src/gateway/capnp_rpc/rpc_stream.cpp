@@ -25,16 +25,7 @@ constexpr std::size_t pending_call_bytes = 12u << 10;
 /// earlier call's results. Cap'n Proto copies this path, so it must be bounded. Gateway clients need only one
 /// step.
 constexpr std::size_t max_pipeline_steps = 8;
-
-/// Waits until `bytes` are reserved in `memory`, which must outlive the promise. Resolves to false if
-/// `timeout` elapses first.
-kj::Promise<bool> reserve_when_available(reservation& memory, std::size_t bytes, kj::Timer& timer,
-                                         duration timeout) {
-  return from_callback<bool>(
-             [&](auto fulfill) { memory.resize_when_available(bytes, [fulfill] { fulfill(true); }); })
-      .then([](const std::shared_ptr<bool>&) { return true; })
-      .exclusiveJoin(timer.afterDelay(to_kj(timeout)).then([] { return false; }));
-}
+constexpr auto memory_poll_interval = 10 * kj::MILLISECONDS;
 
 void require_supported_call(capnp::rpc::Call::Reader call) {
   KJ_REQUIRE(call.getSendResultsTo().isCaller(),
@@ -61,19 +52,31 @@ std::size_t rpc_stream::output_bytes() const {
          writing_bytes_;
 }
 
+void rpc_stream::charge_to(account_ptr account) {
+  account_ = std::move(account);
+  output_ = permit(account_->memory, output_.size());
+  state_ = permit(account_->retained_memory, state_.size());
+}
+
 bool rpc_stream::update_reservations() {
-  const bool output_fits = output_.try_resize(output_bytes());
-  const auto state_bytes = *object_bytes_ + question_bytes_;
-  // Check the per-client limit here, because `try_resize` does not always enforce it: it accepts any size as
-  // long as the other reservations use little of the memory budget.
-  return state_bytes <= config_.max_buffer_bytes_per_address / 4 && state_.try_resize(state_bytes) &&
-         output_fits;
+  const bool output_fits = output_.try_resize(counted_bytes(output_bytes()));
+  return state_.try_resize(counted_bytes(*object_bytes_ + question_bytes_)) && output_fits;
 }
 
 bool rpc_stream::charge_results(std::size_t bytes) {
-  if (bytes <= memory_budget::small_bytes) return output_.try_resize(output_bytes() + bytes);
+  if (bytes <= max_uncounted_bytes) return output_.try_resize(counted_bytes(output_bytes() + bytes));
   output_.resize(output_bytes() + bytes);
   return true;
+}
+
+kj::Promise<void> rpc_stream::wait_for_memory(std::size_t bytes, kj::TimePoint deadline) {
+  large_message_ = permit(account_->memory);
+  if (large_message_.try_resize(bytes)) return kj::READY_NOW;
+  KJ_REQUIRE(client_.timer.now() < deadline,
+             "timed out waiting for buffer space for a message; raise gateway.max_buffer_bytes", bytes);
+  return client_.timer.afterDelay(memory_poll_interval).then([this, bytes, deadline] {
+    return wait_for_memory(bytes, deadline);
+  });
 }
 
 kj::Promise<void> rpc_stream::wait_until_readable() {
@@ -87,8 +90,8 @@ kj::Promise<void> rpc_stream::wait_until_readable() {
     resume.promise =
         resume.promise.exclusiveJoin(client_.timer.afterDelay(to_kj(config_.body_timeout)).then([this] {
           KJ_REQUIRE(update_reservations(),
-                     "this connection's unfinished calls use more memory than a quarter of "
-                     "gateway.max_buffer_bytes_per_address");
+                     "this connection's unfinished calls use too much memory; finish them, or raise "
+                     "gateway.max_buffer_bytes");
         }));
   return resume.promise.then([this] { return wait_until_readable(); });
 }
@@ -108,16 +111,11 @@ kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> rpc_stream::tryReadMessage(
 }
 
 kj::Promise<std::size_t> rpc_stream::tryRead(void* buffer, std::size_t min_bytes, std::size_t max_bytes) {
-  if (min_bytes <= memory_budget::small_bytes) return socket_->tryRead(buffer, min_bytes, max_bytes);
+  if (min_bytes <= max_uncounted_bytes) return socket_->tryRead(buffer, min_bytes, max_bytes);
   // Wait until the memory budget has room for the message. Cap'n Proto has already allocated the buffer, but
   // waiting still limits memory use, because the pages take no physical memory until they are written.
-  large_message_ = client_.new_reservation();
-  return reserve_when_available(*large_message_, min_bytes, client_.timer, config_.body_timeout)
-      .then([this, buffer, min_bytes, max_bytes](bool granted) {
-        KJ_REQUIRE(granted,
-                   "timed out waiting for buffer space for a message; raise "
-                   "gateway.max_buffer_bytes_per_address or gateway.max_buffer_bytes",
-                   min_bytes);
+  return wait_for_memory(min_bytes, client_.timer.now() + to_kj(config_.body_timeout))
+      .then([this, buffer, min_bytes, max_bytes] {
         return client_.timer.timeoutAfter(to_kj(config_.body_timeout),
                                           socket_->tryRead(buffer, min_bytes, max_bytes));
       });
@@ -139,7 +137,7 @@ kj::Own<capnp::MessageReader> rpc_stream::admit_message(kj::Own<capnp::MessageRe
     KJ_REQUIRE(root.isRelease() || root.isAbort(),
                "the gateway accepts only Bootstrap, Call, Finish, Release and Abort messages", type);
   }
-  if (large_message_) return message.attach(std::exchange(large_message_, nullptr));
+  if (large_message_.size() > 0) return message.attach(large_message_.split());
   const auto bytes = message->sizeInWords() * sizeof(capnp::word) + pending_call_bytes;
   return message.attach(charge_state(bytes));
 }

@@ -25,6 +25,7 @@
 
 #include "gateway/capnp_rpc/client_connection.hpp"
 #include "gateway/capnp_rpc/loop_yielder.hpp"
+#include "gateway/message_memory.hpp"
 
 namespace troupe::gateway {
 
@@ -32,17 +33,15 @@ namespace troupe::gateway {
 /// thread-safe: use it only on the KJ thread.
 class rpc_stream final : public capnp::MessageStream, private kj::AsyncInputStream {
  public:
-  /// `config` must outlive the stream. Message buffers count against the memory budget `client.budget`, and
-  /// the bookkeeping for unfinished calls counts against `state_budget`. The budgets are separate to avoid a
-  /// deadlock: a call keeps its bookkeeping while it waits for buffer memory.
+  /// `config` must outlive the stream.
   rpc_stream(kj::Own<kj::AsyncIoStream> socket, const client_connection& client, const options& config,
-             std::shared_ptr<memory_budget> state_budget)
-      : socket_(kj::mv(socket)),
-        client_(client),
-        config_(config),
-        output_(client.budget, client.address),
-        state_(std::move(state_budget), client.address) {}
+             account_ptr account)
+      : socket_(kj::mv(socket)), client_(client), config_(config) {
+    charge_to(std::move(account));
+  }
 
+  /// Moves the connection's output and bookkeeping to `account`, and charges later messages to it.
+  void charge_to(account_ptr account);
   /// Must be called once, before the first read. The stream uses `network` to measure the output queue.
   void set_network(capnp::TwoPartyVatNetwork& network) { network_ = &network; }
   /// Reserves memory for a response of `bytes` that is about to be queued for writing. Returns false if it
@@ -67,6 +66,8 @@ class rpc_stream final : public capnp::MessageStream, private kj::AsyncInputStre
   /// Reads from the socket, and first waits for memory if `min_bytes` is large. Cap'n Proto reads each
   /// message body with a single call, so `min_bytes` is the size of the body.
   kj::Promise<std::size_t> tryRead(void* buffer, std::size_t min_bytes, std::size_t max_bytes) override;
+  /// Pauses reading until `bytes` fit in `large_message_`. Throws if they still do not fit at `deadline`.
+  kj::Promise<void> wait_for_memory(std::size_t bytes, kj::TimePoint deadline);
   kj::Promise<void> wait_until_readable();
   kj::Own<capnp::MessageReader> admit_message(kj::Own<capnp::MessageReader> message);
   kj::Promise<void> track_write(kj::Promise<void> write, std::size_t bytes);
@@ -85,8 +86,9 @@ class rpc_stream final : public capnp::MessageStream, private kj::AsyncInputStre
   const options& config_;
   loop_yielder yielder_{client_.timer};
   capnp::TwoPartyVatNetwork* network_ = nullptr;
-  reservation output_, state_;
-  std::shared_ptr<reservation> large_message_;  // Set while a large message is being read.
+  account_ptr account_;
+  permit output_, state_;
+  permit large_message_;  // Not 0 while a large message is being read.
   /// For each call that the client has not ended with `Finish` (a "question" in Cap'n Proto), the number of
   /// bytes that Cap'n Proto keeps, by question ID. `question_bytes_` is their sum.
   std::unordered_map<std::uint32_t, std::size_t> questions_;

@@ -67,8 +67,7 @@ task<> serve_server_reflection(client_request& request, call_protocol& protocol,
     const auto services = co_await schemas.find_all();
     co_await request.yield_if_busy();
     auto answer = answer_query(query, services);
-    if (!request.memory()->try_resize(answer.size()))
-      throw request_failure(buffers_full_error(answer.size(), "the stream was cancelled"));
+    succeed_or_fail(reserve(*request.memory(), answer.size(), stream_cancelled));
     protocol.write(protocol.framing().apply(std::move(answer)));
     co_await request.wait_for_output();
   }

@@ -43,14 +43,14 @@ error unknown_endpoint_error(const std::string& name, std::span<const std::strin
 }
 
 /// Calls one node, and returns its entry in the response to a request for all nodes.
-task<std::string> query_member(const call_spec& spec, capnp::DynamicStruct::Reader params,
-                               const named_node& member) {
+task<std::string> query_member(client_request& request, const call_spec& spec,
+                               capnp::DynamicStruct::Reader params, const named_node& member) {
   cancellable_call sending(
       spec.cluster_client.start(spec.codec->method(), params).to_node(member.id).timeout(fan_out_timeout));
   const auto outcome = co_await sending;
   const auto name = json_string(member.name) + ": ";
   if (!outcome) co_return name + R"({"error": )" + error_reply(outcome.error(), std::nullopt).body + "}";
-  auto encoding = offload_if_large(outcome.message_bytes(), [codec = spec.codec, outcome] {
+  auto encoding = request.convert(outcome.message_bytes(), [codec = spec.codec, outcome] {
     return codec->encode_results(*outcome, max_encoded_bytes);
   });
   const auto json = co_await std::move(encoding);
@@ -63,7 +63,8 @@ task<> query_all_members(client_request& request, const call_spec& spec,
   const auto params = message.initRoot<capnp::DynamicStruct>(spec.codec->method().params);
   succeed_or_fail(spec.codec->decode_params(*spec.params, params));
   std::vector<task<std::string>> queries;
-  for (const auto& member : members) queries.push_back(query_member(spec, params.asReader(), member));
+  for (const auto& member : members)
+    queries.push_back(query_member(request, spec, params.asReader(), member));
   auto all_queries = when_all(std::move(queries));
   const auto entries = co_await std::move(all_queries);
   std::string json;
@@ -87,12 +88,11 @@ result<void> check_admin_access(const options& config, const std::string& princi
                    "gateway.admin_principals, which by default are the operators"};
 }
 
-admin_api::admin_api(const options& config, const node_interface& node, call_limits& limits,
-                     dashboard::cluster_monitor* monitor, const async_event& draining)
+admin_api::admin_api(const options& config, const node_interface& node, dashboard::cluster_monitor* monitor,
+                     const async_event& draining)
     : config_(config),
       node_(node),
       draining_(draining),
-      limits_(limits),
       monitor_(monitor),
       admin_interface_(std::make_shared<reflection::interface_view>(
           reflection::interface_view::load("troupe.Admin", capnp::Schema::from<admin::Admin>()).value())) {}
@@ -124,7 +124,6 @@ task<> admin_api::serve_dashboard_view(client_request& request, std::string view
   if (!request.is_read())
     throw request_failure(405,
                           {code::unimplemented, "the dashboard's views accept only GET and HEAD requests"});
-  request.hold_permit(value_or_fail(limits_.admit_call(request.address())));
   const auto query = value_or_fail(http::parse_query(request.head().target));
   auto rendering = monitor_->render(std::move(view), {query.begin(), query.end()});
   auto json = co_await std::move(rendering);
@@ -134,6 +133,7 @@ task<> admin_api::serve_dashboard_view(client_request& request, std::string view
 
 task<> admin_api::serve(client_request& request, call_protocol& protocol, std::string_view path,
                         const std::string& principal) {
+  if (!request.admit(slot::other)) co_return request.refuse();
   if (path.starts_with(dashboard_view_prefix)) {
     auto serving = serve_dashboard_view(request, std::string(path.substr(dashboard_view_prefix.size())));
     co_return co_await std::move(serving);
@@ -147,12 +147,13 @@ task<> admin_api::serve(client_request& request, call_protocol& protocol, std::s
   call_spec spec{.codec = make_json_codec(admin_interface_, method, accepted_stream_format(request)),
                  .cluster_client = node_.cluster_client.on_behalf_of(principal),
                  .errors = error_filter::none(),
+                 .stream_slot = slot::watch,
                  .params = std::make_shared<const std::string>(std::move(message))};
   const auto listing = await_callback<std::vector<named_node>>(node_.list_members);
   const auto members = co_await listing;
   if (target == "*" && !method.result_item_type) co_return co_await query_all_members(request, spec, members);
   spec.node = value_or_fail(resolve_target(target, members));
-  proxied_call admin_call(request, protocol, std::move(spec), config_, limits_, draining_);
+  proxied_call admin_call(request, protocol, std::move(spec), config_, draining_);
   co_await admin_call.run();
   if (monitor_ != nullptr && method.info.name == "drain" && request.outcome().status == 200 &&
       !target.empty())

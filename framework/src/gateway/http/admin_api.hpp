@@ -20,7 +20,6 @@
 #include <troupe/gateway/interface/options.hpp>
 #include <troupe/task.hpp>
 
-#include "gateway/call_limits.hpp"
 #include "gateway/dashboard/cluster_monitor.hpp"
 #include "gateway/http/proxied_call.hpp"
 #include "gateway/node_interface.hpp"
@@ -35,8 +34,8 @@ result<void> check_admin_access(const options& config, const std::string& princi
 class admin_api {
  public:
   /// `monitor` is null if the dashboard is disabled. The arguments must outlive this object.
-  admin_api(const options& config, const node_interface& node, call_limits& limits,
-            dashboard::cluster_monitor* monitor, const async_event& draining);
+  admin_api(const options& config, const node_interface& node, dashboard::cluster_monitor* monitor,
+            const async_event& draining);
 
   /// Serves a request for a `path` under /api/, or throws `request_failure`. The node that executes the admin
   /// call authorizes it with `principal` as the caller.
@@ -54,7 +53,6 @@ class admin_api {
   const options& config_;
   const node_interface& node_;
   const async_event& draining_;
-  call_limits& limits_;
   dashboard::cluster_monitor* const monitor_;
   interface_ptr admin_interface_;
 };

@@ -5,8 +5,6 @@
 
 #include <troupe/with_timeout.hpp>
 
-#include "gateway/awaitables.hpp"
-#include "gateway/buffered_call.hpp"
 #include "gateway/http/base64.hpp"
 #include "http/codec/gzip.hpp"
 #include "runtime/clock.hpp"
@@ -14,6 +12,11 @@
 namespace troupe::gateway {
 
 namespace {
+
+// Text and structured data compress by a factor of 3 to 20, and gzip can reach 1,000. Envoy has the same
+// limit.
+constexpr std::size_t max_expansion_factor = 100;
+constexpr std::size_t free_expansion_bytes = 64u << 10;
 
 request_failure invalid_base64() {
   return error{code::invalid_argument, "the request body is not valid base64"};
@@ -73,8 +76,7 @@ task<bool> body_reader::wait_for_input(time_point deadline) {
   co_return true;
 }
 
-task<> body_reader::fill(std::string& buffer, std::size_t size) {
-  std::optional<time_point> deadline;  // most bodies arrive with their headers, and need none
+task<> body_reader::fill(std::string& buffer, std::size_t size, std::optional<time_point>& deadline) {
   while (buffer.size() < size) {
     if (const auto part = peek().substr(0, size - buffer.size()); !part.empty()) {
       buffer += part;
@@ -87,23 +89,20 @@ task<> body_reader::fill(std::string& buffer, std::size_t size) {
   }
 }
 
-task<> body_reader::reserve(std::size_t bytes) {
-  const bool is_granted = co_await wait_for_memory(*request_.memory(), bytes, config_.body_timeout);
-  if (!is_granted) throw request_failure(buffers_full_error(bytes, "the request was not read"));
-}
-
-// Memory for a large message is reserved all at once, so that partly read messages cannot deadlock waiting
-// for each other. It is reserved only after the first 32 KiB have arrived, so that a client cannot tie up
-// memory just by declaring a large size.
-task<std::string> body_reader::read_reserved(std::size_t size) {
+// Memory is reserved only after the first 32 KiB have arrived, so that a client cannot tie it up just by
+// declaring a large size.
+task<std::string> body_reader::read_reserved(std::size_t size, bool is_size_known) {
   std::string message;
-  co_await fill(message, std::min(size, memory_budget::small_bytes));
-  if (message.size() < memory_budget::small_bytes || message.size() == size) co_return message;
-  co_await reserve(size);
-  if (has_one_message_) request_.exchange().widen_window(size);
-  message.reserve(size);
-  co_await fill(message, size);
-  co_return message;
+  std::optional<time_point> deadline;  // most bodies arrive with their headers, and need none
+  auto capacity = std::min(size, max_uncounted_bytes);
+  while (true) {
+    co_await fill(message, capacity, deadline);
+    if (message.size() < capacity || capacity == size) co_return message;
+    capacity = is_size_known ? size : std::min(size, 2 * capacity);
+    succeed_or_fail(reserve(*request_.memory(), capacity, "the request was not read"));
+    if (has_one_message_) request_.exchange().widen_window(size);
+    message.reserve(capacity);
+  }
 }
 
 request_failure body_reader::too_large() const {
@@ -116,14 +115,14 @@ request_failure body_reader::too_large() const {
 task<std::string> body_reader::read_all() {
   const auto length = request_.head().content_length;
   if (length > max_message_bytes_) throw too_large();
-  auto body = co_await read_reserved(length.value_or(max_message_bytes_ + 1));
+  auto body = co_await read_reserved(length.value_or(max_message_bytes_ + 1), length.has_value());
   if (body.size() > max_message_bytes_) throw too_large();
   co_return body;
 }
 
 task<std::string> body_reader::read_exactly(std::size_t size) {
   if (size > max_message_bytes_) throw too_large();
-  auto message = co_await read_reserved(size);
+  auto message = co_await read_reserved(size, true);
   if (message.size() < size)
     throw request_failure(error{code::invalid_argument, "the request body ends in the middle of a message"});
   co_return message;
@@ -131,7 +130,8 @@ task<std::string> body_reader::read_exactly(std::size_t size) {
 
 task<std::string> body_reader::read_prefix(std::size_t size) {
   std::string prefix;
-  co_await fill(prefix, size);
+  std::optional<time_point> deadline;
+  co_await fill(prefix, size, deadline);
   co_return prefix;
 }
 
@@ -155,24 +155,16 @@ task<std::optional<std::string>> body_reader::read_line() {
     line += part;
     consume(part.size() + (is_complete ? 1 : 0));
     if (line.size() > max_message_bytes_) throw too_large();
-    if (!request_.memory()->try_resize(line.capacity()))
-      throw request_failure(buffers_full_error(line.capacity(), "the upload was cancelled"));
+    succeed_or_fail(reserve(*request_.memory(), line.capacity(), stream_cancelled));
     if (is_complete) co_return line;
   }
 }
 
 task<result<std::string>> body_reader::decompress_within(message_ptr compressed, std::size_t max_bytes) {
   const auto bytes = compressed->size() + max_bytes;
-  // A large input already has a reservation. It cannot wait for more, because its data would be uncounted
-  // meanwhile.
-  if (compressed->size() > memory_budget::small_bytes) {
-    if (!request_.memory()->try_resize(bytes))
-      throw request_failure(buffers_full_error(bytes, "the request was not read"));
-  } else if (bytes > memory_budget::small_bytes) {
-    co_await reserve(bytes);
-  }
+  succeed_or_fail(reserve(*request_.memory(), bytes, "the request was not read"));
   co_await request_.yield_if_busy();
-  auto decompressing = offload_if_large(bytes, [compressed, max_bytes, reserved = request_.memory()] {
+  auto decompressing = request_.convert(bytes, [compressed, max_bytes, reserved = request_.memory()] {
     return http::gunzip(*compressed, max_bytes);
   });
   co_return co_await std::move(decompressing);
@@ -180,15 +172,23 @@ task<result<std::string>> body_reader::decompress_within(message_ptr compressed,
 
 task<std::string> body_reader::decompress(std::string compressed) {
   const auto input = std::make_shared<const std::string>(std::move(compressed));
+  is_compressed_ = true;
+  const auto limit =
+      std::min(free_expansion_bytes + max_expansion_factor * input->size(), max_message_bytes_);
+  const auto declared_bytes = http::declared_gunzip_size(*input);
   // The size that the data declares is wrong if the data is forged, or consists of several gzip members.
-  for (auto max_bytes = std::min(http::declared_gunzip_size(*input), max_message_bytes_);;
-       max_bytes = max_message_bytes_) {
+  for (auto max_bytes = std::min(declared_bytes, limit);; max_bytes = limit) {
     auto decompressing = decompress_within(input, max_bytes);
     auto message = co_await std::move(decompressing);
     if (message || message.error().code != code::resource_exhausted)
       co_return value_or_fail(std::move(message));
-    if (max_bytes == max_message_bytes_) throw too_large();
+    if (max_bytes == limit) break;
   }
+  if (std::max(limit, declared_bytes) >= max_message_bytes_) throw too_large();
+  throw request_failure(
+      413, {code::resource_exhausted, "a compressed message of " + std::to_string(input->size()) +
+                                          " bytes expands to more than " + std::to_string(limit) +
+                                          " bytes, the limit for its size; send it uncompressed"});
 }
 
 }  // namespace troupe::gateway

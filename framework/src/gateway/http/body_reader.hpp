@@ -44,7 +44,14 @@ class body_reader {
   task<std::optional<std::string>> read_line();
   /// Waits until the body has unread bytes, and returns false if it ends instead. `deadline` may be `never`.
   task<bool> wait_for_input(time_point deadline);
+  /// Limits the result to 100 times the size of `compressed` plus 64 KiB, so that a small request cannot
+  /// cause much work.
   task<std::string> decompress(std::string compressed);
+  /// Returns the size to pass to `client_request::convert` for decoding `message`. Compressed messages cost
+  /// their sender little, so they leave the event loop at a smaller size.
+  std::size_t decoding_cost(const std::string& message) const {
+    return message.size() * (is_compressed_ ? 8 : 1);
+  }
 
   /// Returns the deadline for something that the client starts to send now.
   time_point next_deadline() const;
@@ -52,11 +59,12 @@ class body_reader {
  private:
   std::string_view peek();
   void consume(std::size_t size);
-  /// Appends to `buffer` until it has `size` bytes or the body ends.
-  task<> fill(std::string& buffer, std::size_t size);
-  /// Reads up to `size` bytes, and reserves memory for them.
-  task<std::string> read_reserved(std::size_t size);
-  task<> reserve(std::size_t bytes);
+  /// Appends to `buffer` until it has `size` bytes or the body ends. Sets `deadline` if it is empty and the
+  /// function must wait.
+  task<> fill(std::string& buffer, std::size_t size, std::optional<time_point>& deadline);
+  /// Reads up to `size` bytes, and reserves memory for them. If `is_size_known` is false, `size` is only a
+  /// bound.
+  task<std::string> read_reserved(std::size_t size, bool is_size_known);
   /// Errors: those of `http::gunzip`.
   task<result<std::string>> decompress_within(message_ptr compressed, std::size_t max_bytes);
   request_failure too_large() const;
@@ -66,7 +74,8 @@ class body_reader {
   std::size_t max_message_bytes_;
   bool has_one_message_ = false;
   bool is_base64_ = false;
-  std::string undecoded_;  // up to three characters of base64
+  bool is_compressed_ = false;  // true once a message has been decompressed
+  std::string undecoded_;       // up to three characters of base64
   std::string decoded_;
   std::size_t decoded_offset_ = 0;  // the consumed part of `decoded_`
 };

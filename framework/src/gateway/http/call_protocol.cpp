@@ -10,6 +10,7 @@ void call_protocol::fail(const request_failure& failure) {
   if (request_.outcome().has_ended) return;
   request_.outcome().error_code = failure.cause.code;
   request_.renew_memory();
+  if (!request_.is_admitted() && !request_.admit(slot::other)) return request_.refuse();
   request_.exchange().allow_stalls(false);
   send_failure(failure);
 }

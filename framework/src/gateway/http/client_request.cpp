@@ -2,7 +2,6 @@
 
 #include <chrono>
 
-#include "gateway/awaitables.hpp"
 #include "gateway/http/message_framing.hpp"
 #include "http/codec/gzip.hpp"
 #include "runtime/clock.hpp"
@@ -13,19 +12,52 @@ namespace {
 
 /// A stream may queue this much, so that small messages leave in batches.
 constexpr std::size_t max_queued_output_bytes = 16u << 10;
+/// An unauthenticated call that times out gets this much longer to receive its error.
+constexpr duration timeout_error_grace = 1s;
 
 }  // namespace
 
 client_request::client_request(http::exchange& exchange, const connection_info& connection,
-                               const endpoint& client, std::shared_ptr<memory_budget> budget, executor& tasks)
+                               const endpoint& client, client_limits& limits, const options& config,
+                               executor& tasks)
     : exchange_(exchange),
       tasks_(tasks),
       connection_(connection),
       client_(client),
-      address_(client_address_of(client)),
       arrived_at_(runtime::now()),
-      budget_(std::move(budget)),
-      memory_(new_reservation()) {}
+      limits_(limits),
+      config_(config) {}
+
+void client_request::charge_to(std::string_view principal) {
+  account_ = limits_.account_of(principal, client_address_of(client_));
+}
+
+client_account& client_request::account() {
+  if (!account_) account_ = limits_.unauthenticated_account(client_address_of(client_));
+  return *account_;
+}
+
+result<permit> client_request::acquire(slot kind) {
+  if (kind == slot::arrival || kind == slot::other)
+    if (permit own(connection_.own_slot); own.try_resize(1)) return own;
+  return account().admit(kind);
+}
+
+result<void> client_request::admit(slot kind) {
+  auto acquired = acquire(kind);
+  if (!acquired) return acquired.error();
+  if (kind == slot::watch)
+    exchange_.set_deadline(never);
+  else if (!is_admitted() && account().is_unauthenticated)
+    exchange_.set_deadline(runtime::now() + config_.unauthenticated_timeout + timeout_error_grace);
+  slot_ = *std::move(acquired);
+  return {};
+}
+
+const memory_ptr& client_request::memory() {
+  if (!memory_) memory_ = new_memory();
+  return memory_;
+}
 
 void client_request::allow_origin(std::string_view origin, bool allows_cookies) {
   allowed_origin_ = origin;
@@ -42,9 +74,8 @@ void client_request::add_cors_headers(http::header_list& headers) const {
 }
 
 void client_request::send(reply content, http::header_list headers) {
-  if (const auto bytes = content.body.size(); !memory_->try_resize(bytes)) {
-    content =
-        error_reply(buffers_full_error(bytes, "the request was executed, but its response was dropped"));
+  if (const auto reserved = reserve(*memory(), content.body.size(), response_dropped); !reserved) {
+    content = error_reply(reserved.error());
     headers = {};
     memory_->resize(0);
   }
@@ -72,10 +103,9 @@ task<> client_request::compress_and_send(reply content) {
   http::header_list headers;
   const auto bytes = content.body.size();
   if (bytes >= min_compressed_bytes && http::accepts_gzip(header("accept-encoding")) &&
-      memory_->try_resize(bytes)) {
-    auto compressing =
-        offload_if_large(bytes, [body = std::make_shared<const std::string>(std::move(content.body)),
-                                 reserved = memory_] { return http::gzip(*body); });
+      memory()->try_resize(counted_bytes(bytes))) {
+    auto compressing = convert(bytes, [body = std::make_shared<const std::string>(std::move(content.body)),
+                                       reserved = memory_] { return http::gzip(*body); });
     content.body = co_await std::move(compressing);
     headers.add("content-encoding", "gzip");
   }
@@ -109,7 +139,7 @@ void client_request::abort() {
 
 void client_request::on_response_ended() {
   outcome_.has_ended = true;
-  memory_->resize(unsent_bytes());  // the client may never read it
+  memory()->resize(counted_bytes(unsent_bytes()));  // the client may never read it
 }
 
 }  // namespace troupe::gateway

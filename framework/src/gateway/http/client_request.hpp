@@ -7,18 +7,23 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include <troupe/base/endpoint.hpp>
+#include <troupe/offload.hpp>
 #include <troupe/task.hpp>
 
-#include "gateway/call_limits.hpp"
+#include "gateway/client_limits.hpp"
 #include "gateway/executor.hpp"
 #include "gateway/http/reply.hpp"
-#include "gateway/memory_budget.hpp"
+#include "gateway/message_memory.hpp"
 #include "http/codec/exchange.hpp"
 
 namespace troupe::gateway {
+
+/// Converting or compressing a typical message of this size takes well under a millisecond.
+inline constexpr std::size_t max_bytes_on_event_loop = 32u << 10;
 
 /// Resumes the one coroutine that waits for it, if there is one.
 class notification {
@@ -57,6 +62,9 @@ struct connection_info {
   /// Until then, older connections are served, because their clients may not have received GOAWAY yet.
   bool rejects_calls = false;
   bool uses_http2 = false;
+  /// Admits one request at a time that is not a call, so that a full pool cannot block health probes or hide
+  /// why a request was rejected.
+  runtime::budget_ptr own_slot = std::make_shared<runtime::budget>(1);
 };
 
 /// What the access log records about a request, apart from its head.
@@ -74,7 +82,7 @@ class client_request {
   /// `client` is the request's origin, which differs from the connection's peer behind a trusted proxy. The
   /// references must outlive this object.
   client_request(http::exchange& exchange, const connection_info& connection, const endpoint& client,
-                 std::shared_ptr<memory_budget> budget, executor& tasks);
+                 client_limits& limits, const options& config, executor& tasks);
 
   const http::request_head& head() const { return exchange_.request(); }
   std::string_view header(std::string_view name) const { return head().headers.get(name); }
@@ -82,23 +90,45 @@ class client_request {
   bool is_read() const { return head().method == "GET" || head().method == "HEAD"; }
   const connection_info& connection() const { return connection_; }
   const endpoint& client() const { return client_; }
-  /// The key of the client in the gateway's limits.
-  const client_address& address() const { return address_; }
   time_point arrived_at() const { return arrived_at_; }
   request_outcome& outcome() { return outcome_; }
   /// See `executor::yield_if_busy`.
   executor::yield_awaiter yield_if_busy() { return tasks_.yield_if_busy(); }
 
-  /// The request's memory reservation. It covers first the body, then the decoded parameters, and finally the
-  /// response.
-  const std::shared_ptr<reservation>& memory() const { return memory_; }
-  std::shared_ptr<reservation> new_reservation() const {
-    return std::make_shared<reservation>(budget_, address_);
+  /// Charges the request to `principal` instead of the pool for unauthenticated requests. Call it before
+  /// `admit` and `memory`.
+  void charge_to(std::string_view principal);
+  client_account& account();
+  /// Takes a slot in the request's account. Errors: `resource_exhausted`.
+  result<permit> acquire(slot kind);
+  /// Like `acquire`, but holds the slot until the response has been sent, in place of the previous one. From
+  /// now on, an unauthenticated request has `gateway.unauthenticated_timeout`, unless it is a watch.
+  result<void> admit(slot kind);
+  bool is_admitted() const { return slot_.size() > 0; }
+
+  /// The request's memory. It covers first the body, then the decoded parameters, and finally the response.
+  const memory_ptr& memory();
+  memory_ptr new_memory() { return std::make_shared<permit>(account().memory); }
+  /// Lets go of `memory()`, which the router or a job on the worker pool may still be using.
+  void renew_memory() { memory_ = nullptr; }
+
+  /// Runs `work` on the client's share of the worker pool. Once it has started, it may outlive the request,
+  /// so it must own what it uses, including the permit for its memory.
+  template <class Work>
+  task<std::invoke_result_t<Work&>> run_on_pool(Work work) {
+    auto acquiring = account().pool_jobs.acquire();
+    auto granted = co_await std::move(acquiring);
+    auto running = on_pool([](Work& job, async_semaphore::permit&) { return job(); }, std::move(work),
+                           std::move(granted));
+    co_return co_await std::move(running);
   }
-  /// Replaces `memory()` with an empty reservation. A job on the worker pool may still need the previous one.
-  void renew_memory() { memory_ = new_reservation(); }
-  /// Holds `granted` until the response has been sent, in place of the previous permit.
-  void hold_permit(permit granted) { permit_ = std::move(granted); }
+  /// Returns the result of `work`, which processes `bytes` of data. Large inputs go to `run_on_pool`.
+  template <class Work>
+  task<std::invoke_result_t<Work&>> convert(std::size_t bytes, Work work) {
+    if (bytes <= max_bytes_on_event_loop) co_return work();
+    auto running = run_on_pool(std::move(work));
+    co_return co_await std::move(running);
+  }
 
   /// Gives access to the request body; see `body_reader`.
   http::exchange& exchange() { return exchange_; }
@@ -108,6 +138,9 @@ class client_request {
   void allow_origin(std::string_view origin, bool allows_cookies);
   /// Sends a complete response, or status 429 if its body does not fit in the client's memory budget.
   void send(reply content, http::header_list headers = {});
+  /// Sends status 429 for a request that has no slot. It has no body, which would stay in memory for as long
+  /// as the client withholds flow-control credit.
+  void refuse() { send({.status = 429, .body = ""}); }
   /// Like `send`, but compresses the body if the client accepts that.
   task<> compress_and_send(reply content);
 
@@ -130,11 +163,12 @@ class client_request {
   executor& tasks_;
   const connection_info& connection_;
   const endpoint client_;
-  const client_address address_;
   const time_point arrived_at_;
-  const std::shared_ptr<memory_budget> budget_;
-  std::shared_ptr<reservation> memory_;
-  permit permit_;
+  client_limits& limits_;
+  const options& config_;
+  account_ptr account_;  // null until it is needed
+  memory_ptr memory_;    // likewise
+  permit slot_;
   std::string allowed_origin_;  // empty if no other site's page may read the response
   bool allows_cookies_ = false;
   request_outcome outcome_;

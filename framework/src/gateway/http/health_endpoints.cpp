@@ -39,6 +39,7 @@ bool health_endpoints::is_health_check(std::string_view path) {
 
 task<> health_endpoints::serve_health_check(client_request& request, call_protocol& protocol,
                                             std::string_view path) {
+  if (!request.admit(slot::other)) co_return request.refuse();
   if (path == "/live") co_return request.send({200, R"({"status":"live"})"});
   const auto separator = path.find('/', 1);
   const std::string last_part(separator == std::string_view::npos ? "" : path.substr(separator + 1));
@@ -60,7 +61,7 @@ task<> health_endpoints::serve_grpc(client_request& request, call_protocol& prot
   protocol.body().limit_message_size(max_health_request_bytes);
   const auto message = co_await protocol.read_request();
   const auto service = value_or_fail(protobuf::decode_health_request(*message, *format));
-  if (method == "Watch") request.hold_permit(value_or_fail(watch_limits_.admit_stream(request.address())));
+  if (method == "Watch") succeed_or_fail(request.admit(slot::watch));
   std::optional<protobuf::serving_status> reported;
   while (true) {
     const bool was_draining = draining_.is_set();
@@ -80,11 +81,12 @@ task<> health_endpoints::serve_grpc(client_request& request, call_protocol& prot
 }
 
 task<> health_endpoints::serve_metrics(client_request& request) {
+  if (!request.admit(slot::other)) co_return request.refuse();
   const auto snapshot = await_callback<text_writer>(node_.collect_metrics);
   auto limited = with_timeout(stuck_timeout(), snapshot);
   const auto writer = co_await std::move(limited);
   if (!writer) co_return send_unavailable(request, event_loop_stuck());
-  auto formatting = offload(*writer);
+  auto formatting = request.run_on_pool(*writer);
   auto text = co_await std::move(formatting);
   auto sending = request.compress_and_send({200, std::move(text), metrics_content_type});
   co_await std::move(sending);

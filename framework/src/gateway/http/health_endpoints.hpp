@@ -32,14 +32,9 @@ class health_endpoints {
   /// If `exposed` is not null, a hidden service is reported like one that does not exist. With minimal
   /// `detail`, a failed check gives no reason. `authenticator` may be null. The arguments must outlive this
   /// object.
-  health_endpoints(const node_interface& node, call_limits& watch_limits, const async_event& draining,
-                   schema_cache* exposed, const http_authenticator* authenticator, error_detail detail)
-      : node_(node),
-        draining_(draining),
-        exposed_(exposed),
-        authenticator_(authenticator),
-        detail_(detail),
-        watch_limits_(watch_limits) {}
+  health_endpoints(const node_interface& node, const async_event& draining, schema_cache* exposed,
+                   const http_authenticator* authenticator, error_detail detail)
+      : node_(node), draining_(draining), exposed_(exposed), authenticator_(authenticator), detail_(detail) {}
 
   /// Returns true for the paths of all endpoints but /metrics.
   static bool is_health_check(std::string_view path);
@@ -64,7 +59,6 @@ class health_endpoints {
   schema_cache* const exposed_;
   const http_authenticator* const authenticator_;
   const error_detail detail_;
-  call_limits& watch_limits_;
 };
 
 }  // namespace troupe::gateway

@@ -33,15 +33,21 @@ void http_authenticator::start(executor& tasks) {
   if (jwt_) tasks.spawn(jwt_->run());
 }
 
-task<result<http_caller>> http_authenticator::authenticate(const http::request_head& head,
-                                                           std::string_view path,
+task<result<http_caller>> http_authenticator::authenticate(client_request& source, std::string_view path,
                                                            const credentials& presented) {
   if (!config_.authenticates_users() || clients_.has_known_token(presented))
     co_return to_caller(authentication(), presented);
-  auto request = copy_request_head(head, path);
+  auto request = copy_request_head(source.head(), path);
   const std::string token(find_jwt(request));
   if (token.empty() && !config_.authenticator) co_return to_caller(authentication(), presented);
-  auto checking = token.empty() ? custom_.authenticate(std::move(request)) : jwt_->authenticate(token);
+  // Only a request that must wait needs a slot, so a full pool cannot reject a token whose key is known.
+  if (!token.empty())
+    if (auto verified = jwt_->authenticate_with_known_keys(token))
+      co_return to_caller(*std::move(verified), presented);
+  auto waiting = source.acquire(slot::authentication);
+  if (!waiting) co_return waiting.error();
+  auto checking = token.empty() ? custom_.authenticate(std::move(request), *std::move(waiting))
+                                : jwt_->authenticate_after_key_load(token);
   auto outcome = co_await std::move(checking);
   co_return to_caller(std::move(outcome), presented);
 }

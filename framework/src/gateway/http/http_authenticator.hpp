@@ -16,9 +16,9 @@
 #include "gateway/client_authenticator.hpp"
 #include "gateway/custom_authenticator.hpp"
 #include "gateway/executor.hpp"
+#include "gateway/http/client_request.hpp"
 #include "gateway/jwt/jwt_authenticator.hpp"
 #include "gateway/node_interface.hpp"
-#include "http/codec/message.hpp"
 
 namespace troupe::gateway {
 
@@ -45,8 +45,9 @@ class http_authenticator {
   bool reads_cookies() const { return !config_.jwt.cookie.empty() || config_.authenticator != nullptr; }
 
   /// `path` is the request's normalized path. The arguments must outlive the task.
-  /// Errors: `unauthenticated`; `unavailable`; any error of the application's authenticator.
-  task<result<http_caller>> authenticate(const http::request_head& head, std::string_view path,
+  /// Errors: `unauthenticated`; `unavailable`; `resource_exhausted`; any error of the application's
+  /// authenticator.
+  task<result<http_caller>> authenticate(client_request& source, std::string_view path,
                                          const credentials& presented);
   /// Returns true if `caller` was authenticated by a token from the tokens file.
   bool is_revocable(const credentials& presented, const http_caller& caller) const {

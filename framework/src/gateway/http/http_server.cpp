@@ -64,14 +64,6 @@ class http_server::connection final : public http::connection_handler {
   void end_request() {
     if (--requests_in_flight_ == 0) owner_.port_.connections.end_request(id_, runtime::now());
   }
-  /// Admits a request that does not count as a call: it is being authenticated, has been rejected, or is a
-  /// health check. With HTTP/2, a client without credentials could keep hundreds of those open on each
-  /// connection. One for each connection is always admitted, so that such a client cannot lock out the
-  /// others.
-  result<permit> admit(const client_address& address) {
-    if (first_request_.total() == 0) return first_request_.add(address);
-    return owner_.port_.other_requests.admit_call(address);
-  }
 
   std::unique_ptr<http::exchange_handler> on_request(http::exchange& new_exchange) override;
   std::string describe_rejection(unsigned status, std::string_view reason) override {
@@ -107,7 +99,6 @@ class http_server::connection final : public http::connection_handler {
   const connection_id id_;
   connection_info info_;
   std::size_t requests_in_flight_ = 0;
-  usage_counter first_request_;
   task<> certificate_watch_;
 };
 
@@ -118,18 +109,11 @@ class http_server::request_handler final : public http::exchange_handler {
         connection_(source),
         request_(exchange, source.info(),
                  find_client(source.info().peer, exchange.request().headers, owner.trusted_proxies_),
-                 owner.port_.budget, owner.tasks_) {
+                 owner.port_.limits, owner.config_, owner.tasks_) {
     connection_.begin_request(request_.head().version);
     if (const auto& head = request_.head(); owner.port_.serves_calls && owner.config_.access_log)
       request_line_ = head.method + " " + std::string(without_query(head.target)) + " " +
                       std::string(to_string(head.version));
-    auto admitted = source.admit(request_.address());
-    if (!admitted) {
-      // A body would stay in memory for as long as the client withholds flow-control credit.
-      request_.send({.status = 429, .body = ""});
-      return;
-    }
-    request_.hold_permit(*std::move(admitted));
     const auto scope = owner_.tasks_.enter();
     task_ = run();
     task_.start();
@@ -152,7 +136,11 @@ class http_server::request_handler final : public http::exchange_handler {
 
  private:
   task<> run() {
-    co_await request_.yield_if_busy();
+    if (!owner_.tasks_.has_time_left()) {
+      const auto waiting = request_.acquire(slot::arrival);
+      if (!waiting) co_return request_.refuse();
+      co_await request_.yield_if_busy();
+    }
     const auto& config = owner_.config_;
     const auto normalized = http::normalize_path(request_.head().target);
     std::string_view path;

@@ -2,15 +2,13 @@
 #pragma once
 
 #include <cstddef>
-#include <memory>
 #include <optional>
 
 #include <troupe/gateway/interface/options.hpp>
 
-#include "gateway/call_limits.hpp"
+#include "gateway/client_limits.hpp"
 #include "gateway/connection_table.hpp"
 #include "gateway/http/server_certificate.hpp"
-#include "gateway/memory_budget.hpp"
 #include "gateway/node_interface.hpp"
 
 namespace troupe::gateway {
@@ -22,11 +20,7 @@ struct port_state {
   port_state(route_set routes, const options& config, const node_interface& node, std::size_t max_connections)
       : serves_calls(routes == route_set::calls),
         connections(max_connections),
-        budget(std::make_shared<memory_budget>(config.max_buffer_bytes_per_address, config.max_buffer_bytes)),
-        calls(config),
-        admin_calls(config),
-        health_watches(config),
-        other_requests(config),
+        limits(config, node.pool_threads),
         log_internal_error(node.make_throttled_log()),
         log_call_error(node.make_throttled_log()) {
     if (serves_calls && !config.listen.empty() && !config.certificate.empty())
@@ -36,14 +30,7 @@ struct port_state {
   /// TLS, proxies, the path prefix and the access log apply only if this is true.
   const bool serves_calls;
   connection_table connections;
-  const std::shared_ptr<memory_budget> budget;
-  call_limits calls;
-  /// Separate from `calls`, so that operators can look at a full gateway.
-  call_limits admin_calls;
-  /// Watches need no credentials and can last forever, so they share no limit with other requests.
-  call_limits health_watches;
-  /// The requests that do not count as calls, apart from one for each connection.
-  call_limits other_requests;
+  client_limits limits;
   std::optional<server_certificate> certificate;
   const log_function log_internal_error, log_call_error;
 };

@@ -11,7 +11,6 @@
 #include <troupe/when_any.hpp>
 
 #include "gateway/awaitables.hpp"
-#include "gateway/response_charge.hpp"
 #include "os/free_memory.hpp"
 #include "reflection/stream_position.hpp"
 #include "runtime/clock.hpp"
@@ -50,13 +49,12 @@ struct proxied_call::decoded_message {
 };
 
 proxied_call::proxied_call(client_request& request, call_protocol& protocol, call_spec spec,
-                           const options& config, call_limits& limits, const async_event& draining)
+                           const options& config, const async_event& draining)
     : request_(request),
       protocol_(protocol),
       spec_(std::move(spec)),
       method_(spec_.codec->method()),
       config_(config),
-      limits_(limits),
       draining_(draining) {}
 
 // --- All call types ------------------------------------------------------------------------------------
@@ -70,10 +68,11 @@ task<proxied_call::decoded_ptr> proxied_call::read_params() {
   co_await request_.yield_if_busy();
   auto params = std::make_shared<decoded_message>();
   const auto root = params->builder.initRoot<capnp::DynamicStruct>(method_.params);
-  auto decoding = offload_if_large(
-      message->size(), [codec = spec_.codec, message, params, root, reserved = request_.memory()] {
-        return codec->decode_params(*message, root);
-      });
+  auto decoding =
+      request_.convert(protocol_.body().decoding_cost(*message),
+                       [codec = spec_.codec, message, params, root, reserved = request_.memory()] {
+                         return codec->decode_params(*message, root);
+                       });
   const auto decoded = co_await std::move(decoding);
   succeed_or_fail(decoded);
   if (method_.resume_fields && !spec_.options.last_event_id.empty())
@@ -112,57 +111,49 @@ task<response_message> proxied_call::encode_message(std::size_t message_bytes, e
     co_await request_.yield_if_busy();
     if (auto small = encode(2 * max_bytes_on_event_loop)) co_return framing.apply(*std::move(small));
   }
-  auto job = offload([framing, encode = std::move(encode), message_bytes]() -> result<response_message> {
-    os::release_free_memory_before_copying(message_bytes);
-    auto encoded = encode(max_encoded_bytes);
-    if (!encoded) return encoded.error();
-    return framing.apply(*std::move(encoded));
-  });
+  auto job = request_.run_on_pool(
+      [framing, encode = std::move(encode), message_bytes]() -> result<response_message> {
+        os::release_free_memory_before_copying(message_bytes);
+        auto encoded = encode(max_encoded_bytes);
+        if (!encoded) return encoded.error();
+        return framing.apply(*std::move(encoded));
+      });
   auto large = co_await std::move(job);
   if (!large) throw request_failure(spec_.errors.apply(large.error()));
   co_return *std::move(large);
 }
 
-task<std::size_t> proxied_call::try_respond(raw_response outcome) {
-  if (!outcome) {
-    protocol_.fail(to_failure(outcome.error()));
-    co_return 0;
-  }
+task<> proxied_call::respond(raw_response outcome) {
+  if (!outcome) co_return protocol_.fail(to_failure(outcome.error()));
   auto encoding =
       encode_message(outcome.message_bytes(),
                      [codec = spec_.codec, outcome, reserved = request_.memory()](std::size_t max_bytes) {
                        return codec->encode_results(*outcome, max_bytes);
                      });
   auto message = co_await std::move(encoding);
-  if (!request_.memory()->try_resize(message.bytes.size())) co_return message.bytes.size();
+  succeed_or_fail(reserve(*request_.memory(), message.bytes.size(), response_dropped));
   protocol_.respond(std::move(message));
-  co_return 0;
 }
 
 // --- Unary calls ---------------------------------------------------------------------------------------
 
 task<> proxied_call::run_unary() {
   auto params = co_await read_params();
-  const auto params_bytes = params->bytes();
-  auto build = [this, owned = std::move(params)] {
-    return apply_options(spec_.cluster_client.start(method_, owned->as(method_.params)));
-  };
-  buffered_call unary({std::move(build), params_bytes, method_.info.traits.idempotency, remaining_timeout()},
-                      request_.memory());
-  auto outcome = co_await unary.run();
-  while (outcome) {
-    auto responding = try_respond(*std::move(outcome));
-    const auto dropped_bytes = co_await std::move(responding);
-    if (dropped_bytes == 0) co_return;
-    outcome = co_await unary.retry_with_memory(dropped_bytes);
-  }
-  protocol_.fail(outcome.error());
+  succeed_or_fail(reserve(*request_.memory(), params->bytes(), call_not_executed));
+  auto sending = send_within(request_.memory(),
+                             apply_options(spec_.cluster_client.start(method_, params->as(method_.params)))
+                                 .timeout(remaining_timeout()));
+  params = nullptr;
+  auto outcome = co_await std::move(sending);
+  if (!outcome) co_return protocol_.fail(outcome.error());
+  auto responding = respond(*std::move(outcome));
+  co_await std::move(responding);
 }
 
 // --- Streams -------------------------------------------------------------------------------------------
 
 task<> proxied_call::run_stream() {
-  request_.hold_permit(value_or_fail(limits_.admit_stream(request_.address())));
+  succeed_or_fail(request_.admit(spec_.stream_slot));
   auto tasks = watch_stream();
   tasks.push_back(open_and_forward_streams());
   auto first_to_end = when_any(std::move(tasks));
@@ -201,11 +192,9 @@ task<> proxied_call::open_and_forward_streams() {
   auto bytes = stream_overhead + params->bytes() + (spec_.user ? spec_.user->bytes() : 0);
   for (const auto& entry : spec_.options.metadata)
     bytes += entry_overhead + entry.first.size() + entry.second.size();
-  const auto charged = value_or_fail(limits_.charge_stream(request_.address(), bytes));
   if (!method_.param_item_type) request_.memory()->resize(0);
-  const auto retained = request_.new_reservation();
-  if (!retained->try_resize(bytes))
-    throw request_failure(buffers_full_error(bytes, "the call was not executed"));
+  permit retained(request_.account().retained_memory);
+  if (!retained.try_resize(bytes)) throw request_failure(buffers_full_error(bytes, call_not_executed));
   auto forwarding = !method_.result_item_type  ? run_upload(std::move(params))
                     : !method_.param_item_type ? run_server_stream(std::move(params))
                                                : run_bidi(std::move(params));
@@ -218,9 +207,10 @@ task<> proxied_call::open_and_forward_streams() {
 
 task<> proxied_call::run_upload(decoded_ptr params) {
   // The response has its own reservation, because it may arrive while the request is still being read.
-  const auto response_memory = request_.new_reservation();
-  auto admit = [charge = std::make_shared<response_charge>(response_memory, 0)](std::size_t bytes) {
-    return charge->admit(bytes);
+  const auto response_memory = request_.new_memory();
+  auto admit = [weak_memory = std::weak_ptr(response_memory)](std::size_t bytes) {
+    const auto memory = weak_memory.lock();
+    return memory ? reserve_response(*memory, bytes) : buffers_full_error(bytes, response_dropped);
   };
   cancellable_call opening(
       apply_options(spec_.cluster_client.start_upload(method_, params->as(method_.params)))
@@ -232,15 +222,15 @@ task<> proxied_call::run_upload(decoded_ptr params) {
   auto first_to_end = when_any(stream.receive_response(), forward_request_items(stream));
   auto outcome = co_await std::move(first_to_end);
   response_memory->resize(0);
-  request_.memory()->resize(2 * std::get<0>(outcome).message_bytes());
-  auto responding = try_respond(std::get<0>(std::move(outcome)));
-  const auto dropped_bytes = co_await std::move(responding);
-  if (dropped_bytes > 0) throw request_failure(response_dropped_error(dropped_bytes));
+  request_.renew_memory();
+  succeed_or_fail(reserve_response(*request_.memory(), std::get<0>(outcome).message_bytes()));
+  auto responding = respond(std::get<0>(std::move(outcome)));
+  co_await std::move(responding);
 }
 
 task<> proxied_call::run_server_stream(decoded_ptr params) {
   const auto memory =
-      std::make_shared<stream_memory>(request_.new_reservation(), method_.resume_fields.has_value());
+      std::make_shared<stream_memory>(request_.account().memory, method_.resume_fields.has_value());
   cancellable_call opening(apply_options(spec_.cluster_client.start_stream(
                                              method_, params->as(method_.params), memory->admission()))
                                .timeout(remaining_timeout())
@@ -252,7 +242,7 @@ task<> proxied_call::run_server_stream(decoded_ptr params) {
 }
 
 task<> proxied_call::run_bidi(decoded_ptr params) {
-  const auto memory = std::make_shared<stream_memory>(request_.new_reservation(), false);
+  const auto memory = std::make_shared<stream_memory>(request_.account().memory, false);
   cancellable_call opening(
       apply_options(spec_.cluster_client.start_bidi(method_, params->as(method_.params), memory->admission()))
           .timeout(remaining_timeout())
@@ -265,7 +255,7 @@ task<> proxied_call::run_bidi(decoded_ptr params) {
 
 template <class Stream>
 task<> proxied_call::forward_request_items(Stream& stream) {
-  const auto memory = request_.new_reservation();
+  permit memory(request_.account().memory);
   std::size_t sent_bytes = 0;
   for (bool is_open = true; is_open;) {
     const auto message = co_await protocol_.read_item();
@@ -273,22 +263,21 @@ task<> proxied_call::forward_request_items(Stream& stream) {
     co_await request_.yield_if_busy();
     const auto item = std::make_shared<decoded_message>();
     auto decoding =
-        offload_if_large(message->size(), [codec = spec_.codec, message, item, reserved = request_.memory()] {
-          return codec->decode_item(*message, item->builder.getRoot<capnp::AnyPointer>());
-        });
+        request_.convert(protocol_.body().decoding_cost(*message),
+                         [codec = spec_.codec, message, item, reserved = request_.memory()] {
+                           return codec->decode_item(*message, item->builder.getRoot<capnp::AnyPointer>());
+                         });
     auto has_item = co_await std::move(decoding);
     if (!value_or_fail(std::move(has_item))) continue;
     // The router keeps the items, for a retry, until they fill the first window.
     const bool keeps_all = method_.info.traits.idempotency != rpc::idempotency::none &&
                            sent_bytes < streaming::stream_window::default_initial_size;
     const auto bytes = (keeps_all ? sent_bytes : 0) + item->bytes();
-    if (!memory->try_resize(bytes))
-      throw request_failure(buffers_full_error(bytes, "the upload was cancelled"));
+    succeed_or_fail(reserve(memory, bytes, stream_cancelled));
     sent_bytes += item->bytes();
     auto sending = stream.send(item->root());
     is_open = co_await sending;
-    // Release the item's memory now. Streams that held memory while waiting for more could block each other.
-    if (!keeps_all) memory->resize(0);
+    if (!keeps_all) memory.resize(0);
   }
   stream.close_send();
   co_await std::suspend_always();
@@ -326,14 +315,14 @@ task<> proxied_call::forward_response_items(item_stream& stream, std::shared_ptr
 
 task<> proxied_call::write_message(stream_memory& memory, std::size_t retained_bytes,
                                    std::size_t message_bytes, encoder encode) {
-  const auto reserve = [&](std::size_t bytes) {
+  const auto reserve_output = [&](std::size_t bytes) {
     if (!memory.try_resize_output(retained_bytes + bytes))
-      throw request_failure(buffers_full_error(bytes, "the stream was cancelled"));
+      throw request_failure(buffers_full_error(bytes, stream_cancelled));
   };
-  reserve(message_bytes);  // avoids encoding a message that cannot fit
+  reserve_output(message_bytes);  // avoids encoding a message that cannot fit
   auto encoding = encode_message(message_bytes, std::move(encode));
   auto message = co_await std::move(encoding);
-  reserve(message.bytes.size());
+  reserve_output(message.bytes.size());
   protocol_.write(std::move(message));
 }
 

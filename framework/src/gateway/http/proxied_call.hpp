@@ -17,8 +17,6 @@
 #include <troupe/reflection/dynamic_client.hpp>
 #include <troupe/task.hpp>
 
-#include "gateway/buffered_call.hpp"
-#include "gateway/call_limits.hpp"
 #include "gateway/error_filter.hpp"
 #include "gateway/http/call_protocol.hpp"
 #include "gateway/http/request_headers.hpp"
@@ -34,7 +32,8 @@ struct call_spec {
   call_options options = {};
   std::optional<end_user> user = {};
   time_point credentials_expire_at = never;
-  node_id node = {};             // if set, the call goes to this node
+  node_id node = {};  // if set, the call goes to this node
+  slot stream_slot = slot::stream;
   message_ptr params = nullptr;  // if set, it replaces the request's message
 };
 
@@ -44,7 +43,7 @@ class proxied_call {
   /// A response stream ends when `draining` is set, because it could otherwise run forever. The references
   /// must outlive this object.
   proxied_call(client_request& request, call_protocol& protocol, call_spec spec, const options& config,
-               call_limits& limits, const async_event& draining);
+               const async_event& draining);
 
   /// Executes the call and sends the response, or throws `request_failure`. Destroying the task cancels the
   /// call.
@@ -73,9 +72,8 @@ class proxied_call {
   /// ends.
   task<> write_message(stream_memory& memory, std::size_t retained_bytes, std::size_t message_bytes,
                        encoder encode);
-  /// Sends a unary response. If the encoded response does not fit in the memory budget, returns its size
-  /// instead.
-  task<std::size_t> try_respond(raw_response outcome);
+  /// Sends a unary response, for which `client_request::memory` has been reserved.
+  task<> respond(raw_response outcome);
   /// Runs `encode` and compresses its output, on the worker pool if either is large.
   task<response_message> encode_message(std::size_t message_bytes, encoder encode);
 
@@ -93,7 +91,6 @@ class proxied_call {
   const call_spec spec_;
   const reflection::method_view& method_;
   const options& config_;
-  call_limits& limits_;
   const async_event& draining_;
 };
 

@@ -6,9 +6,9 @@
 
 #include <troupe/base/principal.hpp>
 #include <troupe/when_any.hpp>
+#include <troupe/with_timeout.hpp>
 
 #include "base/did_you_mean.hpp"
-#include "gateway/awaitables.hpp"
 #include "gateway/dashboard/dashboard_assets.hpp"
 #include "gateway/grpc/server_reflection.hpp"
 #include "gateway/http/openapi.hpp"
@@ -52,10 +52,10 @@ call_routes::call_routes(const options& config, const node_interface& node, port
       authenticator_(authenticator),
       draining_(draining),
       log_error_(port.log_call_error),
-      limits_(port.calls),
+      limits_(port.limits),
       monitor_(monitor),
-      health_(node, port.health_watches, draining, &schemas, &authenticator, config.error_detail),
-      admin_(config, node, port.admin_calls, monitor, draining) {}
+      health_(node, draining, &schemas, &authenticator, config.error_detail),
+      admin_(config, node, monitor, draining) {}
 
 task<> call_routes::serve(client_request& request, call_protocol& protocol, std::string_view path) {
   if (const auto origin = request.header("origin"); is_allowed_origin(origin))
@@ -69,6 +69,7 @@ task<> call_routes::serve(client_request& request, call_protocol& protocol, std:
   if (!is_dashboard_path(path)) return serve_protected(request, protocol, path);
   if (!request.is_read())
     throw request_failure(405, {code::unimplemented, "the dashboard accepts only GET and HEAD requests"});
+  succeed_or_fail(request.admit(slot::other));
   return request.compress_and_send(dashboard_reply(path));
 }
 
@@ -128,10 +129,11 @@ task<> call_routes::serve_protected(client_request& request, call_protocol& prot
   std::string schema_path(path);
   if (const auto target = parse_method_path(path); target && !is_server_reflection(path))
     schema_path.replace(path.size() - target->method.size(), 1, http::to_lower(target->method.substr(0, 1)));
-  const auto caller = co_await authenticator_.authenticate(request.head(), schema_path, presented);
+  const auto caller = co_await authenticator_.authenticate(request, schema_path, presented);
   if (!caller && caller.error().code == code::unauthenticated)
     co_return co_await serve_unauthenticated(request, protocol, path, caller.error());
   if (!caller) co_return protocol.fail(caller.error());
+  request.charge_to(caller->principal);
   if (config_.access_log) request.outcome().principal = caller->principal;
   auto serving = serve_authenticated(request, protocol, path, *caller);
   if (!authenticator_.is_revocable(presented, *caller)) co_return co_await std::move(serving);
@@ -146,16 +148,25 @@ task<> call_routes::serve_unauthenticated(client_request& request, call_protocol
   const auto target = parse_method_path(path);
   if (!target) co_return protocol.fail(denial);
   const http_caller caller{std::string(principal_kind::anonymous)};
+  auto looking_up = request.acquire(slot::authentication);
+  if (!looking_up) co_return protocol.fail(looking_up.error());
   auto lookup = schemas_.find_anonymous(std::string(target->service),
                                         error_filter(config_, caller.principal, log_error_));
   auto service = value_or_fail(co_await std::move(lookup));
+  looking_up->resize(0);
   const auto* const method =
       service ? service->find(schema_name_of(target->method, protocol.protobuf_encoding().has_value()))
               : nullptr;
   if (method == nullptr || !method->allows_anonymous) co_return protocol.fail(denial);
   if (config_.access_log) request.outcome().principal = caller.principal;
-  auto serving = serve_call(request, protocol, path, caller, std::move(service));
-  co_await std::move(serving);
+  auto serving = with_timeout(config_.unauthenticated_timeout,
+                              serve_call(request, protocol, path, caller, std::move(service)));
+  const auto in_time = co_await std::move(serving);
+  if (!in_time)
+    protocol.fail(
+        error{code::deadline_exceeded, "a call without credentials must end within " +
+                                           format_duration(config_.unauthenticated_timeout) +
+                                           "; send credentials, or raise gateway.unauthenticated_timeout"});
 }
 
 task<> call_routes::serve_authenticated(client_request& request, call_protocol& protocol,
@@ -171,6 +182,7 @@ task<> call_routes::serve_authenticated(client_request& request, call_protocol& 
 }
 
 task<> call_routes::serve_openapi(client_request& request) {
+  if (!request.admit(slot::other)) co_return request.refuse();
   auto services = co_await schemas_.find_all();
   const openapi_options described{
       .path_prefix = config_.path_prefix,
@@ -181,14 +193,14 @@ task<> call_routes::serve_openapi(client_request& request) {
   auto generate = [services = std::move(services), described] {
     return generate_openapi(services, described);
   };
-  auto generating = offload(std::move(generate));
+  auto generating = request.run_on_pool(std::move(generate));
   auto document = co_await std::move(generating);
   auto sending = request.compress_and_send({200, std::move(document)});
   co_await std::move(sending);
 }
 
 task<> call_routes::serve_reflection(client_request& request, call_protocol& protocol) {
-  request.hold_permit(value_or_fail(limits_.admit_stream(request.address())));
+  succeed_or_fail(request.admit(slot::stream));
   // Tools keep the stream open for as long as they run, which must not delay a shutdown.
   auto first_to_end = when_any(draining_.wait(), serve_server_reflection(request, protocol, schemas_));
   const auto ended = co_await std::move(first_to_end);
@@ -215,9 +227,7 @@ task<> call_routes::serve_call(client_request& request, call_protocol& protocol,
     settings.metadata.emplace_back(config_.client_address_metadata, format_ip_address(request.client()));
 
   if (request.connection().rejects_calls) co_return protocol.fail(shutting_down_error());
-  auto admitted = limits_.admit_call(request.address());
-  if (!admitted) co_return protocol.fail(admitted.error());
-  request.hold_permit(*std::move(admitted));
+  if (const auto admitted = request.admit(slot::call); !admitted) co_return protocol.fail(admitted.error());
 
   const error_filter errors(config_, caller.principal, log_error_);
   const std::string service_name(target->service);
@@ -237,7 +247,7 @@ task<> call_routes::serve_call(client_request& request, call_protocol& protocol,
                  std::move(settings),
                  caller.user,
                  caller.expires_at};
-  proxied_call forwarded(request, protocol, std::move(spec), config_, limits_, draining_);
+  proxied_call forwarded(request, protocol, std::move(spec), config_, draining_);
   co_await forwarded.run();
 }
 
@@ -257,7 +267,10 @@ const reflection::method_view& call_routes::find_method(const exposed_service& s
 
 task<> monitoring_routes::serve(client_request& request, call_protocol& protocol, std::string_view path) {
   if (health_endpoints::is_health_check(path)) return health_.serve_health_check(request, protocol, path);
-  if (path == "/metrics") return health_.serve_metrics(request);
+  if (path == "/metrics") {
+    request.charge_to(principal_kind::anonymous);  // this port requires no credentials
+    return health_.serve_metrics(request);
+  }
   throw request_failure(error{
       unknown_method_code(protocol.protobuf_encoding().has_value()),
       "unknown path; this port serves only /metrics, /live, /ready, /ready/SERVICE and gRPC health checks"});

@@ -11,7 +11,7 @@
 #include <troupe/gateway/interface/options.hpp>
 #include <troupe/task.hpp>
 
-#include "gateway/call_limits.hpp"
+#include "gateway/client_limits.hpp"
 #include "gateway/http/admin_api.hpp"
 #include "gateway/http/health_endpoints.hpp"
 #include "gateway/http/http_authenticator.hpp"
@@ -62,7 +62,7 @@ class call_routes final : public http_routes {
   http_authenticator& authenticator_;
   const async_event& draining_;
   const log_function log_error_;
-  call_limits& limits_;
+  const client_limits& limits_;
   dashboard::cluster_monitor* const monitor_;
   health_endpoints health_;
   admin_api admin_;
@@ -72,9 +72,9 @@ class call_routes final : public http_routes {
 class monitoring_routes final : public http_routes {
  public:
   /// `authenticator` may be null. The arguments must outlive this object.
-  monitoring_routes(const node_interface& node, port_state& port, const http_authenticator* authenticator,
+  monitoring_routes(const node_interface& node, const http_authenticator* authenticator,
                     const async_event& draining)
-      : health_(node, port.health_watches, draining, nullptr, authenticator, error_detail::full) {}
+      : health_(node, draining, nullptr, authenticator, error_detail::full) {}
 
   task<> serve(client_request& request, call_protocol& protocol, std::string_view path) override;
 

@@ -65,7 +65,8 @@ constexpr std::array all_options = {
         "trusted_proxies", any_value(),
         "The addresses or CIDR ranges, such as 10.0.0.0/8, of the proxies whose X-Forwarded-For header gives "
         "the "
-        "client's address. That address is used for the limits on calls and memory, and in the access log."),
+        "client's address. That address is used to limit clients without credentials, and in the access "
+        "log."),
     option_of<&options::client_address_metadata>("client_address_metadata", any_value(),
                                                  "The metadata key, such as client-ip, under which handlers "
                                                  "get the client's IP address. Clients cannot "
@@ -105,13 +106,13 @@ constexpr std::array all_options = {
         "ulimit -n. At the limit, a new connection evicts one that never sent a request, or one from the "
         "address "
         "that has the most connections."),
-    option_of<&options::max_calls>("max_calls", between(1, 1'000'000),
-                                   "The limit on unary calls in flight at each port. One client "
-                                   "address may use 90% of it. Further calls are rejected."),
+    option_of<&options::max_calls>(
+        "max_calls", between(1, 1'000'000),
+        "The limit on unary calls in flight. One client (a principal, or an anonymous address) may use 90% "
+        "of what the others leave. Requests that lack required credentials share a further eighth."),
     option_of<&options::max_streams>(
         "max_streams", between(1, 1'000'000),
-        "The limit on open streaming calls. One client address may use 90% of it. "
-        "Further streams are rejected."),
+        "The limit on open streaming calls. It is shared in the same way as gateway.max_calls."),
     option_of<&options::max_concurrent_streams>(
         "max_concurrent_streams", between(1, 10'000),
         "The limit on requests in flight on one HTTP/2 connection. Clients queue further requests, or open "
@@ -141,14 +142,16 @@ constexpr std::array all_options = {
     option_of<&options::write_timeout>(
         "write_timeout", between(10ms, 24h),
         "A connection is closed if its client accepts none of the pending output for this long."),
-    option_of<&options::max_buffer_bytes_per_address>(
-        "max_buffer_bytes_per_address", between(1 << 20, 64.0 * (1 << 30)).with_unit("bytes"),
-        "The memory budget for the requests and responses of one client address. Large requests wait while "
-        "half of it is in use. Requests that opened a stream may use a further quarter of it while the "
-        "stream is open. Raise the budget if a proxy forwards many large calls at once."),
+    option_of<&options::unauthenticated_timeout>(
+        "unauthenticated_timeout", between(10ms, 24h),
+        "The total time for a request without valid credentials, including reading its response. It applies "
+        "to rejections, dashboard files, health checks, and anonymous calls and streams on a gateway that "
+        "requires credentials."),
     option_of<&options::max_buffer_bytes>(
         "max_buffer_bytes", between(1 << 20, 64.0 * (1 << 30)).with_unit("bytes"),
-        "The memory budget for the requests and responses of all client addresses together."),
+        "The memory budget for requests and responses. One client may use half of what the others leave, and "
+        "a message that does not fit fails its call. Requests that lack required credentials share a further "
+        "eighth."),
     option_of<&options::max_timeout>(
         "max_timeout", between(1ms, 24h),
         "The longest timeout that a client can request with the header "

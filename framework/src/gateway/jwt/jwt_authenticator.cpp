@@ -21,6 +21,10 @@ namespace {
 constexpr duration min_key_load_interval = 1s;
 constexpr duration key_retry_interval = 5s;
 
+bool has_unknown_key(const result<authentication>& outcome) {
+  return !outcome && outcome.error().code == code::not_found;
+}
+
 error keys_unavailable() {
   return {code::unavailable, "the gateway cannot load the keys that verify JWTs; see its log"};
 }
@@ -103,12 +107,14 @@ result<void> jwt_authenticator::check_ready() const {
   return {code::unavailable, "the gateway has not loaded the keys that verify JWTs (gateway.jwt.jwks)"};
 }
 
-task<result<authentication>> jwt_authenticator::authenticate(std::string token) {
-  const auto has_unknown_key = [](const result<authentication>& outcome) {
-    return !outcome && outcome.error().code == code::not_found;
-  };
-  if (auto outcome = verify_jwt(token, *keys(), config_, runtime::wall_time()); !has_unknown_key(outcome))
-    co_return outcome;
+std::optional<result<authentication>> jwt_authenticator::authenticate_with_known_keys(
+    const std::string& token) const {
+  auto outcome = verify_jwt(token, *keys(), config_, runtime::wall_time());
+  if (has_unknown_key(outcome)) return std::nullopt;
+  return outcome;
+}
+
+task<result<authentication>> jwt_authenticator::authenticate_after_key_load(std::string token) {
   const auto load = next_load();
   load.requested.set();
   co_await load.finished.wait();

@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 
 #include <troupe/authenticator.hpp>
@@ -36,8 +37,10 @@ class jwt_authenticator {
   task<> run();
   /// Returns `unavailable` until keys have been loaded.
   result<void> check_ready() const;
+  /// Returns nullopt if the token's key is unknown. Errors: `unauthenticated`.
+  std::optional<result<authentication>> authenticate_with_known_keys(const std::string& token) const;
   /// Errors: `unauthenticated`; `unavailable` if the token's key is unknown and the keys cannot be loaded.
-  task<result<authentication>> authenticate(std::string token);
+  task<result<authentication>> authenticate_after_key_load(std::string token);
 
  private:
   struct key_load {

@@ -43,6 +43,11 @@ void buffered_exchange::consume(std::size_t size) {
   if (size > 0 && !is_body_complete_) on_changed();
 }
 
+void buffered_exchange::set_deadline(time_point deadline) {
+  handler_deadline_ = deadline;
+  on_changed();
+}
+
 void buffered_exchange::respond(unsigned status, header_list headers, std::string body) {
   if (ending_ != response_end::none) return;
   start_response(status, std::move(headers));

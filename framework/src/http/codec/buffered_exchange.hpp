@@ -41,6 +41,7 @@ class buffered_exchange : public exchange {
   bool is_body_complete() const final { return is_body_complete_; }
   void widen_window(std::size_t) override {}
   void allow_stalls(bool) override {}
+  void set_deadline(time_point deadline) final;
   void respond(unsigned status, header_list headers, std::string body) final;
   void start_response(unsigned status, header_list headers) final;
   void write(std::string data) final;
@@ -78,6 +79,8 @@ class buffered_exchange : public exchange {
   /// Destroys the handler, or ensures that it is never created.
   void drop_handler();
   bool has_handler() const { return handler_ != nullptr; }
+  /// Returns the time from `set_deadline`, or `never` once the handler is gone.
+  time_point handler_deadline() const { return has_handler() ? handler_deadline_ : never; }
 
   // --- For the session: the response -------------------------------------------------------------------
 
@@ -104,6 +107,7 @@ class buffered_exchange : public exchange {
   string_queue response_body_;
   header_list trailers_;
   response_end ending_ = response_end::none;
+  time_point handler_deadline_ = never;
 
   bool is_body_complete_ = false;
   bool awaits_continue_ = false;

@@ -10,6 +10,8 @@
 #include <string>
 #include <string_view>
 
+#include <troupe/base/time.hpp>
+
 #include "http/codec/message.hpp"
 
 namespace troupe::http {
@@ -60,6 +62,10 @@ class exchange {
   /// A client that reads a stream slowly does so, because it grants credit only after it has read half its
   /// window.
   virtual void allow_stalls(bool is_allowed) = 0;
+  /// Cancels the exchange and discards its output unless the whole response has been passed on to the socket
+  /// by `deadline`, which may be `never`. Unlike `limits::write_timeout`, a client's progress does not extend
+  /// it. HTTP/1.1 closes the connection, and HTTP/2 resets the stream.
+  virtual void set_deadline(time_point deadline) = 0;
 
  protected:
   ~exchange() = default;

@@ -51,7 +51,9 @@ class http1_session final : public session {
 
   bool wants_input() const override;
   bool needs_dispatch() const override { return needs_dispatch_; }
-  time_point deadline() const override { return deadline_; }
+  time_point deadline() const override {
+    return std::min(deadline_, current_ ? current_->handler_deadline() : never);
+  }
   bool has_output() const override;
   bool has_unsent_output() const override { return has_output(); }
   bool is_finished() const override { return is_finished_; }
@@ -132,7 +134,7 @@ void http1_session::end_input() {
 
 void http1_session::dispatch(time_point now) {
   if (current_ && current_->next == stage::done) complete_exchange(now);
-  if (now >= deadline_) close();
+  if (now >= deadline()) close();
   if (current_ && current_->parser.is_head_complete()) current_->notify_handler(context_.application);
   needs_dispatch_ = false;
 }

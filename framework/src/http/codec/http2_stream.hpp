@@ -2,6 +2,7 @@
 // handler's response into frames for nghttp2 to send.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -45,7 +46,9 @@ class http2_stream : public buffered_exchange {
   void reset(std::uint32_t error_code);
 
   /// Returns the time at which `expire` must be called, unless the stream has closed by then.
-  time_point deadline() const { return allows_stalls_ && stage_ != stage::done ? never : deadline_; }
+  time_point deadline() const {
+    return std::min(handler_deadline(), allows_stalls_ && stage_ != stage::done ? never : deadline_);
+  }
   /// Resets a stream whose client does not accept the response, or keeps sending after its end.
   void expire() { reset(stage_ == stage::done ? NGHTTP2_NO_ERROR : NGHTTP2_CANCEL); }
   /// Returns true if the whole response has been sent.

@@ -89,9 +89,10 @@ struct options {
   /// The limit on open connections to `listen` and `rpc_listen` together. It is capped at 3/4 of the file
   /// descriptor limit.
   std::size_t max_connections = 1'000;
-  /// The limit on unary calls in flight at each port. One client IP address may use 90% of it.
+  /// The limit on unary calls in flight. One client may use 90% of what the others leave. A client is a
+  /// principal, or an IP address if it is anonymous.
   std::size_t max_calls = 1'200;
-  /// The limit on open streams. One client IP address may use 90% of it.
+  /// The limit on open streams. One client may use 90% of what the others leave.
   std::size_t max_streams = 1'200;
   /// The limit on requests in flight on one HTTP/2 connection.
   std::uint32_t max_concurrent_streams = 256;
@@ -110,9 +111,9 @@ struct options {
   duration body_timeout = std::chrono::seconds(30);
   /// A connection is closed if output is pending and the client reads none of it for this long.
   duration write_timeout = std::chrono::seconds(30);
-  /// The memory budget for the requests and responses of one client IP address.
-  std::size_t max_buffer_bytes_per_address = 128u << 20;
-  /// The memory budget for the requests and responses of all clients together.
+  /// The total time for a request that has no valid credentials, including reading its response.
+  duration unauthenticated_timeout = std::chrono::seconds(30);
+  /// The memory budget for requests and responses. One client may use half of what the others leave.
   std::size_t max_buffer_bytes = 512u << 20;
   /// The longest timeout that a client can request with the header grpc-timeout or Connect-Timeout-Ms.
   duration max_timeout = std::chrono::hours(24);

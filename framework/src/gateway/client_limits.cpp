@@ -1,0 +1,131 @@
+#include "gateway/client_limits.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <troupe/base/principal.hpp>
+
+namespace troupe::gateway {
+
+namespace {
+
+// A client's share of what the others leave. One service account may be the gateway's only client, so it gets
+// most of the slots. Memory runs out in larger steps, and needs more headroom.
+constexpr unsigned slot_percent = 90, memory_percent = 50;
+constexpr std::size_t unauthenticated_divisor = 8, retained_memory_divisor = 16;
+/// Unused accounts are kept up to about this number, so that a client's next request finds its account.
+constexpr std::size_t min_cached_accounts = 1024;
+
+struct slot_rule {
+  const char* name;
+  bool uses_stream_limit;
+  /// Clients with valid credentials pass through some slots of the unauthenticated pool, or use them for
+  /// health checks. Those slots have the full limit.
+  bool is_small_if_unauthenticated;
+};
+/// Indexed by `slot`.
+constexpr std::array<slot_rule, slot_kinds> slot_rules = {{{"new requests", false, false},
+                                                           {"authentications", false, false},
+                                                           {"calls", false, true},
+                                                           {"streams", true, true},
+                                                           {"watches", true, false},
+                                                           {"requests", false, true}}};
+
+client_account make_root(const options& config, bool is_unauthenticated) {
+  const auto divisor = is_unauthenticated ? unauthenticated_divisor : 1;
+  const auto memory_bytes = config.max_buffer_bytes / divisor;
+  client_account root{{},
+                      std::make_shared<runtime::budget>(memory_bytes),
+                      std::make_shared<runtime::budget>(memory_bytes / retained_memory_divisor),
+                      async_semaphore(1),
+                      is_unauthenticated};
+  for (std::size_t i = 0; i < slot_kinds; ++i) {
+    const auto limit = slot_rules[i].uses_stream_limit ? config.max_streams : config.max_calls;
+    root.slots[i] = std::make_shared<runtime::budget>(
+        slot_rules[i].is_small_if_unauthenticated ? (limit + divisor - 1) / divisor : limit);
+  }
+  return root;
+}
+
+client_account make_share(const client_account& group, const async_semaphore& pool_jobs) {
+  const auto memory = std::make_shared<runtime::budget>(group.memory, memory_percent);
+  client_account share{{},
+                       memory,
+                       std::make_shared<runtime::budget>(group.retained_memory->limit(), memory),
+                       pool_jobs,
+                       group.is_unauthenticated};
+  for (std::size_t i = 0; i < slot_kinds; ++i)
+    share.slots[i] = std::make_shared<runtime::budget>(group.slots[i], slot_percent);
+  return share;
+}
+
+/// No principal starts with a null byte.
+std::string key_of(const client_address& address, bool is_unauthenticated) {
+  std::string key{'\0', is_unauthenticated ? 'u' : 'a'};
+  return key.append(address.begin(), address.end());
+}
+
+}  // namespace
+
+result<permit> client_account::admit(slot kind) const {
+  const auto& share = slots[static_cast<std::size_t>(kind)];
+  if (permit admitted(share); admitted.try_resize(1)) return admitted;
+  const auto& rule = slot_rules[static_cast<std::size_t>(kind)];
+  const bool is_small = is_unauthenticated && rule.is_small_if_unauthenticated;
+  return error{code::resource_exhausted,
+               std::string("the gateway has too many ") + rule.name + " in flight, " +
+                   std::to_string(share->used()) +
+                   " of them from this client; the request was not executed. " +
+                   (is_small ? "Send credentials" : "Send fewer at once") + ", retry later, or raise " +
+                   (rule.uses_stream_limit ? "gateway.max_streams" : "gateway.max_calls")};
+}
+
+client_limits::client_limits(const options& config, std::size_t pool_threads)
+    : max_pool_jobs_(std::max<std::size_t>(pool_threads / 2, 1)),
+      clients_(make_root(config, false)),
+      anonymous_(config.authenticates() && config.allow_anonymous
+                     ? make_share(clients_, async_semaphore(max_pool_jobs_))
+                     : clients_),
+      unauthenticated_(make_root(config, true)) {}
+
+account_ptr client_limits::account_of(std::string_view principal, const client_address& address) {
+  if (principal == principal_kind::anonymous) return find_or_add(key_of(address, false), anonymous_);
+  return find_or_add(std::string(principal), clients_);
+}
+
+account_ptr client_limits::unauthenticated_account(const client_address& address) {
+  return find_or_add(key_of(address, true), unauthenticated_);
+}
+
+account_ptr client_limits::find_or_add(std::string key, const client_account& group) {
+  const std::lock_guard lock(mutex_);
+  if (const auto found = accounts_.find(key); found != accounts_.end()) return found->second;
+  if (accounts_.size() >= prune_at_size_) {
+    std::erase_if(accounts_, [](const auto& entry) { return entry.second.use_count() == 1; });
+    prune_at_size_ = 2 * accounts_.size() + min_cached_accounts;
+  }
+  // Addresses are cheap, so those that compete with principals get no more threads by being many.
+  const bool is_top_level = group.memory == clients_.memory;
+  auto added = std::make_shared<client_account>(
+      make_share(group, is_top_level ? async_semaphore(max_pool_jobs_) : group.pool_jobs));
+  return accounts_.emplace(std::move(key), std::move(added)).first->second;
+}
+
+bool client_limits::is_idle() const {
+  for (const auto* const root : {&clients_, &unauthenticated_})
+    for (const auto kind : {slot::call, slot::stream})
+      if (root->slots[static_cast<std::size_t>(kind)]->used() > 0) return false;
+  return true;
+}
+
+std::size_t client_limits::account_count() const {
+  const std::lock_guard lock(mutex_);
+  return accounts_.size();
+}
+
+error shutting_down_error() {
+  return {code::unavailable,
+          "this gateway is shutting down; the call was not executed, so send it to another gateway"};
+}
+
+}  // namespace troupe::gateway

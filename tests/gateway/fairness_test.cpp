@@ -1,0 +1,174 @@
+// Tests that neither clients without credentials nor a greedy principal can harm a gateway's other clients.
+#include <algorithm>
+#include <chrono>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <troupe/authenticator.hpp>
+
+#include "api/lab.hpp"
+#include "contains.hpp"
+#include "gateway/compressible_text.hpp"
+#include "gateway/grpc/http2_client.hpp"
+#include "http/codec/gzip.hpp"
+#include "portal.troupe.hpp"
+#include "scratch_directory.hpp"
+
+namespace troupe::gateway::fairness_test {
+
+using raw_http::http2_client;
+
+const std::string ann_token = "Bearer 0123456789abcdef-ann", eve_token = "Bearer 0123456789abcdef-eve";
+
+struct portal_service final : portal::PortalService {
+  task<> signUp(context& ctx, SignUpParams::Reader params, SignUpResults::Builder) override {
+    co_await ctx.sleep(std::chrono::milliseconds(params.getMillis()));
+  }
+};
+
+/// Accepts any session, except that it never decides about the session "hang".
+struct cookie_authenticator final : authenticator {
+  task<result<authentication>> authenticate(context& ctx, const authentication_request& request) override {
+    const std::string session(request.cookie("session"));
+    if (session == "hang") co_await ctx.sleep(1h);
+    authentication identity;
+    if (!session.empty()) identity.user.emplace(session);
+    co_return identity;
+  }
+};
+
+struct guarded_gateway {
+  guarded_gateway() {
+    config.gateway.listen = "127.0.0.1:0";
+    config.gateway.tokens =
+        scratch.write("tokens", "client:ann 0123456789abcdef-ann\nclient:eve 0123456789abcdef-eve\n")
+            .string();
+    config.gateway.max_calls = 80;
+    config.gateway.max_buffer_bytes = 8u << 20;
+  }
+  void start() {
+    lab::host_bench(server.emplace(config), handler_state);
+    server->host<portal_service>();
+    server->mark_ready();
+    address = *server->gateway_address();
+  }
+  raw_http::response post_as_ann(const std::string& body, const std::string& header = "Accept: */*") const {
+    return raw_http::post(address, "/lab.Bench/put", body, {"Authorization: " + ann_token, header});
+  }
+  /// Sends 30 GET requests from each of six addresses, and never grants the credit to read the responses.
+  void hoard(const std::string& path) {
+    for (int host = 2; host < 8; ++host) {
+      auto& stranger = strangers.emplace_back(address, 0, "127.0.0." + std::to_string(host));
+      for (int i = 0; i < 30; ++i) {
+        auto& unread = stranger.start(path, {{":method", "GET"}});
+        REQUIRE(stranger.run_until([&] { return unread.headers.contains(":status"); }));
+        last_status = unread.headers[":status"];
+      }
+    }
+  }
+  /// Makes 50 concurrent calls on one connection, and returns how many succeeded.
+  long call_concurrently(http2_client::header_map headers) const {
+    headers["content-type"] = "application/json";
+    http2_client client(address);
+    std::vector<http2_client::stream*> calls;
+    for (int i = 0; i < 50; ++i) calls.push_back(&client.start("/lab.Bench/echo", headers));
+    for (auto* const started : calls) client.send(*started, "{}", true);
+    return std::ranges::count_if(calls,
+                                 [&](auto* sent) { return client.wait(*sent).headers[":status"] == "200"; });
+  }
+
+  scratch_directory scratch;
+  node_options config = lab::options_of("guarded");
+  std::shared_ptr<lab::bench_state> handler_state = std::make_shared<lab::bench_state>();
+  std::optional<node> server;
+  endpoint address;
+  std::list<http2_client> strangers;
+  std::string last_status;
+};
+
+TEST_CASE_FIXTURE(guarded_gateway,
+                  "unread rejections block neither clients with credentials, sign-ups nor probes") {
+  config.gateway.authenticator = std::make_shared<cookie_authenticator>();
+  start();
+  hoard("/lab.Bench/echo");
+  CHECK(last_status == "429");
+  CHECK(call_concurrently({{"authorization", ann_token}}) == 50);
+  CHECK(call_concurrently({{"cookie", "session=bob"}}) == 50);
+  CHECK(raw_http::post(address, "/shop.Portal/signUp", "{}").status == 200);
+  CHECK(raw_http::get(address, "/ready").status == 200);
+  CHECK(raw_http::get(address, "/lab.Bench/echo").status == 401);
+}
+
+TEST_CASE_FIXTURE(guarded_gateway, "unread dashboard files take no memory from clients with credentials") {
+  start();
+  hoard("/page/chart.min.js");
+  CHECK(post_as_ann("{" + std::string(4'000'000, ' ') + "}").status == 200);
+  CHECK(raw_http::get(address, "/live").status == 200);
+}
+
+TEST_CASE_FIXTURE(guarded_gateway,
+                  "requests that wait for the authenticator do not block clients with tokens") {
+  config.gateway.authenticator = std::make_shared<cookie_authenticator>();
+  start();
+  for (int host = 2; host < 5; ++host) {
+    auto& stranger = strangers.emplace_back(address, 1 << 24, "127.0.0." + std::to_string(host));
+    for (int i = 0; i < 80; ++i) stranger.start("/lab.Bench/echo", {{"cookie", "session=hang"}});
+  }
+  CHECK(lab::eventually(
+      [&] { return raw_http::get(address, "/lab.Bench/echo", {"Cookie: session=bob"}).status == 429; }));
+  CHECK(call_concurrently({{"authorization", ann_token}}) == 50);
+}
+
+TEST_CASE_FIXTURE(guarded_gateway, "only requests without credentials have an absolute deadline") {
+  config.gateway.unauthenticated_timeout = 500ms;
+  start();
+  http2_client stalled(address, 0);
+  auto& signed_in = stalled.start("/nothing", {{":method", "GET"}, {"authorization", ann_token}});
+  auto& watch = stalled.start("/grpc.health.v1.Health/Watch");
+  stalled.send(watch, std::string(5, '\0'), true);
+  auto& file = stalled.start("/", {{":method", "GET"}});
+  auto& rejected = stalled.start("/lab.Bench/echo", {{":method", "GET"}});
+  CHECK(stalled.run_until([&] { return file.is_closed && rejected.is_closed; }));
+  CHECK_FALSE(signed_in.is_closed);
+  CHECK_FALSE(watch.is_closed);
+
+  const auto slow_call = raw_http::post(address, "/shop.Portal/signUp", R"({"millis": 10000})");
+  CHECK(slow_call.status == 504);
+  CHECK(contains(slow_call.body, "gateway.unauthenticated_timeout"));
+  CHECK(raw_http::post(address, "/shop.Portal/signUp", R"({"millis": 700})", {"Authorization: " + ann_token})
+            .status == 200);
+}
+
+TEST_CASE_FIXTURE(guarded_gateway, "a principal at its limit does not affect others at the same address") {
+  start();
+  http2_client greedy(address, 1 << 24, "127.0.0.2");
+  for (int i = 0; i < 72; ++i)
+    greedy.start("/lab.Bench/hold", {{":method", "GET"}, {"authorization", eve_token}});
+  REQUIRE(lab::eventually([&] { return handler_state->executed == 72; }));
+  const auto rejected = raw_http::get(address, "/lab.Bench/echo", {"Authorization: " + eve_token});
+  CHECK(rejected.status == 429);
+  CHECK(contains(rejected.body, "gateway.max_calls"));
+  auto& modest = greedy.call("/lab.Bench/echo", "", {{":method", "GET"}, {"authorization", ann_token}});
+  CHECK(modest.headers[":status"] == "200");
+  handler_state->release = true;
+  CHECK(lab::eventually([&] { return call_concurrently({{"authorization", eve_token}}) == 50; }));
+}
+
+TEST_CASE_FIXTURE(guarded_gateway, "a compressed request may expand like ordinary data, but no further") {
+  start();
+  const auto post_compressed = [&](const std::string& name) {
+    return post_as_ann(http::gzip(R"({"item": {"name": ")" + name + "\"}}"), "Content-Encoding: gzip");
+  };
+  CHECK(post_compressed(compressible_text(2'000'000)).status == 200);
+  CHECK(post_compressed(std::string(60'000, 'x')).status == 200);
+  const auto bomb = post_compressed(std::string(2'000'000, 'x'));
+  CHECK(bomb.status == 413);
+  CHECK(contains(bomb.body, "send it uncompressed"));
+}
+
+}  // namespace troupe::gateway::fairness_test
