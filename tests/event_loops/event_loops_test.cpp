@@ -63,7 +63,8 @@ TEST_CASE("one connection can use all of max_in_flight, and other loops cannot e
 }
 
 TEST_CASE("the limit on the memory of requests applies to the whole node") {
-  two_nodes nodes({.runs_on = placement::per_loop}, {.max_request_bytes = 4u << 20});
+  two_nodes nodes({.runs_on = placement::per_loop},
+                  {.max_memory_bytes = 12u << 20, .max_peer_bytes = 224u << 20});
   auto first = nodes.hold(0, 3u << 20);
   REQUIRE(eventually([&] { return nodes.state.held == 1; }));
   CHECK(fails_with(nodes.hold(1, 3u << 20).get(), "memory_limit"));

@@ -82,7 +82,10 @@ TEST_CASE("a drain waits for a slow caller to read a large response until the dr
 }
 
 TEST_CASE("the memory for partial frames is bounded across all connections") {
-  server_fixture fixture([](auto& options) { options.server.max_request_bytes = 4u << 20; });
+  server_fixture fixture([](auto& options) {
+    options.server.max_memory_bytes = 12u << 20;
+    options.server.max_peer_bytes = 224u << 20;
+  });
   std::vector<std::unique_ptr<raw_peer>> peers;
   const bytes partial_body((1u << 20) + 8);
   for (int i = 0; i < 8; ++i) {

@@ -173,7 +173,7 @@ class ingress_fixture {
   hosted_service* echo = nullptr;
   std::vector<wire::frame> local_responses;
   connection_registry registry{config, shared.connection_limits.frames.max_message_size, 1};
-  node_usage usage;
+  node_usage usage{config};
   request_dispatcher dispatcher{
       shared,
       io.loop(),

@@ -76,7 +76,8 @@ TEST_CASE("large messages that together exceed a limit all arrive and do not blo
   auto peer_count = large_senders::peers::single;
   SUBCASE("the per-peer limit is exceeded") { options.max_peer_bytes = 8u << 20; }
   SUBCASE("the per-node limit is exceeded") {
-    options.max_request_bytes = 1u << 20;
+    options.max_memory_bytes = 3u << 20;
+    options.max_peer_bytes = 224u << 20;
     peer_count = large_senders::peers::many;
   }
   ingress_fixture fixture(options);
@@ -99,7 +100,8 @@ TEST_CASE("a connection with a stalled message is closed but those that waited f
     timeout += options.idle_timeout;
   }
   SUBCASE("at the per-node limit it is closed at the next check") {
-    options.max_request_bytes = 1u << 20;
+    options.max_memory_bytes = 3u << 20;
+    options.max_peer_bytes = 224u << 20;
     peer_count = large_senders::peers::many;
   }
   ingress_fixture fixture(options);

@@ -17,26 +17,35 @@ namespace {
 constexpr std::size_t mebibyte = 1u << 20;
 
 std::shared_ptr<peer_budget> budget_of_64_mib(
-    const std::shared_ptr<node_backlog>& node = std::make_shared<node_backlog>(1024 * mebibyte)) {
+    const std::shared_ptr<runtime::budget>& node = std::make_shared<runtime::budget>(1024 * mebibyte)) {
   return std::make_shared<peer_budget>(64 * mebibyte, mebibyte, node);
 }
 
 }  // namespace
 
+TEST_CASE("the default memory limits follow the container's memory, up to a maximum") {
+  const memory_limits small({}, 384 * mebibyte), large({}, 64'000 * mebibyte);
+  CHECK((small.per_use == 32 * mebibyte && small.per_peer == 28 * mebibyte));
+  CHECK((large.per_use == 256 * mebibyte && large.per_peer == 224 * mebibyte));
+  const memory_limits configured({.max_memory_bytes = 3072 * mebibyte}, 384 * mebibyte);
+  CHECK((configured.per_use == 1024 * mebibyte && configured.per_peer == 896 * mebibyte));
+  CHECK(memory_limits({.max_peer_bytes = 1}).per_peer == 8 * mebibyte);
+}
+
 TEST_CASE("a budget applies backpressure before it discards responses and recovers afterwards") {
   const auto budget = budget_of_64_mib();
-  memory_charge unsent(budget, memory_use::responses, 16 * mebibyte);
+  auto unsent = charge_peer(budget, &peer_budget::responses, 16 * mebibyte);
   CHECK_FALSE(budget->is_backlogged());
   CHECK(budget->may_read());
-  unsent.set(17 * mebibyte);
+  unsent.resize(17 * mebibyte);
   CHECK(budget->is_backlogged());
   CHECK_FALSE(budget->may_read());
   CHECK(budget->may_keep_response(mebibyte));
-  unsent.set(65 * mebibyte);
+  unsent.resize(65 * mebibyte);
   CHECK_FALSE(budget->may_keep_response(mebibyte));
   (void)unsent.split();
-  CHECK(budget->used(memory_use::responses) == 0);
-  const memory_charge partial(budget, memory_use::buffers, 65 * mebibyte);
+  CHECK(budget->responses.used() == 0);
+  const auto partial = charge_peer(budget, &peer_budget::buffers, 65 * mebibyte);
   CHECK_FALSE(budget->may_read());
   // When the peer's receive buffers are full, the node stops reading from the peer. The handlers of the
   // peer's requests must keep running, because otherwise no memory would ever be freed.
@@ -46,10 +55,10 @@ TEST_CASE("a budget applies backpressure before it discards responses and recove
 
 TEST_CASE("partial messages reduce the memory available for responses") {
   const auto budget = budget_of_64_mib();
-  const memory_charge unsent(budget, memory_use::responses, 2 * mebibyte);
-  memory_charge partial(budget, memory_use::buffers, 30 * mebibyte);
+  const auto unsent = charge_peer(budget, &peer_budget::responses, 2 * mebibyte);
+  auto partial = charge_peer(budget, &peer_budget::buffers, 30 * mebibyte);
   CHECK_FALSE(budget->is_backlogged());
-  partial.set(62 * mebibyte);
+  partial.resize(62 * mebibyte);
   CHECK(budget->is_backlogged());
   CHECK(budget->may_keep_response(mebibyte));
   CHECK_FALSE(budget->may_keep_response(mebibyte + 1));
@@ -73,21 +82,21 @@ TEST_CASE("above the partial message limit only the largest partial message cont
 TEST_CASE("requests may use half of a budget and a single message always fits") {
   const auto budget = budget_of_64_mib();
   CHECK(budget->can_admit(100 * mebibyte));
-  const memory_charge held(budget, memory_use::requests, 31 * mebibyte);
+  const auto held = charge_peer(budget, &peer_budget::requests, 31 * mebibyte);
   CHECK(budget->can_admit(mebibyte));
   CHECK_FALSE(budget->can_admit(mebibyte + 1));
   const auto small =
-      std::make_shared<peer_budget>(8 * mebibyte, 64 * mebibyte, std::make_shared<node_backlog>(0));
-  const memory_charge arriving(small, memory_use::buffers, 65 * mebibyte);
+      std::make_shared<peer_budget>(8 * mebibyte, 64 * mebibyte, std::make_shared<runtime::budget>(0));
+  const auto arriving = charge_peer(small, &peer_budget::buffers, 65 * mebibyte);
   CHECK(small->may_read());
 }
 
 TEST_CASE("a full node backlog applies backpressure only to peers with unsent responses") {
-  const auto node = std::make_shared<node_backlog>(10 * mebibyte);
+  const auto node = std::make_shared<runtime::budget>(10 * mebibyte);
   const auto first = budget_of_64_mib(node), second = budget_of_64_mib(node), idle = budget_of_64_mib(node);
-  const memory_charge first_charge(first, memory_use::responses, 8 * mebibyte);
+  const auto first_charge = charge_peer(first, &peer_budget::responses, 8 * mebibyte);
   CHECK_FALSE(first->is_backlogged());
-  const memory_charge second_charge(second, memory_use::responses, 8 * mebibyte);
+  const auto second_charge = charge_peer(second, &peer_budget::responses, 8 * mebibyte);
   CHECK(first->is_backlogged());
   CHECK(second->is_backlogged());
   CHECK_FALSE(idle->is_backlogged());
@@ -98,7 +107,7 @@ TEST_CASE("waiting producers resume in batches starting with the oldest and poll
   const time_point start_time{1000s};
   backpressure_queue queue;
   CHECK(queue.next_poll() == never);
-  memory_charge unsent(budget, memory_use::responses, 20 * mebibyte);
+  auto unsent = charge_peer(budget, &peer_budget::responses, 20 * mebibyte);
   std::vector<int> resumed;
   bool reader_resumed = false;
   for (int i = 99; i >= 0; --i)
@@ -109,7 +118,7 @@ TEST_CASE("waiting producers resume in batches starting with the oldest and poll
   queue.poll(queue.next_poll());
   CHECK(resumed.empty());
   CHECK_FALSE(reader_resumed);
-  unsent.set(0);
+  unsent.resize(0);
   queue.poll(queue.next_poll());
   CHECK(reader_resumed);
   CHECK(resumed.size() == backpressure_queue::max_producers_per_poll);
@@ -140,10 +149,10 @@ TEST_CASE("a peer's budget survives a reconnect and is removed once it is unused
   const auto name = peer_table::name_of(&certificate, {1}, address);
   CHECK(name == peer_table::name_of(&certificate, {2}, *parse_endpoint("10.0.0.2:1")));
   peer_table peers({}, mebibyte);
-  memory_charge running(peers.add_connection(name, address).value(), memory_use::requests, 5);
+  auto running = charge_peer(peers.add_connection(name, address).value(), &peer_budget::requests, 5);
   peers.remove_connection(name, address);
   peers.prune();
-  CHECK(peers.add_connection(name, address).value()->used(memory_use::requests) == 5);
+  CHECK(peers.add_connection(name, address).value()->requests.used() == 5);
   peers.remove_connection(name, address);
   running = {};
   peers.prune();

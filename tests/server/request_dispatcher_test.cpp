@@ -65,7 +65,7 @@ struct dispatcher_fixture {
   int drain_notifications = 0;
   hosted_service echo;
   client_session local;
-  node_usage usage;
+  node_usage usage{server_options()};
   request_dispatcher dispatcher{
       shared,
       engine.loop(),
@@ -294,7 +294,7 @@ namespace {
 std::shared_ptr<peer_budget> limit_caller(dispatcher_fixture& fixture) {
   auto limited = *fixture.local.caller;
   limited.budget =
-      std::make_shared<peer_budget>(8u << 20, 1u << 20, std::make_shared<node_backlog>(1u << 30));
+      std::make_shared<peer_budget>(8u << 20, 1u << 20, std::make_shared<runtime::budget>(1u << 30));
   fixture.local.caller = std::make_shared<const sender>(limited);
   return limited.budget;
 }
@@ -305,7 +305,7 @@ TEST_CASE("a request waits outside the in-flight limit while its caller has unre
   dispatcher_fixture fixture;
   const auto budget = limit_caller(fixture);
   fixture.send({.remaining = 60s});
-  memory_charge unread(budget, memory_use::responses, 3u << 20);
+  auto unread = charge_peer(budget, &peer_budget::responses, 3u << 20);
   auto first = fixture.take_queued();
   const auto deadline = first.at(0)->deadline();
   CHECK_FALSE(first[0]->try_start({}, runtime::now()));
@@ -316,7 +316,7 @@ TEST_CASE("a request waits outside the in-flight limit while its caller has unre
   CHECK(fixture.wake_time == fixture.dispatcher.next_delivery());
   fixture.dispatcher.deliver_due(fixture.dispatcher.next_delivery());
   CHECK(fixture.take_queued().empty());
-  unread.set(0);
+  unread.resize(0);
   fixture.dispatcher.deliver_due(fixture.dispatcher.next_delivery());
   auto second = fixture.take_queued();
   REQUIRE(second.size() == 1);
@@ -327,7 +327,7 @@ TEST_CASE("a request waits outside the in-flight limit while its caller has unre
   CHECK(fixture.last_reply().isResults());
   CHECK(fixture.echo.admission.counters().requests == 1);
   CHECK(fixture.echo.admission.in_flight() == 0);
-  CHECK(budget->used(memory_use::requests) == 0);
+  CHECK(budget->requests.used() == 0);
   CHECK(fixture.dispatcher.next_delivery() == never);
 }
 
@@ -335,7 +335,7 @@ TEST_CASE("the error for a caller over its memory budget names the option") {
   dispatcher_fixture fixture;
   const auto budget = limit_caller(fixture);
   SUBCASE("a new request is rejected without being executed") {
-    const memory_charge streams(budget, memory_use::requests, 4u << 20);
+    const auto streams = charge_peer(budget, &peer_budget::requests, 4u << 20);
     fixture.send();
     CHECK_FALSE(fixture.last_reply().getFailure().getExecuted());
   }
@@ -343,7 +343,7 @@ TEST_CASE("the error for a caller over its memory budget names the option") {
     fixture.send({.remaining = 60s});
     auto running = fixture.take_queued();
     REQUIRE(running.at(0)->try_start({}, runtime::now()));
-    const memory_charge unread(budget, memory_use::responses, 9u << 20);
+    const auto unread = charge_peer(budget, &peer_budget::responses, 9u << 20);
     running[0]->results().initAs<capnp::Data>(100'000);
     running[0]->complete(runtime::now(), runtime::now());
     running.clear();
@@ -384,14 +384,14 @@ TEST_CASE("a stream pauses while its client has unread responses even if it has 
   stream->open();
   run_continuations();
   REQUIRE(stream->has_capacity());
-  memory_charge unread(budget, memory_use::responses, 3u << 20);
+  auto unread = charge_peer(budget, &peer_budget::responses, 3u << 20);
   CHECK_FALSE(stream->has_capacity());
   bool resumed = false;
   stream->when_ready([&] { resumed = true; });
   fixture.dispatcher.deliver_due(fixture.dispatcher.next_delivery());
   run_continuations();
   CHECK_FALSE(resumed);
-  unread.set(0);
+  unread.resize(0);
   fixture.dispatcher.deliver_due(fixture.dispatcher.next_delivery());
   run_continuations();
   CHECK(resumed);

@@ -38,7 +38,7 @@ std::string describe_overload(const rejection& rejected) {
              std::to_string(rejected.limit) + " in flight; raise hosting.max_in_flight or add replicas";
     case reject_reason::memory_limit:
       return "requests in flight use " + format_bytes(rejected.count) + " of " +
-             format_bytes(rejected.limit) + "; send fewer large requests, or raise server.max_request_bytes";
+             format_bytes(rejected.limit) + "; send fewer large requests, or raise server.max_memory_bytes";
     case reject_reason::peer_memory_limit:
       return "the node already holds " + format_bytes(rejected.count) +
              " of this caller's requests and open streams; make fewer calls at once, or raise "

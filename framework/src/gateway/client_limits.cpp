@@ -13,6 +13,7 @@ namespace {
 // most of the slots. Memory runs out in larger steps, and needs more headroom.
 constexpr unsigned slot_percent = 90, memory_percent = 50;
 constexpr std::size_t unauthenticated_divisor = 8, retained_memory_divisor = 16;
+constexpr std::size_t max_default_buffer_bytes = 512u << 20;
 /// Unused accounts are kept up to about this number, so that a client's next request finds its account.
 constexpr std::size_t min_cached_accounts = 1024;
 
@@ -33,7 +34,10 @@ constexpr std::array<slot_rule, slot_kinds> slot_rules = {{{"new requests", fals
 
 client_account make_root(const options& config, bool is_unauthenticated) {
   const auto divisor = is_unauthenticated ? unauthenticated_divisor : 1;
-  const auto memory_bytes = config.max_buffer_bytes / divisor;
+  const auto memory_bytes =
+      (config.max_buffer_bytes != 0 ? config.max_buffer_bytes
+                                    : runtime::default_memory_limit(max_default_buffer_bytes)) /
+      divisor;
   client_account root{{},
                       std::make_shared<runtime::budget>(memory_bytes),
                       std::make_shared<runtime::budget>(memory_bytes / retained_memory_divisor),

@@ -2,6 +2,8 @@
 
 #include <troupe/detail/runtime/budget.hpp>
 
+#include "os/resource_limits.hpp"
+
 namespace troupe::runtime {
 
 std::size_t budget::share_of_parent() const {
@@ -33,6 +35,15 @@ permit permit::split() {
   permit part(budget_);
   part.size_ = std::exchange(size_, 0);
   return part;
+}
+
+std::uint64_t process_memory_bytes() {
+  static const auto bytes = os::usable_memory();
+  return bytes;
+}
+
+std::size_t default_memory_limit(std::size_t max_bytes, std::uint64_t process_bytes) {
+  return static_cast<std::size_t>(std::min<std::uint64_t>(process_bytes / 4, max_bytes));
 }
 
 }  // namespace troupe::runtime

@@ -73,6 +73,7 @@ class connection_registry {
   };
 
   const server_options options_;
+  const std::size_t max_partial_bytes_;
   std::mutex mutex_;
   std::vector<loop_load> loops_;
   std::unordered_set<connection_id> excluded_;

@@ -153,7 +153,7 @@ void incoming_request::charge_response() {
   const auto bytes = wire::frame_bytes(reply_.message());
   if (bytes <= peer_budget::request_overhead) return;
   memory_.response_over_budget = !budget()->may_keep_response(bytes);
-  if (!memory_.response_over_budget) memory_.response = memory_charge(budget(), memory_use::responses, bytes);
+  if (!memory_.response_over_budget) memory_.response = charge_peer(budget(), &peer_budget::responses, bytes);
 }
 
 void incoming_request::expire() {

@@ -72,7 +72,7 @@ struct dispatch_state {
   incoming_request* previous = nullptr;  // Intrusive links for `request_list`.
   incoming_request* next = nullptr;
   admission::ticket ticket;  // Set once the request is admitted.
-  memory_charge charge;      // The request's bytes, counted against its caller's memory budget.
+  runtime::permit charge;    // The request's bytes, counted against its caller's memory budget.
   bool deferred = false;     // True while the request waits in the backpressure queue.
   bool is_stream = false;    // True once the request has opened a stream, and no longer counts as in flight.
   code abort_status = code::cancelled;  // The status of a stream that ended before its handler did.
@@ -310,7 +310,7 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   /// Returns true if the response must be discarded because it does not fit into the caller's memory budget.
   bool is_response_over_budget() const { return memory_.response_over_budget; }
   /// The response's bytes, as counted against the caller's memory budget. Small responses are not counted.
-  memory_charge& response_charge() { return memory_.response; }
+  runtime::permit& response_charge() { return memory_.response; }
 
  private:
   enum class outcome : std::uint8_t { pending, deferred, succeeded, failed };
@@ -359,7 +359,7 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   wire::reply_envelope reply_;
   struct {
     std::shared_ptr<peer_budget> budget;  // The memory budget of the peer that sent the request.
-    memory_charge response;
+    runtime::permit response;
     bool response_over_budget = false;
   } memory_;
 };

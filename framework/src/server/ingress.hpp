@@ -100,8 +100,8 @@ class ingress final : public net::connection::owner {
   /// The resource usage of one connection, which is tracked to enforce the limits on its peer.
   struct connection_usage {
     std::string name;  // The peer's name in the registry. Empty before the handshake.
-    memory_charge buffers;
-    memory_charge unsent;
+    runtime::permit buffers;
+    runtime::permit unsent;
     bool waits_for_budget = false;
     bool paused = false;           // Reading is paused for memory or for congestion.
     std::uint64_t sent_bytes = 0;  // Total bytes sent, as of the last write timeout check.

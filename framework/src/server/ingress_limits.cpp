@@ -14,13 +14,13 @@ result<std::shared_ptr<peer_budget>> ingress::add_peer(inbound_connection& peer,
   auto budget = registry_.complete_handshake(peer.connection->tag, name, peer.address);
   if (!budget) return budget;
   peer.usage.name = std::move(name);
-  peer.usage.buffers = memory_charge(*budget, memory_use::buffers, peer_table::connection_overhead);
-  peer.usage.unsent = memory_charge(*budget, memory_use::responses);
+  peer.usage.buffers = charge_peer(*budget, &peer_budget::buffers, peer_table::connection_overhead);
+  peer.usage.unsent = charge_peer(*budget, &peer_budget::responses);
   return budget;
 }
 
 void ingress::on_output_held(net::connection& connection, std::size_t bytes) {
-  connections_.at(connection.tag).usage.unsent.set(bytes);
+  connections_.at(connection.tag).usage.unsent.resize(bytes);
 }
 
 void ingress::on_congestion(net::connection& connection, congestion) {
@@ -28,7 +28,7 @@ void ingress::on_congestion(net::connection& connection, congestion) {
 }
 
 std::array<connection_id, 2> ingress::set_partial_bytes(inbound_connection& peer, std::size_t bytes) {
-  peer.usage.buffers.set(peer_table::connection_overhead + bytes);
+  peer.usage.buffers.resize(peer_table::connection_overhead + bytes);
   return registry_.update_partial(peer.connection->tag, peer.usage.name,
                                   std::exchange(peer.partial_bytes, bytes), bytes);
 }
@@ -52,7 +52,7 @@ void ingress::close_blocking_connection() {
     const auto& peer = connections_.at(current.id);
     log_error_("closed the connection from " + to_string(peer.address) +
                ": the peer sent a large message at less than 4 MiB/s while other connections waited for "
-               "memory; raise server.max_request_bytes to receive more messages at once");
+               "memory; raise server.max_memory_bytes to receive more messages at once");
     peer.connection->close("a slow partial message was blocking other connections");
   }
   blocking_ = find_blocking();

@@ -44,7 +44,7 @@ result<void> param_stream::add(wire::message_ptr item) {
     return error{code::invalid_argument,
                  "the peer sent more stream data than its flow-control window allows"};
   window_.consume(wire::header_bytes + item->bytes());
-  memory_charge charge(budget_, memory_use::buffers, item->bytes() + sizeof(wire::message));
+  auto charge = charge_peer(budget_, &peer_budget::buffers, item->bytes() + sizeof(wire::message));
   items_.add({std::move(item), std::move(charge)});
   return {};
 }

@@ -16,26 +16,16 @@
 // stop the reads that would complete them.
 #pragma once
 
-#include <array>
-#include <atomic>
+#include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <utility>
 
-#include <troupe/detail/server/memory_charge.hpp>
+#include <troupe/detail/runtime/budget.hpp>
 
 #include "admission/admission_decision.hpp"
 
 namespace troupe::server {
-
-/// The total size of the unsent responses for all peers of a node, in bytes. Thread-safe.
-struct node_backlog {
-  explicit node_backlog(std::size_t limit) : max_bytes(limit) {}
-
-  const std::size_t max_bytes;
-  std::atomic<std::size_t> bytes{0};
-};
 
 /// Limits the memory that this node holds on behalf of one peer. All sizes are in bytes. Thread-safe.
 class peer_budget {
@@ -45,53 +35,61 @@ class peer_budget {
   /// The limit on a peer's unsent responses while the peer or the node is under memory pressure.
   static constexpr std::size_t max_backlog_under_pressure = 1u << 20;
 
-  /// `limit` is the memory, in bytes, that this node may use for the peer. A message of the maximum size,
-  /// `max_message_bytes`, can be received even if `limit` is smaller.
-  peer_budget(std::size_t limit, std::size_t max_message_bytes, std::shared_ptr<node_backlog> node);
+  /// `limit` is the memory that this node may use for the peer. A message of the maximum size,
+  /// `max_message_bytes`, can be received even if `limit` is smaller. `node_responses` holds the unsent
+  /// responses of all peers.
+  peer_budget(std::size_t limit, std::size_t max_message_bytes, runtime::budget_ptr node_responses)
+      : requests(limit / 2),
+        responses(limit / 4, std::move(node_responses)),
+        // A connection can be partway through two messages at once: one for a call and one for a stream item.
+        buffers(std::max(limit, limit / 8 + 2 * max_message_bytes)),
+        max_bytes_(limit),
+        max_message_bytes_(max_message_bytes) {}
 
   /// Returns true if the peer must read some of its responses before more are produced for it.
   bool is_backlogged() const {
-    const auto unsent = used(memory_use::responses);
-    return unsent > max_bytes_ / 4 || (unsent > max_backlog_under_pressure && is_under_pressure());
+    return responses.used() > max_backlog_under_pressure &&
+           (!responses.has_room(0) || total() > max_total_bytes() / 2);
   }
   /// Returns whether a request of `bytes` fits into the peer's budget. If the peer has no requests in flight,
   /// a request of any size fits.
-  bool can_admit(std::size_t bytes) const;
+  bool can_admit(std::size_t bytes) const { return requests.used() == 0 || requests.has_room(bytes); }
   /// Returns the rejection for a request that `can_admit` does not allow.
   admission::rejection rejection() const {
-    return {admission::reject_reason::peer_memory_limit, used(memory_use::requests), max_bytes()};
+    return {admission::reject_reason::peer_memory_limit, requests.used(), max_bytes()};
   }
-  bool may_read() const { return !is_backlogged() && !is_exhausted(); }
+  bool may_read() const { return !is_backlogged() && total() <= max_total_bytes(); }
   /// Returns whether the budget has space for another `bytes` of unsent responses.
-  bool may_keep_response(std::size_t bytes) const;
+  bool may_keep_response(std::size_t bytes) const {
+    return responses.used() <= max_backlog_under_pressure ||
+           total() + bytes <= max_total_bytes() + max_message_bytes_;
+  }
   /// The limit on bytes of partially received messages across the peer's connections. The connection with the
   /// most such bytes is exempt, so that one message can always complete.
   std::size_t max_partial_bytes() const { return max_bytes_ / 8; }
-
-  std::size_t used(memory_use use) const {
-    return used_[static_cast<std::size_t>(use)].bytes.load(std::memory_order_relaxed);
-  }
   std::size_t max_bytes() const { return max_bytes_; }
 
+  // Each has its own cache line, because the event loop writes `requests` for every call while handler
+  // threads read `responses`.
+  alignas(64) runtime::budget requests;  // Admitted requests and open streams.
+  alignas(
+      64) runtime::budget responses;    // Responses and stream items that have not been written to a socket.
+  alignas(64) runtime::budget buffers;  // Connection buffers, partial messages and unread uploaded items.
+
  private:
-  friend class memory_charge;
-  /// A byte counter on its own cache line. This avoids false sharing between the counters that the event loop
-  /// writes for every request and the counter that handler threads read.
-  struct alignas(64) counter {
-    std::atomic<std::size_t> bytes{0};
-  };
+  std::size_t total() const { return requests.used() + responses.used() + buffers.used(); }
+  /// The buffers may take all of the peer's memory.
+  std::size_t max_total_bytes() const { return buffers.limit(); }
 
-  std::size_t total() const;
-  bool is_exhausted() const { return total() > max_total_bytes_; }
-  bool is_under_pressure() const;
-  /// Adds `bytes` to the counter for `use`. To subtract, pass a negated value; the addition wraps around.
-  void add(memory_use use, std::size_t bytes);
-
-  std::size_t max_bytes_;
-  std::size_t max_message_bytes_;
-  std::size_t max_total_bytes_;
-  std::shared_ptr<node_backlog> node_;
-  std::array<counter, 3> used_;
+  const std::size_t max_bytes_;
+  const std::size_t max_message_bytes_;
 };
+
+/// Counts `bytes` against one of the budgets of `peer`. A caller in this process has none, and counts
+/// nothing.
+inline runtime::permit charge_peer(const std::shared_ptr<peer_budget>& peer,
+                                   runtime::budget peer_budget::*use, std::size_t bytes = 0) {
+  return runtime::permit(peer ? runtime::budget_ptr(peer, &(*peer.*use)) : nullptr, bytes);
+}
 
 }  // namespace troupe::server

@@ -20,7 +20,8 @@ std::string host_of(const endpoint& source) {
 peer_table::peer_table(const server_options& options, std::size_t max_message_bytes)
     : options_(options),
       max_message_bytes_(max_message_bytes),
-      backlog_(std::make_shared<node_backlog>(options.max_response_bytes)) {}
+      memory_(options),
+      unsent_responses_(std::make_shared<runtime::budget>(memory_.per_use)) {}
 
 std::string peer_table::name_of(const principal* certificate, node_id node, const endpoint& source) {
   return certificate != nullptr ? to_string(*certificate) : to_hex(node.value) + " at " + host_of(source);
@@ -35,7 +36,7 @@ result<std::shared_ptr<peer_budget>> peer_table::add_connection(const std::strin
                                                " connections to this node; lower the callers' event_loops, "
                                                "or raise server.max_connections_per_address"};
   auto& state = peers_[peer];
-  const auto memory_limit = options_.max_peer_bytes / 2 / connection_overhead;
+  const auto memory_limit = memory_.per_peer / 2 / connection_overhead;
   const auto count_limit = options_.max_connections / 2;
   if (state.connections >= std::max(std::min(memory_limit, count_limit), min_connections_per_peer))
     return error{code::resource_exhausted,
@@ -44,7 +45,7 @@ result<std::shared_ptr<peer_budget>> peer_table::add_connection(const std::strin
                      "event_loops, or raise " +
                      (memory_limit < count_limit ? "server.max_peer_bytes" : "server.max_connections")};
   if (!state.budget)
-    state.budget = std::make_shared<peer_budget>(options_.max_peer_bytes, max_message_bytes_, backlog_);
+    state.budget = std::make_shared<peer_budget>(memory_.per_peer, max_message_bytes_, unsent_responses_);
   ++state.connections;
   ++connections_by_address_[source.address];
   return state.budget;

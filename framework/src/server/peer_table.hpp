@@ -18,6 +18,7 @@
 #include <troupe/base/result.hpp>
 #include <troupe/server/server_options.hpp>
 
+#include "server/memory_limits.hpp"
 #include "server/partial_messages.hpp"
 #include "server/peer_budget.hpp"
 
@@ -55,7 +56,8 @@ class peer_table {
 
   server_options options_;
   std::size_t max_message_bytes_;
-  std::shared_ptr<node_backlog> backlog_;
+  memory_limits memory_;
+  runtime::budget_ptr unsent_responses_;
   std::map<std::string, entry> peers_;
   std::map<std::array<std::uint8_t, 16>, std::size_t> connections_by_address_;
 };

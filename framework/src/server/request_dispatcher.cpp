@@ -60,6 +60,8 @@ void notify_observers(std::vector<std::weak_ptr<request_observer>>& observers, i
   });
 }
 
+std::size_t round_down_to_batch(std::size_t bytes) { return bytes - bytes % node_usage::request_batch_bytes; }
+
 }  // namespace
 
 request_dispatcher::request_dispatcher(const runtime::node_context& shared, const net::event_loop& loop,
@@ -67,7 +69,7 @@ request_dispatcher::request_dispatcher(const runtime::node_context& shared, cons
                                        collaborators callbacks)
     : shared_(shared),
       callbacks_(std::move(callbacks)),
-      admission_(options.max_request_bytes, shared.seed_for(loop)),
+      admission_(usage.request_bytes->limit(), shared.seed_for(loop)),
       usage_(usage),
       request_bytes_(usage.request_bytes),
       log_denial_(shared.log, "authorization", spdlog::level::info),
@@ -122,7 +124,7 @@ admission::admission_decision request_dispatcher::decide_admission(const incomin
                                                                    const client_session& session,
                                                                    hosted_service& service) {
   auto arriving = request.as_arriving();
-  arriving.bytes_on_other_loops = request_bytes_.of_other_loops();
+  arriving.bytes_on_other_loops = usage_.request_bytes->used() - request_bytes_.size();
   std::string limited_caller;
   const auto guard = service.lock();
   if (service.admission.has_rate_limit()) {
@@ -160,7 +162,7 @@ bool request_dispatcher::authorize(incoming_request& request, const sender& call
 void request_dispatcher::admit(std::unique_ptr<incoming_request> request,
                                const admission::admission_decision& decision) {
   auto& service = *request->dispatch.service;
-  request_bytes_.set(admission_.request_bytes());
+  request_bytes_.resize(round_down_to_batch(admission_.request_bytes()));
   request->admit(service.shared_state, outbox_);
   request->set_params_credit(streaming::stream_window::initial_size(usage_.streams));
   request->dispatch.ticket = decision.ticket;
@@ -283,7 +285,7 @@ void request_dispatcher::write_load(incoming_request& request, hosted_service& s
 
 void request_dispatcher::release_slot(const incoming_request& request, hosted_service& service) {
   admission_.release(service.admission, request.dispatch.ticket, request.admission_outcome());
-  request_bytes_.set(admission_.request_bytes());
+  request_bytes_.resize(round_down_to_batch(admission_.request_bytes()));
 }
 
 void request_dispatcher::release_overdue_slots(const client_session& session, time_point now) const {

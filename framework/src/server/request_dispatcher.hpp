@@ -180,7 +180,7 @@ class request_dispatcher {
   collaborators callbacks_;
   admission::admission_controller admission_;
   node_usage& usage_;
-  batched_bytes request_bytes_;
+  runtime::permit request_bytes_;  // This loop's part of `node_usage::request_bytes`.
   runtime::rate_limited_logger log_denial_;
   std::uint64_t priority_counter_;  // Hashed to draw random shedding priorities.
   /// Requests held back by an injected fault.

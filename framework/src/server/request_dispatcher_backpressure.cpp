@@ -10,7 +10,7 @@ namespace troupe::server {
 
 error request_dispatcher::unread_responses_error(const peer_budget& budget) const {
   return {code::resource_exhausted,
-          "node " + shared_.name + " already holds " + format_bytes(budget.used(memory_use::responses)) +
+          "node " + shared_.name + " already holds " + format_bytes(budget.responses.used()) +
               " of responses that this caller has not read; make fewer concurrent calls, or raise " +
               "server.max_peer_bytes (" + format_bytes(budget.max_bytes()) + ")"};
 }
@@ -20,7 +20,7 @@ bool request_dispatcher::charge_or_reject(incoming_request& request) {
   if (budget == nullptr) return true;
   const auto bytes = request.bytes() + peer_budget::request_overhead;
   if (budget->can_admit(bytes)) {
-    request.dispatch.charge = memory_charge(budget, memory_use::requests, bytes);
+    request.dispatch.charge = charge_peer(budget, &peer_budget::requests, bytes);
     return true;
   }
   request.reject(budget->rejection());

@@ -68,10 +68,10 @@ void request_dispatcher::open_stream(const stream_part& part) {
   // closes.
   orphaned_streams_ += session->detach_stream(request.attempt(), orphans_);
   session->streams.emplace(request.attempt().value, client_session::open_stream{&request, part.opened});
-  const auto failure = check_stream(request, *session, head_charge.bytes());
+  const auto failure = check_stream(request, *session, head_charge.size());
   // The stream's initial response stays in memory until the stream ends, so keep counting it against the
   // caller's memory budget.
-  request.dispatch.charge.set(request.dispatch.charge.bytes() + head_charge.bytes());
+  request.dispatch.charge.resize(request.dispatch.charge.size() + head_charge.size());
   if (failure) return abort_stream(request, *failure, *session);
   if (request.cancelled()) return cancel(*session, request.attempt());
   send_head(part, *session);

@@ -21,7 +21,7 @@ static_assert(2 * max_batch_bytes < UINT16_MAX);  // A batch size must fit into 
 result_stream::result_stream(incoming_request& request)
     : request_(&request),
       queue_(runtime::run_queue::current()),
-      unsent_(request.budget(), memory_use::responses),
+      unsent_(charge_peer(request.budget(), &peer_budget::responses)),
       window_(request.stream_credit()) {}
 
 attempt_id result_stream::attempt() const { return request_->attempt(); }
@@ -38,14 +38,14 @@ void result_stream::add(wire::item_envelope& item) {
   stalled_since_.store(never, std::memory_order_relaxed);
   if (auto frame = item.take_frame(); !frame.empty()) {
     flush();
-    unsent_.set(bytes);
+    unsent_.resize(bytes);
     window_.consume(bytes);
     return send_frames(std::move(frame));
   }
   if (frames_.size() + bytes > max_batch_bytes) flush();
   if (frames_.empty()) frames_.reserve(std::max<std::size_t>(last_batch_bytes_, bytes));
   wire::append_frame(frames_, item.message());
-  unsent_.set(frames_.size());
+  unsent_.resize(frames_.size());
   window_.consume(bytes);
   if (frames_.size() >= max_batch_bytes) return flush();
   if (flush_scheduled_) return;

@@ -15,6 +15,7 @@ server_group::server_group(const runtime::node_context& shared, const server_opt
     : engine_(shared.engine),
       log_(*shared.log),
       registry_(options, shared.connection_limits.frames.max_message_size, engine_.loop_count()),
+      usage_(options),
       health_listener_(std::move(callbacks.on_health_changed)) {
   callbacks.membership.post_to_loop = [this](std::size_t loop, std::function<void(ingress&)> action) {
     actors_[loop]->post_to_ingress(std::move(action));

@@ -20,20 +20,17 @@ constexpr std::array server_option_table = {
         "max_pending_handshakes", between(1, 1'000'000),
         "The maximum number of inbound connections with an incomplete handshake. Above it, the node finds "
         "the address with the most such connections and closes its oldest one."),
-    option_of<&server_options::max_request_bytes>(
-        "max_request_bytes", between(64 << 10, tebibyte).with_unit("bytes"),
-        "The memory limit for admitted requests of all services. Above it, requests are rejected. Partially "
-        "received messages have a separate limit of the same size. Above that limit, they are read from one "
-        "connection at a time."),
-    option_of<&server_options::max_response_bytes>(
-        "max_response_bytes", between(64 << 10, tebibyte).with_unit("bytes"),
-        "The memory limit for unsent responses and stream items of all peers. Above it, a peer's handlers "
-        "and streams are paused while that peer has more than 1 MiB unsent."),
+    option_of<&server_options::max_memory_bytes>(
+        "max_memory_bytes", between(0, tebibyte).with_unit("bytes"),
+        "The memory limit for calls from all peers. Admitted requests, partially received messages and "
+        "unsent responses may each use a third. Above that, the node rejects requests or applies "
+        "backpressure. 0 means a quarter of the container's memory, and at most 768 MiB."),
     option_of<&server_options::max_peer_bytes>(
-        "max_peer_bytes", between(8 << 20, tebibyte).with_unit("bytes"),
+        "max_peer_bytes", between(0, tebibyte).with_unit("bytes"),
         "The memory limit for one peer, across all of its connections. The peer's handlers and streams are "
         "paused while its unsent responses exceed a quarter of the limit. Its requests are rejected while "
-        "its requests and open streams use half of the limit."),
+        "its requests and open streams use half of the limit. 0 means 7/24 of server.max_memory_bytes. It is "
+        "never below 8 MiB."),
     option_of<&server_options::max_streams>("max_streams", between(1, 10'000'000),
                                             "The maximum number of open streams across all services. Further "
                                             "streaming calls fail with RESOURCE_EXHAUSTED."),

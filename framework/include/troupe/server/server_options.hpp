@@ -17,16 +17,13 @@ struct server_options {
   /// The maximum number of inbound connections with an incomplete handshake. Above it, the IP address with
   /// the most such connections has its oldest one closed. Capped at a quarter of the file descriptor limit.
   std::size_t max_pending_handshakes = 2'000;
-  /// The memory limit for the admitted requests of all services, in bytes. Above it, requests are rejected.
-  /// Partially received messages have a separate limit of the same size.
-  std::size_t max_request_bytes = 256u << 20;
-  /// The memory limit for unsent responses and stream items of all peers, in bytes. Above it, backpressure
-  /// applies to every peer for which more than 1 MiB is waiting to be sent.
-  std::size_t max_response_bytes = 256u << 20;
+  /// The memory limit for calls from all peers, in bytes. Admitted requests, partially received messages and
+  /// unsent responses may each use a third. 0 means a quarter of the container's memory, and at most 768 MiB.
+  std::size_t max_memory_bytes = 0;
   /// The memory limit for one peer across all of its connections, in bytes. Backpressure applies while the
   /// peer's unsent responses exceed a quarter of the limit. New requests are rejected if the peer's requests
-  /// in flight would exceed half of the limit.
-  std::size_t max_peer_bytes = 224u << 20;
+  /// in flight would exceed half of the limit. 0 means 7/24 of `max_memory_bytes`. It is never below 8 MiB.
+  std::size_t max_peer_bytes = 0;
   /// The maximum number of open streams across all services. Further streaming calls fail with
   /// `RESOURCE_EXHAUSTED`.
   std::size_t max_streams = 100'000;

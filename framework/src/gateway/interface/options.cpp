@@ -148,10 +148,10 @@ constexpr std::array all_options = {
         "to rejections, dashboard files, health checks, and anonymous calls and streams on a gateway that "
         "requires credentials."),
     option_of<&options::max_buffer_bytes>(
-        "max_buffer_bytes", between(1 << 20, 64.0 * (1 << 30)).with_unit("bytes"),
+        "max_buffer_bytes", between(0, 64.0 * (1 << 30)).with_unit("bytes"),
         "The memory budget for requests and responses. One client may use half of what the others leave, and "
         "a message that does not fit fails its call. Requests that lack required credentials share a further "
-        "eighth."),
+        "eighth. 0 means a quarter of the container's memory, and at most 512 MiB."),
     option_of<&options::max_timeout>(
         "max_timeout", between(1ms, 24h),
         "The longest timeout that a client can request with the header "

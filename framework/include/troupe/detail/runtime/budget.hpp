@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <utility>
 
@@ -71,5 +72,11 @@ class permit {
   budget_ptr budget_;
   std::size_t size_ = 0;
 };
+
+/// Returns the memory limit of the process's container, or else the machine's memory, in bytes.
+std::uint64_t process_memory_bytes();
+/// Returns the default for an option that limits memory: a quarter of `process_bytes`, and at most
+/// `max_bytes`.
+std::size_t default_memory_limit(std::size_t max_bytes, std::uint64_t process_bytes = process_memory_bytes());
 
 }  // namespace troupe::runtime

@@ -7,14 +7,15 @@
 #include <memory>
 
 #include <troupe/base/result.hpp>
+#include <troupe/detail/runtime/budget.hpp>
 #include <troupe/detail/runtime/item_queue.hpp>
-#include <troupe/detail/server/memory_charge.hpp>
 #include <troupe/detail/streaming/flow_control.hpp>
 #include <troupe/detail/wire/message.hpp>
 
 namespace troupe::server {
 
 class incoming_request;
+class peer_budget;
 
 class param_stream {
  public:
@@ -51,7 +52,7 @@ class param_stream {
  private:
   struct queued_item {
     wire::message_ptr message;
-    memory_charge charge;
+    runtime::permit charge;
   };
 
   void grant_credit(std::size_t credit);

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include <troupe/base/time.hpp>
+#include <troupe/detail/runtime/budget.hpp>
 #include <troupe/detail/runtime/run_queue.hpp>
-#include <troupe/detail/server/memory_charge.hpp>
 #include <troupe/detail/server/param_stream.hpp>
 #include <troupe/detail/streaming/flow_control.hpp>
 #include <troupe/detail/wire/stream.hpp>
@@ -97,7 +97,7 @@ class result_stream final : public std::enable_shared_from_this<result_stream> {
   std::shared_ptr<runtime::run_queue> queue_;
   std::function<void()> on_ready_;
   std::vector<std::byte> frames_;  // Encoded stream items waiting to be sent together.
-  memory_charge unsent_;           // Counts `frames_` against the calling peer's memory budget.
+  runtime::permit unsent_;         // Counts `frames_` against the calling peer's memory budget.
   /// When the stream was paused because the caller has too many unread responses. Reset to `never` when an
   /// item is added.
   std::atomic<time_point> stalled_since_{never};
@@ -120,7 +120,7 @@ struct stream_part {
   std::shared_ptr<result_stream> opened = nullptr;
   std::vector<std::byte> frames = {};                // Serialized items.
   std::size_t credit = 0;                            // Flow-control credit for the client's upload, in bytes.
-  memory_charge charge = {};                         // Counts `frames` against the caller's memory budget.
+  runtime::permit charge = {};                       // Counts `frames` against the caller's memory budget.
   std::shared_ptr<result_stream> stalled = nullptr;  // A stream that backpressure has paused.
 };
 

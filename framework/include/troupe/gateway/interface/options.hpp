@@ -114,7 +114,8 @@ struct options {
   /// The total time for a request that has no valid credentials, including reading its response.
   duration unauthenticated_timeout = std::chrono::seconds(30);
   /// The memory budget for requests and responses. One client may use half of what the others leave.
-  std::size_t max_buffer_bytes = 512u << 20;
+  /// 0 means a quarter of the container's memory, and at most 512 MiB.
+  std::size_t max_buffer_bytes = 0;
   /// The longest timeout that a client can request with the header grpc-timeout or Connect-Timeout-Ms.
   duration max_timeout = std::chrono::hours(24);
 
