@@ -88,7 +88,7 @@ if(TARGET troupe_gateway)
 endif()
 
 troupe_add_component(gateway MODULES gateway gateway_dashboard_core http http_codec protobuf telemetry_exporters
-  LINKS CapnProto::kj-http CapnProto::kj-tls prometheus-cpp::core cjose::cjose OpenSSL::SSL
+  LINKS prometheus-cpp::core cjose::cjose OpenSSL::SSL
     Boost::headers nghttp2::nghttp2 protobuf::libprotobuf ZLIB::ZLIB)
 troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite LINKS SQLite::SQLite3)
 troupe_add_component(postgres MODULES virtual_actors_storage_postgres LINKS PostgreSQL::PostgreSQL)

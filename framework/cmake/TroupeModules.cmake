@@ -11,7 +11,6 @@
 # Maps the "libraries" column of layers.txt to CMake targets. Public libraries are used in a module's headers.
 set(public_capnp CapnProto::capnp CapnProto::capnp-rpc)
 set(public_idl troupe_idl)
-set(public_kj_http CapnProto::kj-async CapnProto::kj-http CapnProto::kj-tls)
 set(public_spdlog spdlog::spdlog)
 set(private_beast Boost::headers)
 set(private_caf CAF::core)

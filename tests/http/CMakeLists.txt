@@ -1,6 +1,7 @@
 # The tests link troupe_runtime because it provides the event loop that the server runs on.
 troupe_add_test(http
   SOURCES
+    client_codec_test.cpp
     gzip_test.cpp
     http1_session_test.cpp
     http2_limits_test.cpp

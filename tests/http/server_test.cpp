@@ -1,7 +1,8 @@
-// Tests the server over real sockets. The protocols themselves are tested in virtual time.
+// Tests the server and the client over real sockets. The protocols themselves are tested in virtual time.
 #include "http/server.hpp"
 
 #include <array>
+#include <future>
 #include <memory>
 #include <string>
 
@@ -10,6 +11,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include "http/client.hpp"
 #include "http/http2_client.hpp"
 #include "net/loop_fixture.hpp"
 #include "security/certificates_fixture.hpp"
@@ -105,6 +107,18 @@ struct server_fixture : net::loop_fixture {
 
   socket_client connect(const net::tls_server_config* tls = nullptr) {
     socket_client client(listening.bound);
+    accept(tls);
+    return client;
+  }
+  /// Sends `request` with `sender`, and serves its connection.
+  result<received_response> exchange_with(const http::client& sender, const outgoing_request& request,
+                                          const net::tls_server_config* tls = nullptr,
+                                          const std::stop_token& stop = {}) {
+    auto response = std::async(std::launch::async, [&] { return sender.send(request, stop); });
+    accept(tls);
+    return response.get();
+  }
+  void accept(const net::tls_server_config* tls) {
     pollfd pending{.fd = listening.fd.get(), .events = POLLIN, .revents = 0};
     REQUIRE(::poll(&pending, 1, 20'000) == 1);
     net::socket_address peer;
@@ -113,7 +127,6 @@ struct server_fixture : net::loop_fixture {
       served->add_connection(++last_id, std::move(accepted), tls,
                              std::make_unique<forwarding_handler>(*this));
     });
-    return client;
   }
   bool has_handlers(std::size_t count) {
     return eventually([&] { return application.active.size() == count; });
@@ -235,6 +248,47 @@ TEST_CASE("the server closes the connections of clients that stall") {
     client.send("GET /endless HTTP/1.1\r\nHost: shop\r\n\r\n");
     CHECK(fixture.has_connections(0));
   }
+}
+
+TEST_CASE_FIXTURE(server_fixture,
+                  "the client limits the size and the time of a response, and can be stopped") {
+  const auto trust = net::tls_client_config::read("").value();
+  const auto origin = "http://" + to_string(listening.bound);
+  const http::client patient(trust, 20s, 1 << 20), impatient(trust, 300ms, 1 << 20);
+  const std::string large(1 << 20, 'x');
+  CHECK((exchange_with(patient, {origin + "/echo", {}, large})->body == large));
+  CHECK(exchange_with(patient, {origin + "/endless"}).error().code == code::resource_exhausted);
+  CHECK(exchange_with(impatient, {origin + "/hold"}).error().code == code::deadline_exceeded);
+  std::stop_source stopped;
+  stopped.request_stop();
+  CHECK(exchange_with(patient, {origin + "/hold"}, nullptr, stopped.get_token()).error().code ==
+        code::cancelled);
+  listening.fd = net::owned_fd();
+  CHECK(patient.send({origin}).error().code == code::unavailable);
+}
+
+TEST_CASE_FIXTURE(server_fixture, "the client accepts only a trusted certificate for the URL's host") {
+  const auto authority = test::test_certificate::root(), impostor = test::test_certificate::root();
+  const auto fetch = [&](const std::string& host, const test::test_certificate& presented,
+                         bool trusts_authority = true) {
+    test::secret_volume volume;
+    volume.update(presented.key_pem, presented.pem, authority.pem);
+    const auto files = volume.files();
+    const auto tls = net::tls_server_config::read({files.certificate, files.key, ""}, "lab").value();
+    const http::client sender(net::tls_client_config::read(trusts_authority ? files.authority : "").value(),
+                              20s, 1 << 20);
+    const std::string body(100'000, 'x');
+    const auto url = "https://" + host + ":" + std::to_string(listening.bound.port) + "/echo";
+    const auto response = exchange_with(sender, {url, {}, body}, &tls);
+    CHECK((!response || response->body == body));
+    return response ? code::ok : response.error().code;
+  };
+  CHECK(fetch("localhost", authority.issue({"DNS:localhost"})) == code::ok);
+  CHECK(fetch("127.0.0.1", authority.issue({"IP:127.0.0.1"})) == code::ok);
+  CHECK(fetch("localhost", authority.issue({"DNS:other.example"})) == code::unauthenticated);
+  CHECK(fetch("127.0.0.1", authority.issue({"DNS:localhost,IP:127.0.0.2"})) == code::unauthenticated);
+  CHECK(fetch("localhost", impostor.issue({"DNS:localhost"})) == code::unauthenticated);
+  CHECK(fetch("localhost", authority.issue({"DNS:localhost"}), false) == code::unauthenticated);
 }
 
 }  // namespace troupe::http

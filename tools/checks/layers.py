@@ -19,7 +19,7 @@ UMBRELLA_HEADER = "framework/include/troupe/troupe.hpp"
 
 # Maps an include path to libraries. The first matching pattern applies, and any of its libraries allows the include.
 LIBRARY_INCLUDES = [
-    (r"kj/compat/", "kj_http"), (r"caf/", "caf"),
+    (r"caf/", "caf"),
     (r"capnp/|kj/", "capnp"), (r"troupe/\w+\.(capnp\.h|troupe\.hpp)$", "idl"),
     (r"spdlog/|fmt/", "spdlog"), (r"CLI/", "cli"), (r"toml\+\+/", "toml"), (r"nlohmann/", "json"), (r"tsl/", "tsl"),
     (r"prometheus/", "prometheus"), (r"sqlite3\.h$", "sqlite"), (r"libpq-fe\.h$", "postgres"), (r"cjose/", "cjose"),

@@ -95,9 +95,7 @@ call_frontend::call_frontend(runtime::actor_runtime& engine, const options& conf
       tasks_(engine.loop(), engine.make_run_queue(), node.make_throttled_log()),
       schemas_(node, config, tasks_),
       clients_(config, node),
-      authenticator_(
-          config, node, clients_,
-          [worker](const std::string& url, auto on_done) { worker->fetch_url(url, std::move(on_done)); }),
+      authenticator_(config, node, clients_),
       rpc_(config, node, tasks_, clients_, schemas_),
       acceptor_(engine.loop(), config, port_.connections, node.make_throttled_log(),
                 [this](connection_id id) {

@@ -25,7 +25,7 @@ namespace troupe::gateway {
 /// the limits, the credentials and the schemas.
 class call_frontend {
  public:
-  /// `worker` may be null unless `kj_worker::is_needed`. It must stop before this object is destroyed.
+  /// `worker` may be null unless there is an RPC port. It must stop before this object is destroyed.
   /// `monitor` is null if the dashboard is disabled. It and the other references must outlive this object.
   /// Throws `std::runtime_error` if a configured file is invalid.
   call_frontend(runtime::actor_runtime& engine, const options& config, const node_interface& node,

@@ -10,24 +10,17 @@
 
 #include <capnp/common.h>
 #include <kj/async-io.h>
-#include <kj/compat/http.h>
-#include <kj/compat/tls.h>
 
 #include <troupe/detail/wire/kj_errors.hpp>
 
 #include "base/escape.hpp"
-#include "base/url.hpp"
 #include "gateway/capnp_rpc/rpc_protocol.hpp"
 #include "gateway/promise_adapter.hpp"
-#include "gateway/trace_export.hpp"
 #include "os/thread.hpp"
 
 namespace troupe::gateway {
 
 namespace {
-
-constexpr auto download_timeout = 5 * kj::SECONDS;
-constexpr std::uint64_t max_download_bytes = 1u << 20;
 
 /// Creates the KJ event loop. KJ makes the whole process ignore SIGPIPE, and child processes started by a
 /// service would inherit that. This function therefore restores the program's own handling of SIGPIPE, and
@@ -50,37 +43,13 @@ kj::AsyncIoContext create_event_loop() {
   return io;
 }
 
-kj::Own<kj::HttpClient> make_download_client(kj::Timer& timer, kj::Network& network,
-                                             const kj::HttpHeaderTable& table) {
-  kj::TlsContext::Options tls_options;
-  tls_options.useSystemTrustStore = true;
-  auto tls = kj::heap<kj::TlsContext>(kj::mv(tls_options));
-  auto tls_network = tls->wrapNetwork(network).attach(kj::mv(tls));
-  kj::HttpClientSettings settings;
-  settings.idleTimeout =
-      0 * kj::SECONDS;  // a reused connection could be closing, which would fail the download
-  return kj::newHttpClient(timer, table, network, *tls_network, settings).attach(kj::mv(tls_network));
-}
-
-kj::Promise<result<std::string>> read_download(kj::HttpClient::Response&& received) {
-  if (received.statusCode != 200)
-    return result<std::string>(code::unavailable, "HTTP status " + std::to_string(received.statusCode));
-  return received.body->readAllText(max_download_bytes)
-      .attach(kj::mv(received.body))
-      .then(
-          [](const kj::String& text) { return result<std::string>(std::string(text.begin(), text.size())); });
-}
-
 }  // namespace
 
 /// Everything that lives on the thread.
 class kj_worker::state final : private kj::TaskSet::ErrorHandler {
  public:
   state(const options& config, const node_interface& node)
-      : log_error_(node.make_throttled_log()), rpc_(config) {
-    if (!config.otlp_endpoint.empty())
-      traces_.emplace(timer_, network_, header_table_, node, config.otlp_endpoint);
-  }
+      : log_error_(node.make_throttled_log()), rpc_(config) {}
   ~state() noexcept(false) {
     tasks_ = nullptr;
     // Cap'n Proto runs RPC calls as detached promises, which can outlive their connection.
@@ -89,16 +58,9 @@ class kj_worker::state final : private kj::TaskSet::ErrorHandler {
 
   /// Runs `jobs` until one of them calls `stop`.
   void run(runtime::inbox<job>& jobs) {
-    auto running = run_jobs(jobs);
-    KJ_IF_MAYBE (exporter, traces_) running = running.exclusiveJoin(exporter->run());
-    running.exclusiveJoin(kj::mv(stop_.promise)).wait(io_.waitScope);
-    KJ_IF_MAYBE (exporter, traces_)
-      exporter->flush().exclusiveJoin(timer_.afterDelay(to_kj(flush_timeout_))).wait(io_.waitScope);
+    run_jobs(jobs).exclusiveJoin(kj::mv(stop_.promise)).wait(io_.waitScope);
   }
-  void stop(duration flush_timeout) {
-    flush_timeout_ = flush_timeout;
-    stop_.fulfiller->fulfill();
-  }
+  void stop() { stop_.fulfiller->fulfill(); }
 
   void serve_rpc(accepted_connection& connection, connection_table& table, client_limits& limits,
                  rpc_backend& backend) {
@@ -131,21 +93,6 @@ class kj_worker::state final : private kj::TaskSet::ErrorHandler {
         }));
   }
 
-  void fetch_url(const std::string& url, const std::function<void(result<std::string>)>& on_done) {
-    auto fetched = kj::evalNow([&] {
-      if (client_.get() == nullptr) client_ = make_download_client(timer_, network_, header_table_);
-      return client_->request(kj::HttpMethod::GET, url.c_str(), kj::HttpHeaders(header_table_)).response;
-    });
-    tasks_->add(timer_
-                    .timeoutAfter(download_timeout, fetched.then([](kj::HttpClient::Response&& received) {
-                      return read_download(kj::mv(received));
-                    }))
-                    .then([on_done](result<std::string>&& body) { on_done(std::move(body)); },
-                          [on_done](const kj::Exception& failure) {
-                            on_done(error{code::unavailable, wire::describe_exception(failure)});
-                          }));
-  }
-
  private:
   kj::Promise<void> run_jobs(runtime::inbox<job>& jobs) {
     // A promise can be fulfilled only once, so each batch needs a new way to wake this thread.
@@ -164,22 +111,12 @@ class kj_worker::state final : private kj::TaskSet::ErrorHandler {
 
   kj::AsyncIoContext io_ = create_event_loop();
   kj::Timer& timer_ = io_.provider->getTimer();
-  kj::Network& network_ = io_.provider->getNetwork();
-  const kj::HttpHeaderTable header_table_;
   log_function log_error_;
   rpc_protocol rpc_;
-  kj::Maybe<trace_export> traces_;
-  kj::Own<kj::HttpClient> client_;  // null until the first download
   kj::PromiseFulfillerPair<void> stop_ = kj::newPromiseAndFulfiller<void>();
-  duration flush_timeout_{0};
   std::map<connection_id, kj::Own<kj::PromiseFulfiller<void>>> evictions_;
   kj::Own<kj::TaskSet> tasks_ = kj::heap<kj::TaskSet>(static_cast<kj::TaskSet::ErrorHandler&>(*this));
 };
-
-bool kj_worker::is_needed(const options& config) {
-  return !config.rpc_listen.empty() || !config.otlp_endpoint.empty() ||
-         (!config.listen.empty() && parse_http_url(config.jwt.jwks));
-}
 
 kj_worker::kj_worker(const options& config, const node_interface& node) {
   const auto started = std::make_shared<std::promise<result<void>>>();
@@ -191,8 +128,6 @@ kj_worker::kj_worker(const options& config, const node_interface& node) {
     } catch (const kj::Exception& failure) {
       return started->set_value(
           {code::unavailable, "cannot start the gateway: " + wire::describe_exception(failure)});
-    } catch (const std::runtime_error& failure) {  // a configured file is invalid
-      return started->set_value({code::unavailable, failure.what()});
     }
     started->set_value({});
     KJ_ASSERT_NONNULL(created).run(jobs_);
@@ -214,18 +149,14 @@ void kj_worker::close_connection(connection_id id) {
   jobs_.post([id](state& worker) { worker.close_connection(id); });
 }
 
-void kj_worker::fetch_url(const std::string& url, std::function<void(result<std::string>)> on_done) {
-  jobs_.post([url, on_done = std::move(on_done)](state& worker) { worker.fetch_url(url, on_done); });
-}
-
 void kj_worker::drain(const client_limits& limits, std::function<void()> on_drained) {
   jobs_.post(
       [&limits, on_drained = std::move(on_drained)](state& worker) { worker.drain(limits, on_drained); });
 }
 
-void kj_worker::stop(duration timeout) {
+void kj_worker::stop() {
   if (!thread_.joinable()) return;
-  jobs_.post([timeout](state& worker) { worker.stop(timeout); });
+  jobs_.post([](state& worker) { worker.stop(); });
   thread_.join();
 }
 

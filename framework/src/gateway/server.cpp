@@ -43,7 +43,8 @@ server::server(std::vector<listening_port> ports, options config, node_interface
 
 void server::start(std::vector<listening_port> ports) {
   for (const auto& port : ports) addresses_.emplace(port.routes, port.socket.bound);
-  if (kj_worker::is_needed(config_)) worker_ = std::make_unique<kj_worker>(config_, node_);
+  if (!config_.otlp_endpoint.empty()) traces_ = std::make_unique<trace_export>(node_, config_.otlp_endpoint);
+  if (addresses_.contains(route_set::rpc)) worker_ = std::make_unique<kj_worker>(config_, node_);
   if (config_.dashboard && addresses_.contains(route_set::calls))
     monitor_ = std::make_unique<dashboard::cluster_monitor>(node_);
   if (addresses_.contains(route_set::calls) || addresses_.contains(route_set::rpc)) create_call_frontend();
@@ -79,7 +80,7 @@ void server::drain(duration timeout) {
   const auto deadline = runtime::now() + timeout;
   completion_group drained;
   if (monitoring_) run_and_wait(*monitoring_loop_, [&] { monitoring_->drain(); });
-  if (worker_ && calls_) worker_->drain(calls_->limits(), drained.add());
+  if (worker_) worker_->drain(calls_->limits(), drained.add());
   if (calls_) run_and_wait(engine_.loop(), [&] { calls_->drain(drained); });
   drained.wait_until(deadline);
 }
@@ -94,7 +95,8 @@ void server::stop(duration timeout) {
   // The monitoring port and the worker use parts of `calls_`, so they end first.
   if (monitoring_) run_and_wait(*monitoring_loop_, [&] { monitoring_ = nullptr; });
   if (monitoring_loop_) monitoring_loop_->stop();
-  if (worker_) worker_->stop(std::max<duration>(deadline - runtime::now(), 0s));
+  if (worker_) worker_->stop();
+  if (traces_) traces_->stop(std::max<duration>(deadline - runtime::now(), 0s));
   if (calls_) destroy_call_frontend();
   monitor_ = nullptr;
 }

@@ -10,7 +10,8 @@
 //   call_frontend         HTTP and gRPC, on the node's event loops
 //   monitoring_frontend   the port for health checks and metrics, on a loop of its own
 //   cluster_monitor       the dashboard's history, on a loop of its own
-//   kj_worker             Cap'n Proto RPC and outgoing HTTP, on a thread of its own
+//   kj_worker             Cap'n Proto RPC, on a thread of its own
+//   trace_export          the export of spans, on a thread of its own
 #pragma once
 
 #include <map>
@@ -26,6 +27,7 @@
 #include "gateway/interface/gateway_handle.hpp"
 #include "gateway/kj_worker.hpp"
 #include "gateway/node_interface.hpp"
+#include "gateway/trace_export.hpp"
 #include "net/event_loop.hpp"
 #include "runtime/actor_runtime.hpp"
 
@@ -58,6 +60,7 @@ class server final : public gateway_handle {
   const node_interface node_;
   runtime::actor_runtime& engine_;
   std::map<route_set, endpoint> addresses_;
+  std::unique_ptr<trace_export> traces_;
   std::unique_ptr<kj_worker> worker_;
   std::unique_ptr<dashboard::cluster_monitor> monitor_;
   std::unique_ptr<call_frontend> calls_;

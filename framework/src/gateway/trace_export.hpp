@@ -5,30 +5,30 @@
 // exponential backoff. Spans that the node discards in the meantime are lost.
 #pragma once
 
+#include <condition_variable>
+#include <mutex>
+#include <stop_token>
 #include <string>
-
-#include <kj/async-io.h>
-#include <kj/async.h>
-#include <kj/compat/http.h>
-#include <kj/compat/tls.h>
-#include <kj/timer.h>
+#include <thread>
 
 #include "gateway/node_interface.hpp"
+#include "http/client.hpp"
 #include "telemetry/exporters/span.hpp"
 
 namespace troupe::gateway {
 
+/// Runs on a thread of its own, so that encoding spans and waiting for the collector delay no call.
 class trace_export {
  public:
-  /// `url` is the collector's base URL, as given in the option `otlp_endpoint`. The other arguments must
-  /// outlive the exporter. Throws `std::runtime_error` if the file of root certificates cannot be read.
-  trace_export(kj::Timer& timer, kj::Network& network, const kj::HttpHeaderTable& table,
-               const node_interface& node, const std::string& url);
+  /// Starts the thread. `url` is the collector's base URL, as given in the option `otlp_endpoint`. `node`
+  /// must outlive the exporter. Throws `std::runtime_error` if the file of root certificates cannot be read,
+  /// or if no thread is available.
+  trace_export(const node_interface& node, const std::string& url);
+  ~trace_export() { stop(duration{0}); }
 
-  /// Exports spans periodically until the promise is dropped.
-  kj::Promise<void> run();
-  /// Exports the remaining spans, stopping at the first failure. Call this at shutdown.
-  kj::Promise<void> flush();
+  /// Exports the remaining spans until the first failure, for at most `timeout`, and joins the thread. Not
+  /// thread-safe.
+  void stop(duration timeout);
 
  private:
   /// The outcome of one export request.
@@ -37,26 +37,35 @@ class trace_export {
     std::string error_message{};
   };
 
-  /// Exports the next batch of spans. The promise is never rejected: a failure is logged, and the next call
-  /// retries the batch if the failure was transient.
-  kj::Promise<void> export_batch();
-  kj::Promise<outcome> post(std::string body);
+  void run();
+  /// Waits for at most `delay`, and returns true as soon as `stop` has been called.
+  bool is_stopping_within(duration delay);
+  /// Exports the next batch of spans. A failure is logged, and the next call retries the batch if the failure
+  /// was transient.
+  void export_batch();
+  /// Returns null if the export has been cancelled.
+  telemetry::span_writer collect_spans() const;
+  outcome post(std::string body) const;
   /// Advances the read position to the end of `batch`, and sets the delay before the next read.
   void move_past(const telemetry::span_batch& batch);
   /// Moves on to the next batch if `attempt` is final, and otherwise increases the retry delay. Logs a
   /// warning when exports start or stop failing.
   void record_outcome(const outcome& attempt, const telemetry::span_batch& batch);
 
-  kj::Timer& timer_;
-  const kj::HttpHeaderTable& table_;
   const node_interface& node_;
   const std::string url_;
-  kj::TlsContext tls_;
-  kj::Own<kj::Network> tls_network_;
-  kj::Own<kj::HttpClient> client_;
+  const http::client client_;
+  std::stop_source cancellation_;
+
+  // Only the thread uses these members.
   telemetry::span_position cursor_;
-  kj::Duration delay_;
+  duration delay_;
   bool is_failing_ = false;  // true if the last export failed; an outage is logged only once
+
+  std::mutex mutex_;  // guards the following two flags
+  bool is_stopping_ = false, has_finished_ = false;
+  std::condition_variable flags_changed_;
+  std::thread thread_;
 };
 
 }  // namespace troupe::gateway

@@ -1,11 +1,8 @@
 #include "net/tls_server.hpp"
 
-#include <algorithm>
 #include <array>
 #include <cstring>
 
-#include <openssl/bio.h>
-#include <openssl/err.h>
 #include <openssl/ssl.h>
 
 #include "base/same_cluster.hpp"
@@ -39,12 +36,8 @@ result<tls_server_config> tls_server_config::read(const security::certificate_fi
   if (!key_pair) return key_pair.error();
   tls_server_config config;
   config.cluster_ = std::move(cluster);
-  config.context_.reset(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
+  config.context_ = make_tls_context(side::accepting);
   auto* const context = config.context_.get();
-  // The cipher list applies only to TLS 1.2. It allows only forward-secret AEAD suites, as TLS 1.3 does.
-  TROUPE_INVARIANT(context != nullptr && SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1 &&
-                   SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1);
-  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_alpn_select_cb(context, select_protocol, nullptr);
@@ -70,46 +63,23 @@ security::validity_period tls_server_config::validity() const {
 }
 
 tls_server_session::tls_server_session(const tls_server_config& config)
-    : context_(config.context_), session_(SSL_new(context_.get()), SSL_free), cluster_(config.cluster_) {
-  auto* const input = BIO_new(BIO_s_mem());
-  auto* const output = BIO_new(BIO_s_mem());
-  TROUPE_INVARIANT(session_ != nullptr && input != nullptr && output != nullptr);
-  SSL_set_bio(session_.get(), input, output);
-  SSL_set_accept_state(session_.get());
-}
+    : tls_session(config.context_, side::accepting), cluster_(config.cluster_) {}
 
 void tls_server_session::enable_alpn(const char* protocols) {
-  TROUPE_INVARIANT(SSL_set_app_data(session_.get(), const_cast<char*>(protocols)) == 1);
+  TROUPE_INVARIANT(SSL_set_app_data(native(), const_cast<char*>(protocols)) == 1);
 }
 
 std::string_view tls_server_session::protocol() const {
   const unsigned char* name = nullptr;
   unsigned size = 0;
-  SSL_get0_alpn_selected(session_.get(), &name, &size);
+  SSL_get0_alpn_selected(native(), &name, &size);
   return {reinterpret_cast<const char*>(name), size};
 }
 
-void tls_server_session::receive(std::span<const std::byte> encrypted) {
-  const auto size = static_cast<int>(encrypted.size());
-  TROUPE_INVARIANT(BIO_write(SSL_get_rbio(session_.get()), encrypted.data(), size) == size);
-}
-
-void tls_server_session::collect_output() {
-  auto* const output = SSL_get_wbio(session_.get());
-  const auto size = BIO_ctrl_pending(output);
-  if (size == 0) return;
-  output_.resize(output_.size() + size);
-  BIO_read(output, &output_[output_.size() - size], static_cast<int>(size));
-}
-
 result<bool> tls_server_session::handshake() {
-  ERR_clear_error();
-  const auto outcome = SSL_get_error(session_.get(), SSL_do_handshake(session_.get()));
-  collect_output();
-  if (outcome == SSL_ERROR_WANT_READ) return false;
-  if (outcome != SSL_ERROR_NONE) return handshake_failure();
-  if (SSL_get_verify_mode(session_.get()) == SSL_VERIFY_NONE) return true;
-  auto peer = identify_peer(*session_);
+  if (auto is_complete = continue_handshake(); !is_complete || !*is_complete) return is_complete;
+  if (SSL_get_verify_mode(native()) == SSL_VERIFY_NONE) return true;
+  auto peer = identify_peer(*native());
   if (!peer) return peer.error();
   if (const auto cluster_check = check_same_cluster(peer->identity, cluster_); !cluster_check)
     return error{code::unauthenticated, cluster_check.error().message};
@@ -118,50 +88,8 @@ result<bool> tls_server_session::handshake() {
 }
 
 std::string tls_server_session::trust_anchor() const {
-  const auto* const chain = SSL_get0_verified_chain(session_.get());
+  const auto* const chain = SSL_get0_verified_chain(native());
   return fingerprint_of(*sk_X509_value(chain, sk_X509_num(chain) - 1));
-}
-
-error tls_server_session::handshake_failure() const {
-  ERR_clear_error();
-  const auto verify_result = SSL_get_verify_result(session_.get());
-  if (verify_result == X509_V_OK) return {code::unavailable, "the TLS handshake failed"};
-  return {code::unauthenticated, security::describe_verify_error(verify_result)};
-}
-
-io_result tls_server_session::read(std::span<std::byte> plaintext) {
-  ERR_clear_error();
-  std::size_t size = 0;
-  const auto outcome =
-      SSL_get_error(session_.get(), SSL_read_ex(session_.get(), plaintext.data(), plaintext.size(), &size));
-  collect_output();
-  if (outcome == SSL_ERROR_NONE) return {io_result::status::ok, size};
-  if (outcome == SSL_ERROR_WANT_READ) return {io_result::status::want_read};
-  ERR_clear_error();
-  return {outcome == SSL_ERROR_ZERO_RETURN ? io_result::status::closed : io_result::status::failed};
-}
-
-bool tls_server_session::write(std::span<const std::byte> plaintext) {
-  const auto records = plaintext.size() / SSL3_RT_MAX_PLAIN_LENGTH + 1;
-  output_.reserve(output_.size() + plaintext.size() + records * SSL3_RT_SEND_MAX_ENCRYPTED_OVERHEAD);
-  // Encrypt one TLS record at a time to keep OpenSSL's memory buffer small, because that buffer never
-  // shrinks.
-  while (!plaintext.empty()) {
-    const auto size = std::min<std::size_t>(plaintext.size(), SSL3_RT_MAX_PLAIN_LENGTH);
-    if (SSL_write(session_.get(), plaintext.data(), static_cast<int>(size)) <= 0) {
-      ERR_clear_error();
-      return false;
-    }
-    collect_output();
-    plaintext = plaintext.subspan(size);
-  }
-  return true;
-}
-
-void tls_server_session::close() {
-  SSL_shutdown(session_.get());
-  ERR_clear_error();
-  collect_output();
 }
 
 }  // namespace troupe::net

@@ -4,18 +4,13 @@
 // rules as between nodes (tls_certificates.hpp).
 #pragma once
 
-#include <cstddef>
 #include <memory>
 #include <optional>
 #include <set>
-#include <span>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
-#include "net/tls_certificates.hpp"
-#include "net/transport_socket.hpp"
+#include "net/tls_session.hpp"
 
 namespace troupe::net {
 
@@ -39,9 +34,7 @@ class tls_server_config {
   std::set<std::string> trust_anchors_;
 };
 
-/// The TLS state of one connection. After every call, the caller must send the bytes from `take_output`, in
-/// order. Not thread-safe.
-class tls_server_session {
+class tls_server_session : public tls_session {
  public:
   /// `config` need not outlive the session.
   explicit tls_server_session(const tls_server_config& config);
@@ -50,14 +43,7 @@ class tls_server_session {
   /// in one byte, and must outlive the session. The handshake fails if a client offers only other protocols.
   void enable_alpn(const char* protocols);
 
-  /// Adds bytes received from the client. Call it only after `handshake` or `read` has requested more input.
-  void receive(std::span<const std::byte> encrypted);
-  /// Removes and returns the bytes to send to the client.
-  std::vector<std::byte> take_output() { return std::exchange(output_, {}); }
-
-  /// Continues the handshake. Returns true when it is complete, and false if it needs more input. Fails with
-  /// `unauthenticated` if the client's certificate is not acceptable, and with `unavailable` for any other
-  /// reason.
+  /// Like `continue_handshake`, but also identifies the client if the server requires certificates.
   result<bool> handshake();
   /// The protocol that ALPN selected during the handshake. Empty if either side did not use ALPN.
   std::string_view protocol() const;
@@ -67,25 +53,9 @@ class tls_server_session {
   /// The fingerprint of the CA at which the client's chain ends. REQUIRES: `peer` is not empty.
   std::string trust_anchor() const;
 
-  /// Decrypts into `plaintext`, which must not be empty. The outcome is `ok`, `want_read`, `closed` or
-  /// `failed`.
-  io_result read(std::span<std::byte> plaintext);
-  /// Encrypts all of `plaintext`. Returns false if the session has failed.
-  [[nodiscard]] bool write(std::span<const std::byte> plaintext);
-  /// Notifies the client that nothing more will be written.
-  void close();
-
  private:
-  void collect_output();
-  error handshake_failure() const;
-
-  /// OpenSSL counts references too, but ThreadSanitizer cannot see that, and would report the last release as
-  /// a race.
-  std::shared_ptr<ssl_ctx_st> context_;
-  std::unique_ptr<ssl_st, void (*)(ssl_st*)> session_;
   std::string cluster_;
   std::optional<certified_peer> peer_;
-  std::vector<std::byte> output_;
 };
 
 }  // namespace troupe::net

@@ -24,9 +24,9 @@ authentication_request copy_request_head(const http::request_head& head, std::st
 }  // namespace
 
 http_authenticator::http_authenticator(const options& config, const node_interface& node,
-                                       client_authenticator& clients, url_fetcher fetch_url)
+                                       client_authenticator& clients)
     : config_(config), clients_(clients), custom_(config, node) {
-  if (config.jwt.is_enabled() && !config.listen.empty()) jwt_.emplace(config.jwt, node, std::move(fetch_url));
+  if (config.jwt.is_enabled() && !config.listen.empty()) jwt_.emplace(config.jwt, node);
 }
 
 void http_authenticator::start(executor& tasks) {

@@ -34,8 +34,7 @@ struct http_caller {
 class http_authenticator {
  public:
   /// The references must outlive this object. Throws `std::runtime_error` if a configured file is invalid.
-  http_authenticator(const options& config, const node_interface& node, client_authenticator& clients,
-                     url_fetcher fetch_url);
+  http_authenticator(const options& config, const node_interface& node, client_authenticator& clients);
 
   /// Starts keeping the JWT keys up to date. Call it once, on the event loop of `tasks`.
   void start(executor& tasks);

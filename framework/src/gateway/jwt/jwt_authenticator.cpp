@@ -2,14 +2,17 @@
 
 #include <algorithm>
 #include <stdexcept>
+#include <stop_token>
 #include <utility>
 
+#include <kj/common.h>
+
+#include <troupe/offload.hpp>
 #include <troupe/sleep.hpp>
 #include <troupe/with_timeout.hpp>
 
 #include "base/escape.hpp"
 #include "base/url.hpp"
-#include "gateway/awaitables.hpp"
 #include "gateway/jwt/jwt_verifier.hpp"
 #include "runtime/clock.hpp"
 #include "security/private_file.hpp"
@@ -20,6 +23,17 @@ namespace {
 
 constexpr duration min_key_load_interval = 1s;
 constexpr duration key_retry_interval = 5s;
+constexpr duration key_download_timeout = 5s;
+constexpr std::size_t max_key_set_bytes = 1u << 20;
+
+result<std::string> download_keys(const http::client& client, const std::string& url,
+                                  const std::stop_token& stop) {
+  auto response = client.send({url, {{"User-Agent", "troupe"}}}, stop);
+  if (!response) return response.error();
+  if (response->status != 200)
+    return error{code::unavailable, "HTTP status " + std::to_string(response->status)};
+  return std::move(response->body);
+}
 
 bool has_unknown_key(const result<authentication>& outcome) {
   return !outcome && outcome.error().code == code::not_found;
@@ -31,11 +45,10 @@ error keys_unavailable() {
 
 }  // namespace
 
-jwt_authenticator::jwt_authenticator(const jwt_options& config, const node_interface& node,
-                                     url_fetcher fetch_url)
+jwt_authenticator::jwt_authenticator(const jwt_options& config, const node_interface& node)
     : config_(config), node_(node) {
   if (parse_http_url(config.jwks))
-    fetch_url_ = std::move(fetch_url);
+    client_.emplace(net::tls_client_config::read("").value(), key_download_timeout, max_key_set_bytes);
   else if (const auto loaded = install_keys(read_key_file()); !loaded)
     throw std::runtime_error(loaded.error().message);
 }
@@ -68,7 +81,7 @@ jwt_authenticator::key_load jwt_authenticator::begin_load() {
 }
 
 duration jwt_authenticator::reload_delay() const {
-  if (!fetch_url_ || keys()->empty()) return min_key_load_interval;
+  if (!client_ || keys()->empty()) return min_key_load_interval;
   return is_failing_ ? std::min(config_.refresh_interval, key_retry_interval) : config_.refresh_interval;
 }
 
@@ -77,10 +90,15 @@ result<std::string> jwt_authenticator::read_key_file() const {
 }
 
 task<result<std::string>> jwt_authenticator::fetch_keys() {
-  if (!fetch_url_) co_return read_key_file();
-  const auto fetched =
-      await_callback<result<std::string>>([this](auto on_done) { fetch_url_(config_.jwks, on_done); });
-  co_return co_await fetched;
+  if (!client_) co_return read_key_file();
+  std::stop_source cancellation;
+  KJ_DEFER(cancellation.request_stop());  // A stopping node waits for its threads.
+  try {
+    auto downloading = on_thread(download_keys, *client_, config_.jwks, cancellation.get_token());
+    co_return co_await std::move(downloading);
+  } catch (const application_error& no_thread) {
+    co_return error{no_thread.code(), no_thread.what()};
+  }
 }
 
 result<void> jwt_authenticator::install_keys(const result<std::string>& text) {

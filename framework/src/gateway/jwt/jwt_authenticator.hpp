@@ -7,7 +7,6 @@
 #pragma once
 
 #include <atomic>
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -19,19 +18,16 @@
 #include "gateway/jwt/key_set.hpp"
 #include "gateway/node_interface.hpp"
 #include "gateway/shared_event.hpp"
+#include "http/client.hpp"
 
 namespace troupe::gateway {
-
-/// Downloads `url`, and passes the body to `on_done`, on any thread.
-using url_fetcher =
-    std::function<void(const std::string& url, std::function<void(result<std::string>)> on_done)>;
 
 /// Thread-safe. Its tasks may run on any `executor`.
 class jwt_authenticator {
  public:
   /// The references must outlive this object. Throws `std::runtime_error` if the keys are in a file that is
   /// unreadable or invalid.
-  jwt_authenticator(const jwt_options& config, const node_interface& node, url_fetcher fetch_url);
+  jwt_authenticator(const jwt_options& config, const node_interface& node);
 
   /// Reloads the keys until the task is destroyed. Call it once.
   task<> run();
@@ -60,8 +56,8 @@ class jwt_authenticator {
 
   const jwt_options& config_;
   const node_interface& node_;
-  url_fetcher fetch_url_;  // empty if the keys are in a file
-  std::string keys_text_;  // the JWKS from which `keys_` was parsed; requests do not use it
+  std::optional<http::client> client_;  // empty if the keys are in a file
+  std::string keys_text_;               // the JWKS from which `keys_` was parsed; requests do not use it
   std::atomic<bool> is_failing_{false};
   mutable std::mutex mutex_;  // guards the following members
   std::shared_ptr<const key_set> keys_ = std::make_shared<const key_set>();

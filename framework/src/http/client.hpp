@@ -1,0 +1,37 @@
+// A small blocking HTTP/1.1 client, with which a node downloads JWT keys and exports traces.
+//
+// Each request has a connection of its own. The client follows no redirects and uses no proxy.
+#pragma once
+
+#include <cstddef>
+#include <stop_token>
+#include <utility>
+
+#include <troupe/base/time.hpp>
+
+#include "http/codec/client_codec.hpp"
+#include "net/tls_client.hpp"
+
+namespace troupe::http {
+
+/// Copies are cheap. Thread-safe.
+class client {
+ public:
+  /// `timeout` covers a whole request, and `max_body_bytes` limits the body of its response.
+  client(net::tls_client_config tls, duration timeout, std::size_t max_body_bytes)
+      : tls_(std::move(tls)), timeout_(timeout), max_body_bytes_(max_body_bytes) {}
+
+  /// Blocks until the response has arrived, so it must not run on an event loop. The DNS lookup has the
+  /// system's timeout, and `stop` cannot interrupt it.
+  ///
+  /// Errors: those of `encode_request`, `net::resolve` and `response_parser::parse`; `unauthenticated` if the
+  /// server's certificate is not acceptable; `unavailable`; `deadline_exceeded`; `cancelled`.
+  result<received_response> send(const outgoing_request& request, const std::stop_token& stop = {}) const;
+
+ private:
+  net::tls_client_config tls_;
+  duration timeout_;
+  std::size_t max_body_bytes_;
+};
+
+}  // namespace troupe::http

@@ -1,0 +1,54 @@
+// The TLS state of one connection to a peer outside the cluster. It is the part that tls_server.hpp and
+// tls_client.hpp share, and performs no I/O; the caller transfers the encrypted bytes.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "net/tls_certificates.hpp"
+#include "net/transport_socket.hpp"
+
+namespace troupe::net {
+
+/// Returns an OpenSSL context that allows TLS 1.3, and TLS 1.2 with forward-secret AEAD cipher suites.
+std::shared_ptr<ssl_ctx_st> make_tls_context(side role);
+
+/// After every call, the caller must send the bytes from `take_output`, in order. Not thread-safe.
+class tls_session {
+ public:
+  /// Adds bytes received from the peer. Call it only after the handshake or `read` has requested more input.
+  void receive(std::span<const std::byte> encrypted);
+  /// Removes and returns the bytes to send to the peer.
+  std::vector<std::byte> take_output() { return std::exchange(output_, {}); }
+
+  /// Decrypts into `plaintext`, which must not be empty. The outcome is `ok`, `want_read`, `closed` or
+  /// `failed`.
+  io_result read(std::span<std::byte> plaintext);
+  /// Encrypts all of `plaintext`. Returns false if the session has failed.
+  [[nodiscard]] bool write(std::span<const std::byte> plaintext);
+  /// Notifies the peer that nothing more will be written.
+  void close();
+
+ protected:
+  tls_session(std::shared_ptr<ssl_ctx_st> context, side role);
+
+  /// Returns true when the handshake is complete, and false if it needs more input. Fails with
+  /// `unauthenticated` if the peer's certificate is not acceptable, and with `unavailable` for any other
+  /// reason.
+  result<bool> continue_handshake();
+  ssl_st* native() const { return session_.get(); }
+
+ private:
+  void collect_output();
+
+  /// OpenSSL counts references too, but ThreadSanitizer cannot see that, and would report the last release as
+  /// a race.
+  std::shared_ptr<ssl_ctx_st> context_;
+  std::unique_ptr<ssl_st, void (*)(ssl_st*)> session_;
+  std::vector<std::byte> output_;
+};
+
+}  // namespace troupe::net
