@@ -32,8 +32,9 @@ void on_fatal_signal(int signal_number, siginfo_t* info, void*) {
   if (has_crashed.exchange(true)) {
     ::sleep(report_seconds);  // Another thread is reporting, and will end the process.
   } else {
-    // The report can deadlock if the crash has happened inside `malloc`.
-    ::signal(SIGALRM, SIG_DFL);
+    // The report can deadlock if the crash has happened inside `malloc`. The alarm needs a handler, because
+    // PID 1 in a container ignores default signal actions.
+    ::signal(SIGALRM, [](int) { ::_exit(128 + SIGALRM); });
     ::alarm(report_seconds);
     report_function.load()(signal_number);
     ::alarm(0);

@@ -8,7 +8,7 @@ namespace troupe::os {
 class crash_handler {
  public:
   /// `report` runs once, in the signal handler of the first thread that crashes. If it takes over ten
-  /// seconds, the process is ended by SIGALRM. Only the latest instance's `report` is used.
+  /// seconds, the process exits with status 142. Only the latest instance's `report` is used.
   explicit crash_handler(void (*report)(int signal_number));
   crash_handler(const crash_handler&) = delete;
   ~crash_handler();
