@@ -1,4 +1,4 @@
-// Tells a crash report which call the current thread is working on.
+// Records which call the current thread is working on, for crash reports.
 #pragma once
 
 #include <cstdint>

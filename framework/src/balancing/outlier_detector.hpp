@@ -47,7 +47,8 @@ class outlier_detector {
   bool on_success(std::size_t index, time_point started, time_point now);
   void on_failure(std::size_t index, time_point started, time_point now);
   /// Returns true if a timeout is the call's fault rather than the replica's, as with an undeclared long
-  /// poll: the replica has answered a later call, and another replica has had such a timeout in the meantime.
+  /// poll: the replica has completed a later call, and another replica has had such a timeout in the
+  /// meantime.
   bool excuse_timeout(std::size_t index, time_point started, time_point now);
   /// Records an application error from a replica that has returned improbably many in a row (see
   /// error_streaks.hpp), and ejects the replica. Call it instead of `on_success`.

@@ -42,7 +42,7 @@ class call_routes final : public http_routes {
 
   task<> serve_protected(client_request& request, call_protocol& protocol, std::string_view path);
   /// Serves the call if its method is marked as anonymous. Any other request gets `denial`, so that a client
-  /// without valid credentials cannot tell which methods exist.
+  /// without valid credentials cannot learn which methods exist.
   task<> serve_unauthenticated(client_request& request, call_protocol& protocol, std::string_view path,
                                const error& denial);
   task<> serve_authenticated(client_request& request, call_protocol& protocol, std::string_view path,
