@@ -41,7 +41,7 @@ find_file(TROUPE_CHART_JS chart.min.js PATH_SUFFIXES share/javascript/chart.js
 find_package(SQLite3 3.35 QUIET)
 find_package(PostgreSQL QUIET)
 
-if(TROUPE_EXAMPLES OR TROUPE_TESTS OR TROUPE_BENCHMARKS)
+if(TROUPE_TOOLS OR TROUPE_EXAMPLES OR TROUPE_TESTS OR TROUPE_BENCHMARKS)
   include(TroupeGrpc)
 endif()
 

@@ -1,4 +1,4 @@
-# Finds gRPC C++, and sets TROUPE_GRPC if it is installed. Troupe itself does not use it: only one example, the
+# Finds gRPC C++, and sets TROUPE_GRPC if it is installed. The framework does not use it: only troupe-attach, the
 # interoperability tests and the benchmarks do. Not installed.
 
 find_package(PkgConfig QUIET)
@@ -10,7 +10,7 @@ find_program(GRPC_CPP_PLUGIN_EXECUTABLE grpc_cpp_plugin)
 if(GRPC_FOUND AND PROTOC_EXECUTABLE AND GRPC_CPP_PLUGIN_EXECUTABLE)
   set(TROUPE_GRPC ON)
 else()
-  message(STATUS "Skipping the example, test and benchmarks that use gRPC C++: it is not installed "
+  message(STATUS "Skipping troupe-attach, and the tests and benchmarks that use gRPC C++: it is not installed "
     "(libgrpc++-dev protobuf-compiler-grpc)")
 endif()
 

@@ -26,7 +26,8 @@
 #
 #   byte  0       kind
 #   byte  1       length of the whole header in words. A receiver skips the words that it does not know.
-#   bytes 2..3    flags: 1 has an extension, 2 admit cycle, 4 opens a stream, 8 last item. Others are ignored.
+#   bytes 2..3    flags: 1 has an extension, 2 admit cycle, 4 opens a stream, 8 last item, 16 headers follow.
+#                 Others are ignored.
 #   bytes 4..7    length of the text in bytes
 #   bytes 8..15   id
 #
@@ -42,7 +43,7 @@
 #   8  go_away                                          reason
 #   9  load_query    any number                         service
 #   10 load_response the query's   as in a reply        metrics
-#   11 item          attempt                                                            the item
+#   11 item          attempt                                         ReplyExtension     the item
 #   12 credit        attempt       bytes 16..19: bytes of credit; bytes 20..23: 0
 #   13 sync                                             see "Membership"
 #
@@ -135,6 +136,10 @@
 # item" has no payload, and ends the request stream. If the method has only a request stream, its results are in the
 # second reply.
 #
+# The opening reply carries the stream's headers, unless it has the flag "headers follow". The server may then send them
+# before the first item, in an item frame that has an extension and no payload, and consumes no credit. The second reply
+# carries the trailers. It repeats the headers, which the client ignores if it already has them.
+#
 # Each item consumes the size of its frame, including the frame header, from the stream's credit. The writer may send an
 # item as long as any credit remains. An item of any size can therefore be sent, but the backlog of a slow reader is
 # bounded. The reader returns the bytes that it has consumed, and grants more if it has to wait for the writer. The
@@ -212,6 +217,7 @@ struct Rejection {
 
 struct RequestExtension {
   metadata @0 :List(Entry);
+  # A key may occur several times.
   originIdentity @1 :Text;
   # For a call made by a handler, the principal that started the call chain, such as "spiffe://shop/client/ann". The
   # server trusts this field only if the sender is a node, not a client.
@@ -231,6 +237,23 @@ struct RequestExtension {
   cost @6 :Float32;
   # The cost that the caller's code has stated, from 1/64 to 64, or 0 if it has stated none. The server ignores this
   # field if the sender has a client or operator certificate.
+
+  layout @7 :Data;
+  # Set in calls to methods that were imported from a .proto file. If it differs from the server's own layout, the server
+  # finds the method by its signature, and converts the request and the response. All numbers are varints:
+  #
+  #   layout     the length and the bytes of the signature; the numbers of the request type and of the response type,
+  #              which for a stream is that of its items; and then the types, which are numbered from 0
+  #   signature  one byte, the sum of 1 for a request stream and 2 for a response stream; the method's `$Proto.name`
+  #   type       the struct's data words, its pointers, the number of its fields, and the fields by ordinal
+  #   field      its `$Proto.number`, or 0 if it holds the unknown fields; kind + 16 * flags; its Cap'n Proto offset; for
+  #              a message, the number of its type; in a union, the offset and the value of the discriminant
+  #   kind       0 bool, 1 int32, 2 uint32, 3 sint32, 4 fixed32, 5 int64, 6 sint64, 7 fixed64, 8 string, 9 bytes, 10 message
+  #   flags      1 repeated, 2 has presence, 4 in a wrapper, 8 in a `Troupe.Map`, 16 in a union, 32 removed
+
+  clientTimeoutMicros @8 :UInt64;
+  # If not 0, the time until the deadline that a gateway's client has set for the whole call, including its streams. The
+  # gateway enforces this deadline, and the server only reports it to the handler.
 }
 
 struct WaitingTurn {
@@ -283,6 +306,11 @@ struct Entry {
 
 struct ReplyExtension {
   failure @0 :Failure;
+  headers @1 :List(Entry);
+  trailers @2 :List(Entry);
+  # The response's metadata. A key consists of `a-z 0-9 - _ .`, and may occur several times. A value is printable ASCII,
+  # unless its key ends in "-bin". Each list has at most 16 KiB, counting its text plus 32 bytes for each entry. The
+  # client drops the entries that break these rules, or whose keys are reserved (framework/docs/guides/metadata.md).
 }
 
 enum Outcome {

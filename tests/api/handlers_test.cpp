@@ -402,7 +402,7 @@ TEST_CASE("parameters that are nested too deeply are refused and the service kee
   const auto shallow = call_with_depth(20);
   REQUIRE(shallow);
   CHECK(*shallow == 20);
-  const auto deep = call_with_depth(200);
+  const auto deep = call_with_depth(300);
   REQUIRE_FALSE(deep);
   CHECK(deep.error().code == code::invalid_argument);
   CHECK(deep.error().message.find("nested") != std::string::npos);

@@ -147,11 +147,11 @@ TEST_CASE("a rejection of the last attempt does not hide that an earlier attempt
   const auto unknown = bench.put({}).wait();
   REQUIRE_FALSE(unknown);
   CHECK(unknown.error().may_have_executed);
-  CHECK(unknown.error().message ==
-        "the queue is full. The outcome of attempt 1 is unknown, so the call may or may not have been "
-        "executed.");
+  CHECK(unknown.error().message == "the queue is full");
+  CHECK(unknown.error().hint ==
+        "The outcome of attempt 1 is unknown, so the call may or may not have been executed.");
   const auto rejected = bench.charge(1).wait();
   REQUIRE_FALSE(rejected);
   CHECK_FALSE(rejected.error().may_have_executed);
-  CHECK(rejected.error().message.find("may not have been executed") == std::string::npos);
+  CHECK(rejected.error().explain().find("may not have been executed") == std::string::npos);
 }

@@ -238,7 +238,7 @@ TEST_CASE("a failed stream delivers the earlier items before its error") {
   auto received = read_all(failed);
   CHECK(received.values == expected_values);
   CHECK(received.error_code == code::data_loss);
-  CHECK(received.error_message == "a page is missing (after 3 items)");
+  CHECK(received.error_message == "a page is missing");
   auto thrown = nodes.feed.odd("throw").wait();
   received = read_all(thrown);
   CHECK(received.values == expected_values);
@@ -384,7 +384,7 @@ TEST_CASE("for_each reads a stream until it ends or fails or the callback throws
   const auto complete = read(nodes.feed.count(10'000, 0).wait(), 0);
   CHECK(complete->sum == 50'005'000);
   CHECK(complete->error_message.empty());
-  CHECK(read(nodes.feed.odd("fail").wait(), 0)->error_message == "a page is missing (after 3 items)");
+  CHECK(read(nodes.feed.odd("fail").wait(), 0)->error_message == "a page is missing");
   const auto thrown = read(nodes.feed.count(1'000'000'000, 0).wait(), 4);
   CHECK(thrown->sum == 6);
   CHECK(thrown->error_message == "the for_each() callback threw an exception: enough");

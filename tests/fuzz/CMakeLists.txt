@@ -60,8 +60,7 @@ endforeach()
 troupe_add_fuzzer(value troupe_values troupe_idl)
 troupe_add_idl(fuzz_value ../values/schemas/common.capnp ../values/schemas/legacy.capnp ../values/schemas/sample.capnp)
 
-find_library(CAPNPC_LIBRARY capnpc REQUIRED)
-troupe_add_fuzzer(protobuf nlohmann_json::nlohmann_json spdlog::spdlog "${CAPNPC_LIBRARY}")
+troupe_add_fuzzer(protobuf nlohmann_json::nlohmann_json spdlog::spdlog idl_import)
 file(GLOB protobuf_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/framework/src/protobuf/*.cpp")
 foreach(fuzzer fuzz_protobuf fuzz_schema)
   target_sources(${fuzzer} PRIVATE ${protobuf_sources})
@@ -74,6 +73,7 @@ endforeach()
 target_sources(fuzz_protobuf PRIVATE ../reflection/random_schema.cpp ../reflection/random_value.cpp)
 target_include_directories(fuzz_protobuf PRIVATE "${PROJECT_SOURCE_DIR}/tests")
 target_compile_definitions(fuzz_protobuf PRIVATE
+  PROTOS_DIR="${PROJECT_SOURCE_DIR}/tests/protobuf/protos"
   TROUPE_IDL_DIR="${PROJECT_SOURCE_DIR}/idl" CAPNP_INCLUDE_DIRECTORY="${CAPNP_INCLUDE_DIRECTORY}")
 
 troupe_add_tool(fuzz_seeds SOURCES seeds.cpp LINKS troupe_membership_codec troupe_net)

@@ -124,6 +124,11 @@ void check_request_extension(const wire::message& message, const wire::request_h
   });
   expect(static_cast<bool>(user_status), "reading the end user does not throw");
   check_lazy_field([&] { consume(wire::read_metadata(message, "region")); });
+  check_lazy_field([&] { consume(wire::read_all_metadata(message).size()); });
+  check_lazy_field([&] {
+    const auto offset = wire::read_client_deadline_offset(message).value_or(0s);
+    expect(offset >= -24h && offset <= 24h * 366, "a stream's deadline cannot overflow");
+  });
   check_lazy_field([&] { consume(wire::read_origin_identity(message)); });
   check_lazy_field([&] {
     const auto fields = wire::read_deduplication(message);
@@ -181,11 +186,20 @@ void consume(const rpc::load_report& load) {
   consume(std::uint64_t{load.workers});
 }
 
+void check_response_entries(const metadata_list& entries) {
+  metadata_list copy;
+  for (const auto& [key, value] : entries)
+    expect(static_cast<bool>(rpc::add_response_entry(copy, key, value)),
+           "received metadata is valid and bounded");
+}
+
 void check_reply(const wire::message& message) {
   const auto reply = wire::read_reply(message);
   if (!reply) return;
   consume(reply->attempt.value);
   consume(reply->load);
+  check_response_entries(reply->metadata.headers);
+  check_response_entries(reply->metadata.trailers);
   if (reply->failed) {
     expect(reply->failed->code != code::ok, "a failure has an error code");
     const auto outcome = reply->failed->outcome;
@@ -254,6 +268,7 @@ void check_frame(const wire::message& message) {
     case kind::load_response:
       return check_load_response(message);
     case kind::item:
+      if (const auto headers = wire::read_headers_frame(message)) check_response_entries(*headers);
       if (const auto item = wire::read_item(message))
         consume(item->attempt.value ^ item->content.targetSize().wordCount);
       return;

@@ -1,7 +1,8 @@
 // Fuzzes the conversion between protobuf and Cap'n Proto. The first two bytes of the input select a method of
-// a random service. The rest is used as a request in the wire format, as a request in JSON, and as a Cap'n
-// Proto message with results.
+// a random service, or of an imported one. The rest is used as a request and a response in the wire format,
+// as a request in JSON, and as a Cap'n Proto message with parameters and results.
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -14,10 +15,11 @@
 
 #include "expect.hpp"
 #include "protobuf/echo_methods.hpp"
-#include "protobuf/names.hpp"
+#include "protobuf/imported_service.hpp"
 #include "protobuf/service_mapping.hpp"
 #include "reflection/random_schema.hpp"
 #include "wire/kj_errors.hpp"
+#include "wire/layout_converter.hpp"
 
 namespace {
 
@@ -50,32 +52,60 @@ std::deque<fuzzed_service> make_services() {
 
 void encode(const method_mapping& method, capnp::AnyPointer::Reader value) {
   for (const auto format : {encoding::binary, encoding::json})
-    for (const auto& encoded : {method.encode_results(value, format, max_output_bytes),
-                                method.encode_item(value, format, max_output_bytes)})
+    for (const auto& encoded :
+         {method.encode_results(value, format, max_output_bytes),
+          method.encode_response_item(value, format, max_output_bytes),
+          method.encode_params(value, max_output_bytes), method.encode_request_item(value, max_output_bytes)})
       fuzz::expect(!encoded || encoded->size() <= max_output_bytes, "the output is within its limit");
 }
 
 void decode(const method_mapping& method, std::string_view input, encoding format) {
   capnp::MallocMessageBuilder item, params, copy;
-  (void)method.decode_item(input, format, item.getRoot<capnp::AnyPointer>());
+  (void)method.decode_request_item(input, format, input.size() % 2 == 0, item.getRoot<capnp::AnyPointer>());
+  (void)method.decode_response_item(input, item.getRoot<capnp::AnyPointer>());
+  (void)method.decode_results(input, item.getRoot<capnp::AnyPointer>());
   const auto type = method.method().params;
   if (!method.decode_params(input, format, params.initRoot<capnp::DynamicStruct>(type))) return;
-  const auto encoded =
-      method.encode_results(params.getRoot<capnp::AnyPointer>(), encoding::binary, max_output_bytes);
+  encode(method, params.getRoot<capnp::AnyPointer>());
+  const auto encoded = method.encode_params(params.getRoot<capnp::AnyPointer>(), max_output_bytes);
   if (!encoded) return;  // Defaults can make the message too large or too deep.
   fuzz::expect(
       bool(method.decode_params(*encoded, encoding::binary, copy.initRoot<capnp::DynamicStruct>(type))),
       "the decoder accepts the output of the encoder");
+  if (method.method().proto_name.empty()) return;
+  (void)wire::catch_kj_errors("the conversion", [&] {
+    const auto& layout = method.method().info.layout;
+    wire::layout_converter::create(layout, layout)->convert_request(params.getRoot<capnp::AnyPointer>());
+    if (const auto hostile = wire::layout_converter::create(layout, input)) {
+      hostile->convert_response(params.getRoot<capnp::AnyPointer>(),
+                                [&] { return item.getRoot<capnp::AnyPointer>(); });
+      hostile->convert_request(params.getRoot<capnp::AnyPointer>());
+    }
+  });
+  const auto again = method.encode_params(copy.getRoot<capnp::AnyPointer>(), max_output_bytes);
+  fuzz::expect(again && *again == *encoded, "a second conversion of an imported message changes nothing");
+}
+
+/// Returns null if the selected method cannot be mapped.
+const method_mapping* select_method(std::uint8_t service_index, std::uint8_t method_index) {
+  static const auto services = make_services();
+  static const std::array imported = {protobuf_test::imported_services("everything.proto"),
+                                      protobuf_test::imported_services("legacy.proto")};
+  const auto find = [&](const protobuf::service_mapping& mapping, const auto& methods) {
+    return mapping.find(protobuf::grpc_method_name(methods[method_index % methods.size()]));
+  };
+  if (service_index >= 128) {
+    const auto& file = imported[service_index % imported.size()];
+    return find(*file.mappings.front(), file.views.front().methods());
+  }
+  const auto& service = services[service_index % services.size()];
+  return find(*service.mapping, service.methods);
 }
 
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
-  static const auto services = make_services();
-  if (size < 2) return 0;
-  const auto& service = services[bytes[0] % services.size()];
-  const auto* method = service.mapping->find(
-      protobuf::capitalize(service.methods[bytes[1] % service.methods.size()].info.name));
+  const auto* method = size < 2 ? nullptr : select_method(bytes[0], bytes[1]);
   if (method == nullptr) return 0;
   const std::string_view input(reinterpret_cast<const char*>(bytes) + 2, size - 2);
   decode(*method, input, encoding::binary);

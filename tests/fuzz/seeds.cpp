@@ -77,6 +77,7 @@ bytes extended_request_frame() {
                              .sender_principal = "node:node-2"});
   const wire::waiting_turn turns[] = {{5, "bank.Account 'ann'", true}, {6, "bank.Account 'bob'"}};
   request.set_waiting_turns(turns);
+  request.set_client_timeout(5s);
   request.params().initAs<wire::idl::Hello>().setCluster("parameters");
   request.stamp({.attempt = {8}, .call = {4}, .remaining = 250ms, .admit_cycle = true}, {.high = 1});
   return serialize(request.message());
@@ -110,7 +111,14 @@ bytes failure_frame() {
               .message = "not now",
               .details_type = details.type_id(),
               .details = details.bytes()});
+  reply.set_metadata({{"version", "7"}}, {{"id-bin", "\n"}});
   return serialize(reply.message());
+}
+
+bytes headers_frame() {
+  bytes out;
+  wire::append_headers_frame(out, {7}, {{"version", "7"}});
+  return out;
 }
 
 bytes item_frame(const char* text) {
@@ -144,8 +152,8 @@ void write_frames(const seed_directory& directory) {
   write("load", {serialize_control(wire::load_query{"shop.Cart"}),
                  serialize_control(wire::load_response{1, {.in_flight = 3, .metrics = "\3lag\1\1\1\77"}})});
   write("chunks", {hello, chunked_requests(), request});
-  write("stream", {hello, request, serialize_control(wire::credit{{7}, 1u << 18}), item_frame("an item"),
-                   item_frame("another"), item_frame(nullptr), reply_frame()});
+  write("stream", {hello, request, serialize_control(wire::credit{{7}, 1u << 18}), headers_frame(),
+                   item_frame("an item"), item_frame("another"), item_frame(nullptr), reply_frame()});
   write("exchange", {serialize_control(wire::sync_bytes{first_sync_message()})});
 }
 

@@ -8,6 +8,7 @@ troupe_add_test(gateway
     fairness_test.cpp
     gateway_test.cpp
     grpc/grpc_test.cpp
+    grpc/metadata_test.cpp
     health_test.cpp
     hostile_test.cpp
     https_test.cpp
@@ -20,6 +21,7 @@ troupe_add_test(gateway
     http/reply_test.cpp
     http/request_headers_test.cpp
     http/typed_error_test.cpp
+    http/upload_window_test.cpp
     streams_test.cpp
     ../capnp_rpc/rpc_test.cpp
     ../dashboard/dashboard_test.cpp
@@ -30,4 +32,4 @@ troupe_add_test(gateway
   LINKS troupe_test_schemas troupe_static_gateway nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL nghttp2::nghttp2
   SECONDS 180)
 troupe_add_idl(troupe_test_gateway
-  ../guides/authentication.capnp ../guides/custom_metrics.capnp portal.capnp public_api.capnp)
+  ../guides/authentication.capnp ../guides/custom_metrics.capnp ../guides/metadata.capnp portal.capnp public_api.capnp)

@@ -80,9 +80,8 @@ TEST_CASE_FIXTURE(
   CHECK(raw_http::get(address, "/lab.Bench/echo?text=x").status == 400);
   CHECK(post("echo?message=%7B%7D", "").status == 400);
   CHECK(handler_state->executed == 0);
-  CHECK(
-      raw_http::get(address, "/lab.Bench/echo?connect=v1&encoding=json&base64=1&message=eyJ0ZXh0IjoiPz8_In0")
-          .body.starts_with(R"({"text": "???")"));
+  CHECK(raw_http::get(address, "/lab.Bench/echo?encoding=json&base64=1&message=eyJ0ZXh0IjoiPz8_In0")
+            .body.starts_with(R"({"text": "???")"));
   for (const std::string path : {"/", "/live", "/metrics", "/openapi.json", "/live/lab.Bench"})
     CHECK_MESSAGE(raw_http::get(address, path + "?v=1").status == 200, path);
 }

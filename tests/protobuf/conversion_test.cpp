@@ -79,8 +79,19 @@ TEST_CASE("decoding follows protobuf's rules for repeated occurrences") {
         "(count = 0, a = (x = [true, true]))");
   // Unpacked and packed values, with another field between them.
   CHECK(service.decode("\x08\x01\x20\x05\x0a\x02\x02\x03\x08\x04") == "(numbers = [1, 2, 3, 4], count = 5)");
-  // Unknown fields of the wire types varint, bytes, fixed32 and group, and a known field of the wrong type.
-  CHECK(service.decode("\x78\x01\x7a\x01x\x7d....\x7b\x20\x09\x7c\x22\x01\x07") == "(count = 0)");
+  // Unknown fields of the wire types varint, bytes, fixed32 and group.
+  CHECK(service.decode("\x78\x01\x7a\x01x\x7d....\x7b\x20\x09\x7c") == "(count = 0)");
+}
+
+TEST_CASE("a known field with the wrong wire type is rejected") {
+  auto service = echo_service("time @0 :UInt64; inner @1 :Fields; times @2 :List(UInt64);");
+  CHECK(
+      service.decode("\x09........") ==
+      "INVALID_ARGUMENT: invalid LabRpc.MRequest: time has the wire type fixed64, but the service expects "
+      "uint64 for "
+      "field 1; if the client has its own .proto file, generate the schema from it with `troupe idl import`");
+  CHECK(contains(service.decode("\x12\x03\x0a\x01\x07"), "inner.time has the wire type length-delimited"));
+  CHECK(contains(service.decode("\x1d...."), "times has the wire type fixed32"));
 }
 
 TEST_CASE("malformed input is rejected") {
@@ -119,13 +130,30 @@ TEST_CASE("a stream message holds the other fields, an item, or both") {
   auto item = message.getRoot<capnp::AnyPointer>();
   const auto first = service.request("name: 'a' parts: 'b'");
   CHECK(service.decode(first) == R"((name = "a"))");
-  CHECK_FALSE(method.decode_item(service.request("name: 'a'"), encoding::binary, item).value());
+  CHECK_FALSE(method.decode_request_item(service.request("name: 'a'"), encoding::binary, true, item).value());
   CHECK(item.isNull());
-  CHECK(method.decode_item(first, encoding::binary, item).value());
+  CHECK(method.decode_request_item(first, encoding::binary, true, item).value());
   CHECK(item.getAs<capnp::Text>().asString() == "b");
-  CHECK(method.decode_item(R"({"parts": ""})", encoding::json, item).value());
+  CHECK(method.decode_request_item(R"({"parts": ""})", encoding::json, true, item).value());
   CHECK(service.encode("()") == "total: 1");
-  CHECK(service.show(method.encode_item({}, encoding::binary, 100)) == "rows { }");
+  CHECK(service.show(method.encode_response_item({}, encoding::binary, 100)) == "rows { }");
+}
+
+TEST_CASE("an empty message is a default item, unless it holds the parameters") {
+  const auto decode_empty = [](const std::string& params, bool is_first) {
+    const mapped_service service("m @0 (" + params + ");", "struct Row {}");
+    capnp::MallocMessageBuilder message;
+    auto item = message.getRoot<capnp::AnyPointer>();
+    const bool has_item = service.method().decode_request_item("", encoding::binary, is_first, item).value();
+    CHECK(item.isNull() != has_item);
+    return has_item;
+  };
+  for (const std::string type : {"Text", "Data", "Row", "List(Bool)"}) {
+    const auto stream = "parts :Troupe.Stream(" + type + ")";
+    CHECK(decode_empty(stream, true));
+    CHECK(decode_empty("name :Text, " + stream, false));
+    CHECK_FALSE(decode_empty("name :Text, " + stream, true));
+  }
 }
 
 TEST_CASE("a typed error is a message, and not a field of the response") {

@@ -37,13 +37,13 @@ constexpr std::uint64_t struct_pointer(std::int32_t offset, std::uint64_t pointe
   return pointer_count << 48 | static_cast<std::uint32_t>(offset * 4);
 }
 
-TEST_CASE("requests may be nested 64 levels deep") {
+TEST_CASE("requests may be nested 100 levels deep") {
   auto service = echo_service("inner @0 :Fields; list @1 :List(Bool);");
   const auto nested = [&](std::size_t levels) {
     return service.request(repeat("inner {", levels - 1) + repeat("}", levels - 1));
   };
-  CHECK(service.decode(nested(64)).starts_with("(inner = "));
-  CHECK(contains(service.decode(nested(65)), "nested more than 64 levels"));
+  CHECK(service.decode(nested(100)).starts_with("(inner = "));
+  CHECK(contains(service.decode(nested(101)), "nested more than 100 levels"));
   CHECK(service.decode(repeat("\x7b", 10'000)).starts_with("INVALID_ARGUMENT"));
   CHECK(service.decode(R"({"list":)" + repeat("[", 1000) + repeat("]", 1000) + "}", encoding::json)
             .starts_with("INVALID_ARGUMENT"));
@@ -66,7 +66,7 @@ TEST_CASE("a response that expands stops at the limit") {
   aliased.insert(aliased.end(), {0, 0});
   CHECK(contains(encode_words(tree, aliased, 1000), "would take more than 1000 bytes"));
   const std::array cycle = {struct_pointer(0, 1), struct_pointer(-1, 1)};
-  CHECK(contains(encode_words(tree, cycle, 1000), "nested more than 64 levels"));
+  CHECK(contains(encode_words(tree, cycle, 1000), "nested more than 100 levels"));
   const std::array out_of_bounds = {struct_pointer(5, 1)};
   CHECK(encode_words(tree, out_of_bounds, 1000).starts_with("DATA_LOSS"));
 

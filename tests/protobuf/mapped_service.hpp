@@ -64,11 +64,11 @@ inline pb::FileDescriptorProto run_protoc(const service_mapping& mapping) {
 /// it compiles the text of the file to the same descriptor.
 inline const pb::FileDescriptor* load_file(const service_mapping& mapping, pb::DescriptorPool& pool) {
   pb::FileDescriptorProto served;
-  REQUIRE(served.ParseFromString(mapping.file_descriptor()));
+  REQUIRE(served.ParseFromString(mapping.file_descriptors().front()));
   if (!std::string_view(PROTOC_PATH).empty()) {
     INFO(mapping.proto_text());
     const auto compiled = run_protoc(mapping);
-    if (compiled.SerializeAsString() != mapping.file_descriptor())
+    if (compiled.SerializeAsString() != mapping.file_descriptors().front())
       CHECK(compiled.DebugString() == served.DebugString());
   }
   const auto* file = pool.BuildFile(served);

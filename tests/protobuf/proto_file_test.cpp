@@ -7,23 +7,28 @@
 
 #include "idl_check/release.hpp"
 #include "protobuf/mapped_service.hpp"
+#include "protobuf/published_files.hpp"
 
 namespace protobuf_test {
 namespace {
+
+bool defines(const service_mapping& mapping, std::string_view symbol) {
+  return troupe::protobuf::published_files(std::array{&mapping}).file_defining(symbol) == mapping.file_name();
+}
 
 TEST_CASE("the example of the reference maps to the file that the reference shows") {
   const auto release = troupe::idl_check::read_release({EXAMPLE_DIR "/example.capnp"}).value();
   const auto mapping = service_mapping::create("shop.Orders", release.services.at(0).methods()).value();
   const auto text =
       mapping->proto_text([&](auto id, auto member) { return release.doc_comment(id, member); });
-  CHECK(text == troupe::idl_check::read_from_disk(EXAMPLE_DIR "/example.proto").value());
+  CHECK(text == troupe::idl::read_from_disk(EXAMPLE_DIR "/example.proto").value());
   CHECK(mapping->file_name() == "shop/orders.proto");
   for (const auto* symbol :
        {"shop.Orders", "shop.Orders.Find", "shop.OrdersRpc.FindRequest", "shop.OrdersRpc.FindResponse",
         "shop.OrdersTypes.Order.ParcelGroup", "shop.OrdersTypes.Order", "shop.OrdersTypes.Order.State"})
-    CHECK(mapping->defines(symbol));
+    CHECK(defines(*mapping, symbol));
   for (const auto* symbol : {"", "shop", "shop.Orders.find", "shop.Order"})
-    CHECK_FALSE(mapping->defines(symbol));
+    CHECK_FALSE(defines(*mapping, symbol));
   CHECK(mapping->find("Find")->method().info.name == "find");
   CHECK(mapping->find("find") == nullptr);
 }
@@ -116,9 +121,9 @@ TEST_CASE("services of one package load together although they share types") {
 TEST_CASE("only the given methods and their types are mapped") {
   const auto view = compile("a @0 (x :Shown); b @1 (x :Hidden);", "struct Shown {} struct Hidden {}");
   const auto mapping = service_mapping::create("Lab", std::span(view.methods()).first(1)).value();
-  CHECK(mapping->defines("LabTypes.Shown"));
+  CHECK(defines(*mapping, "LabTypes.Shown"));
   CHECK(mapping->find("B") == nullptr);
-  CHECK_FALSE(contains(mapping->file_descriptor(), "Hidden"));
+  CHECK_FALSE(contains(mapping->file_descriptors().front(), "Hidden"));
 }
 
 TEST_CASE("methods have their streams and their idempotency") {

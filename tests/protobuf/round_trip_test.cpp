@@ -31,9 +31,9 @@ class round_trip {
     capnp::MallocMessageBuilder sent, received;
     auto original = sent.getRoot<capnp::AnyPointer>();
     random_schema::fill_item(original, type, random);
-    const auto message = rewrite(method_.encode_item(original, format_, max_message_bytes).value());
+    const auto message = rewrite(method_.encode_response_item(original, format_, max_message_bytes).value());
     auto copy = received.getRoot<capnp::AnyPointer>();
-    REQUIRE(method_.decode_item(message, format_, copy).value());
+    REQUIRE(method_.decode_request_item(message, format_, true, copy).value());
     CHECK(random_schema::find_difference(random_schema::read_item(original, type),
                                          random_schema::read_item(copy, type), presence) == "");
   }

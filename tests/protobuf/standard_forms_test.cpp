@@ -78,7 +78,7 @@ TEST_CASE("a wrapper can be a stream item, the whole of the parameters, or a typ
       ":Troupe.Error(Troupe.Int8Value));");
   service.check_text({"message MRequest {\n    bool value = 1;", "optional int32 counts = 1;",
                       "// Error details: LabTypes.Int8Value"});
-  CHECK(service.show(service.method().encode_item({}, encoding::binary, 100)) == "counts: 0");
+  CHECK(service.show(service.method().encode_response_item({}, encoding::binary, 100)) == "counts: 0");
 }
 
 TEST_CASE("a declaration that breaks the rules is mapped as an ordinary field or struct") {

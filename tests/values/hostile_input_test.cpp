@@ -195,7 +195,7 @@ TEST_CASE("the deepest parameters that a service accepts can be returned inside 
           })
           .wait();
     };
-    CHECK(wrap(48));
-    CHECK(wrap(49).error().code == troupe::code::invalid_argument);
+    CHECK(wrap(192));
+    CHECK(wrap(193).error().code == troupe::code::invalid_argument);
   }));
 }

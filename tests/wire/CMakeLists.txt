@@ -9,6 +9,7 @@ troupe_add_test(wire
     hello_test.cpp
     message_builder_test.cpp
     message_test.cpp
+    metadata_test.cpp
     pool_allocator_test.cpp
     control_frames_test.cpp
     stream_scheduler_test.cpp

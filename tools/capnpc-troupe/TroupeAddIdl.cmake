@@ -1,4 +1,5 @@
-# troupe_add_idl(<target> <file.capnp>... [IMPORT_DIRS <dir>...])
+# troupe_add_idl(<target> <file.capnp or file.proto>... [IMPORT_DIRS <dir>...]
+#                [EXPOSE] [IDEMPOTENT <pattern>...] [TIMEOUT <duration>])
 #
 # Compiles Cap'n Proto schemas into <target>. For cart.capnp, it generates cart.troupe.hpp with the value types, service
 # base classes and client stubs. Targets that link <target> can include this header too.
@@ -17,6 +18,12 @@
 #   add_executable(cart cart.cpp)
 #   troupe_add_idl(cart cart.capnp)
 #   target_link_libraries(cart PRIVATE troupe::troupe)
+#
+# A .proto file is first imported into the build directory, together with all files that it imports. EXPOSE, IDEMPOTENT
+# and TIMEOUT are the options of `troupe idl import`. If an import directory has a schema that this command has written,
+# the build uses its ordinals and annotations, and fails if it is out of date. Each .proto file is a translation unit of
+# its own, so several libraries of a program can import the same file: the linker takes only one copy.
+# See framework/docs/reference/protobuf-import.md.
 #
 # The schema compiler does not write dependency files, so imports are found by scanning the schemas at configure time.
 # Changing a schema or one of its imports therefore reruns CMake.
@@ -94,12 +101,10 @@ function(_troupe_idl_prefix result file import_dirs others)
   set(${result} "${prefix}" PARENT_SCOPE)
 endfunction()
 
-# Adds the source file that includes all generated code of <target>. CMake writes it after the last call of
-# troupe_add_idl. Cap'n Proto's code comes first, because Troupe's headers bring in macros such as EOF, which would
-# collide with enumerants.
-function(_troupe_idl_add_unit target file)
-  file(GENERATE OUTPUT "${file}" CONTENT
-    "$<TARGET_PROPERTY:${target},TROUPE_IDL_TYPE_INCLUDES>$<TARGET_PROPERTY:${target},TROUPE_IDL_STUB_INCLUDES>")
+# Adds a source file that includes generated code. <content> may use generator expressions. Cap'n Proto's code must come
+# first, because Troupe's headers bring in macros such as EOF, which would collide with enumerants.
+function(_troupe_idl_add_unit target file content)
+  file(GENERATE OUTPUT "${file}" CONTENT "${content}")
   # Do not apply the user's warning flags, precompiled headers or unity builds to generated code.
   set_source_files_properties("${file}" TARGET_DIRECTORY ${target} PROPERTIES
     GENERATED ON COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
@@ -126,8 +131,144 @@ function(_troupe_idl_require_unique target schema what remedy)
   set_property(GLOBAL PROPERTY "TROUPE_IDL ${target} ${what}" "${schema}")
 endfunction()
 
+# The next three functions are parts of troupe_add_idl, and read its variables.
+
+# Adds the command that generates the code of the schema <name> in the directory <prefix>. It depends on the further
+# arguments. Sets `type_include` and `stub_include` to the lines that compile that code, and appends to `headers`.
+function(_troupe_idl_compile name prefix import_dirs)
+  # The file name alone is searched last, so that it cannot hide the full path of another library's schema.
+  cmake_path(GET name PARENT_PATH directory)
+  if(NOT directory STREQUAL "")
+    target_compile_options(${compiled} PUBLIC "$<BUILD_INTERFACE:-idirafter${out}/${directory}>")
+  endif()
+  string(REGEX REPLACE "\\.capnp$" "" stem "${name}")
+  set(outputs "${out}/${name}.h" "${out}/${name}.c++" "${out}/${stem}.troupe.hpp" "${out}/${stem}.troupe.cpp")
+  set_property(GLOBAL APPEND PROPERTY "TROUPE_IDL_OUTPUTS ${out}" ${outputs})
+  list(TRANSFORM import_dirs PREPEND "-I")
+  cmake_path(GET CAPNPC_CXX_EXECUTABLE PARENT_PATH plugin_directory)  # capnpc-troupe runs it
+  cmake_path(APPEND prefix "${name}" OUTPUT_VARIABLE schema)
+  add_custom_command(
+    OUTPUT ${outputs}
+    COMMAND "${CMAKE_COMMAND}" -E env --unset=PWD  # make leaves PWD stale, which makes capnp print a warning.
+      --modify "PATH=path_list_prepend:${plugin_directory}"
+      "${CAPNP_EXECUTABLE}" compile "-o$<TARGET_FILE:troupe::capnpc-troupe>:${out}"
+      "--src-prefix=${prefix}" ${import_dirs} "${schema}"
+    DEPENDS ${ARGN} troupe::capnpc-troupe
+    COMMENT "Compiling ${name}"
+    VERBATIM)
+  set(headers ${headers} "${out}/${name}.h" PARENT_SCOPE)
+  set(type_include "#include \"${out}/${name}.c++\"\n" PARENT_SCOPE)
+  set(stub_include "#include \"${out}/${stem}.troupe.cpp\"\n" PARENT_SCOPE)
+endfunction()
+
+# Sets `names` to the <requested> .proto files and all that they import, as an `import` statement names them, and
+# `inputs` to the files that the importer reads. Missing files are skipped, because the importer reports them.
+function(_troupe_idl_scan_protos requested proto_dirs options)
+  set(names)
+  set(inputs)
+  set(pending ${requested})
+  while(pending)
+    list(POP_FRONT pending name)
+    if(name IN_LIST names)
+      continue()
+    endif()
+    set(text "")
+    foreach(dir IN LISTS proto_dirs)
+      string(REGEX REPLACE "\\.proto$" "" stem "${dir}/${name}")
+      file(GLOB previous CONFIGURE_DEPENDS "${stem}.capnp" "${stem}.binpb")
+      list(APPEND inputs ${previous})
+      if(text STREQUAL "" AND EXISTS "${dir}/${name}")
+        file(REAL_PATH "${dir}/${name}" file)
+        file(READ "${file}" text)
+        list(APPEND inputs "${file}")
+        set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${file}")
+      endif()
+    endforeach()
+    if(text STREQUAL "" AND name MATCHES "^google/protobuf/(api|type)\\.proto$")  # built into the importer
+      list(APPEND pending google/protobuf/any.proto google/protobuf/source_context.proto google/protobuf/type.proto)
+    elseif(text STREQUAL "" AND NOT name MATCHES "^google/protobuf/" AND NOT name IN_LIST requested)
+      continue()
+    endif()
+    list(APPEND names "${name}")
+    string(REGEX REPLACE "//[^\n]*" "" text "${text}")
+    string(REGEX MATCHALL "import[ \t\r\n]*(public|weak)?[ \t\r\n]*[\"'][^\"';\n]+\\.proto[\"']" imports "${text}")
+    list(TRANSFORM imports REPLACE "^[^\"']*[\"'](.+).$" "\\1")
+    list(APPEND pending ${imports})
+    # The linker would pick either copy of a service, so an import must not drop the options of another target.
+    if(text MATCHES "(^|[;} \t\n])service[ \t\r\n]+[A-Za-z0-9_]+[ \t\r\n]*{")
+      if(NOT name IN_LIST requested)
+        set_property(GLOBAL PROPERTY "TROUPE_PROTO_IMPORTED ${file}" ${target})
+      elseif(options)
+        set_property(GLOBAL PROPERTY "TROUPE_PROTO_CONFIGURED ${file}" ${target})
+      endif()
+      get_property(importing GLOBAL PROPERTY "TROUPE_PROTO_IMPORTED ${file}")
+      get_property(configuring GLOBAL PROPERTY "TROUPE_PROTO_CONFIGURED ${file}")
+      if(importing AND configuring)
+        message(FATAL_ERROR "troupe_add_idl: ${configuring} passes options for ${file}, but a file of ${importing} "
+          "imports it without them; pass the options to `troupe idl import` instead, and commit the schema")
+      endif()
+    endif()
+  endwhile()
+  set(names ${names} PARENT_SCOPE)
+  set(inputs ${inputs} PARENT_SCOPE)
+endfunction()
+
+# Imports and compiles the .proto files <protos>. Appends to `headers`.
+function(_troupe_idl_add_protos protos)
+  if(NOT TARGET troupe::import-proto)
+    message(FATAL_ERROR "troupe_add_idl(${target}): this Troupe cannot import .proto files; build it with libprotobuf")
+  endif()
+  set(options)
+  if(arg_EXPOSE)
+    list(APPEND options --expose)
+  endif()
+  if(arg_TIMEOUT)
+    list(APPEND options --timeout "${arg_TIMEOUT}")
+  endif()
+  foreach(pattern IN LISTS arg_IDEMPOTENT)
+    list(APPEND options --idempotent "${pattern}")
+  endforeach()
+  set(proto_dirs ${own_import_dirs})
+  set(requested)
+  foreach(proto IN LISTS protos)
+    _troupe_idl_prefix(prefix "${proto}" "${proto_dirs}" "${protos}")
+    list(APPEND proto_dirs "${prefix}")
+    cmake_path(RELATIVE_PATH proto BASE_DIRECTORY "${prefix}" OUTPUT_VARIABLE name)
+    list(APPEND requested "${name}")
+  endforeach()
+  list(REMOVE_DUPLICATES proto_dirs)
+  _troupe_idl_scan_protos("${requested}" "${proto_dirs}" "${options}")
+
+  list(TRANSFORM names REPLACE "^(.*)\\.proto$" "${out}/\\1.capnp" OUTPUT_VARIABLE imported)
+  get_property(known_protos TARGET ${compiled} PROPERTY TROUPE_IDL_PROTOS)
+  list(REMOVE_ITEM names ${known_protos} "")
+  set_property(TARGET ${compiled} APPEND PROPERTY TROUPE_IDL_PROTOS ${names})
+  set(outputs)
+  foreach(name IN LISTS names)
+    string(REGEX REPLACE "\\.proto$" ".capnp" schema "${name}")
+    _troupe_idl_require_unique(${target} "${name}" "path ${schema}" "pass only the .proto file")
+    list(APPEND outputs "${out}/${schema}")
+    list(APPEND options --write "${name}")
+    _troupe_idl_compile("${schema}" "${out}" "${out};${built_in_dirs}" ${imported})
+    _troupe_idl_add_unit(${compiled} "${out}/${name}.cpp" "${type_include}${stub_include}")
+  endforeach()
+  if(NOT outputs)
+    return()
+  endif()
+  foreach(dir IN LISTS proto_dirs)
+    list(APPEND options -I "${dir}")
+  endforeach()
+  add_custom_command(
+    OUTPUT ${outputs}
+    COMMAND troupe::import-proto --out "${out}" ${protos} ${options}
+    DEPENDS ${inputs} troupe::import-proto
+    COMMENT "Importing the .proto files of ${target}"
+    VERBATIM)
+  set(headers ${headers} PARENT_SCOPE)
+endfunction()
+
 function(troupe_add_idl target)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "IMPORT_DIRS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "EXPOSE" "TIMEOUT" "IMPORT_DIRS;IDEMPOTENT")
   set(schemas ${arg_UNPARSED_ARGUMENTS})
   if(NOT TARGET ${target})
     message(FATAL_ERROR "troupe_add_idl: target ${target} does not exist; define it before calling troupe_add_idl")
@@ -137,9 +278,9 @@ function(troupe_add_idl target)
   endif()
   find_program(CAPNP_EXECUTABLE capnp REQUIRED)
   find_program(CAPNPC_CXX_EXECUTABLE capnpc-c++ REQUIRED)
-  cmake_path(GET CAPNPC_CXX_EXECUTABLE PARENT_PATH plugin_directory)  # capnpc-troupe runs it
 
   get_property(import_dirs GLOBAL PROPERTY TROUPE_IDL_DIR)
+  set(built_in_dirs ${import_dirs} ${CAPNP_INCLUDE_DIRECTORY})
   set(own_import_dirs)
   foreach(dir IN LISTS arg_IMPORT_DIRS)
     cmake_path(ABSOLUTE_PATH dir NORMALIZE)
@@ -149,7 +290,6 @@ function(troupe_add_idl target)
   if(CAPNP_INCLUDE_DIRECTORY)
     list(APPEND import_dirs "${CAPNP_INCLUDE_DIRECTORY}")
   endif()
-  list(TRANSFORM import_dirs PREPEND "-I" OUTPUT_VARIABLE import_options)
 
   # An INTERFACE library compiles nothing, so it gets a helper library. That library needs the headers of the
   # schemas that <target> links.
@@ -174,18 +314,30 @@ function(troupe_add_idl target)
   file(CONFIGURE OUTPUT "${out}/.clang-tidy" CONTENT "Checks: '-*,llvm-twine-local'\n")
 
   set(schema_paths)
+  set(protos)
   foreach(schema IN LISTS schemas)
     cmake_path(ABSOLUTE_PATH schema NORMALIZE)
     if(NOT EXISTS "${schema}")
       message(FATAL_ERROR "troupe_add_idl(${target}): schema ${schema} does not exist")
     endif()
-    list(APPEND schema_paths "${schema}")
+    if(schema MATCHES "\\.proto$")
+      list(APPEND protos "${schema}")
+    else()
+      list(APPEND schema_paths "${schema}")
+    endif()
   endforeach()
-  get_property(known_schemas TARGET ${compiled} PROPERTY TROUPE_IDL_SCHEMAS)
-  if(NOT known_schemas)
-    _troupe_idl_add_unit(${compiled} "${out}/schemas.cpp")
-  endif()
   set(headers)
+  if(protos)
+    _troupe_idl_add_protos("${protos}")
+  elseif(arg_EXPOSE OR arg_TIMEOUT OR arg_IDEMPOTENT)
+    message(FATAL_ERROR "troupe_add_idl(${target}): EXPOSE, IDEMPOTENT and TIMEOUT apply only to .proto files; "
+      "use annotations in a schema")
+  endif()
+  get_property(known_schemas TARGET ${compiled} PROPERTY TROUPE_IDL_SCHEMAS)
+  if(schema_paths AND NOT known_schemas)
+    _troupe_idl_add_unit(${compiled} "${out}/schemas.cpp"
+      "$<TARGET_PROPERTY:${compiled},TROUPE_IDL_TYPE_INCLUDES>$<TARGET_PROPERTY:${compiled},TROUPE_IDL_STUB_INCLUDES>")
+  endif()
   foreach(schema IN LISTS schema_paths)
     if(schema IN_LIST known_schemas)
       continue()
@@ -199,27 +351,10 @@ function(troupe_add_idl target)
       _troupe_idl_require_unique(${target} "${schema}" "file ID ${CMAKE_MATCH_0}" "create a new one with `capnp id`")
     endif()
     _troupe_idl_imports(dependencies "${schema}" "${prefix}" "${import_dirs}")
-    # The file name alone is searched last, so that it cannot hide the full path of another library's schema.
-    cmake_path(GET name PARENT_PATH directory)
-    if(NOT directory STREQUAL "")
-      target_compile_options(${compiled} PUBLIC "$<BUILD_INTERFACE:-idirafter${out}/${directory}>")
-    endif()
-    string(REGEX REPLACE "\\.capnp$" "" stem "${name}")
-    set(outputs "${out}/${name}.h" "${out}/${name}.c++" "${out}/${stem}.troupe.hpp" "${out}/${stem}.troupe.cpp")
-    set_property(GLOBAL APPEND PROPERTY "TROUPE_IDL_OUTPUTS ${out}" ${outputs})
-    list(APPEND headers "${out}/${name}.h")
-    add_custom_command(
-      OUTPUT ${outputs}
-      COMMAND "${CMAKE_COMMAND}" -E env --unset=PWD  # make leaves PWD stale, which makes capnp print a warning.
-        --modify "PATH=path_list_prepend:${plugin_directory}"
-        "${CAPNP_EXECUTABLE}" compile "-o$<TARGET_FILE:troupe::capnpc-troupe>:${out}"
-        "--src-prefix=${prefix}" ${import_options} "${schema}"
-      DEPENDS ${dependencies} troupe::capnpc-troupe
-      COMMENT "Compiling ${name}"
-      VERBATIM)
+    _troupe_idl_compile("${name}" "${prefix}" "${import_dirs}" ${dependencies})
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${dependencies})
-    set_property(TARGET ${compiled} APPEND_STRING PROPERTY TROUPE_IDL_TYPE_INCLUDES "#include \"${out}/${name}.c++\"\n")
-    set_property(TARGET ${compiled} APPEND_STRING PROPERTY TROUPE_IDL_STUB_INCLUDES "#include \"${out}/${stem}.troupe.cpp\"\n")
+    set_property(TARGET ${compiled} APPEND_STRING PROPERTY TROUPE_IDL_TYPE_INCLUDES "${type_include}")
+    set_property(TARGET ${compiled} APPEND_STRING PROPERTY TROUPE_IDL_STUB_INCLUDES "${stub_include}")
   endforeach()
   if(NOT headers)
     return()
@@ -228,8 +363,18 @@ function(troupe_add_idl target)
 
   # The commands get a target of their own. It can be in another directory than <target>, and does not wait for the
   # libraries that <target> links.
+  get_property(known_protos TARGET ${compiled} PROPERTY TROUPE_IDL_PROTOS)
+  list(APPEND known_schemas ${known_protos})
   list(LENGTH known_schemas count)
   add_custom_target(${target}_generate_${count} DEPENDS ${headers})
   add_dependencies(${compiled} ${target}_generate_${count})
+  # These commands can use schemas that an earlier call imports, and make must not run that import twice at once.
+  get_property(earlier TARGET ${compiled} PROPERTY TROUPE_IDL_GENERATOR)
+  if(earlier AND protos)
+    add_dependencies(${target}_generate_${count} ${earlier})
+  endif()
+  if(protos)
+    set_property(TARGET ${compiled} PROPERTY TROUPE_IDL_GENERATOR ${target}_generate_${count})
+  endif()
   target_include_directories(${compiled} SYSTEM PUBLIC "$<BUILD_INTERFACE:${out}>")
 endfunction()

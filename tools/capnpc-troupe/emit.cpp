@@ -6,6 +6,7 @@
 #include "emit_client.hpp"
 #include "emit_service.hpp"
 #include "emit_values.hpp"
+#include "names.hpp"
 #include "templates.hpp"
 
 namespace troupe::capnpc {
@@ -27,6 +28,13 @@ std::string in_namespace(const std::string& name, const std::string& body) {
   return body.empty() || name.empty()
              ? body
              : "namespace " + name + " {\n\n" + body + "}  // namespace " + name + "\n\n";
+}
+
+std::string in_namespace(const schema_file& file, const std::string& body) {
+  if (!file.is_imported || body.empty()) return in_namespace(file.cpp_namespace, body);
+  const auto separator = file.cpp_namespace.rfind("::");
+  return in_namespace(file.cpp_namespace.substr(0, separator == std::string::npos ? 0 : separator),
+                      "inline " + in_namespace(std::string(imported_namespace), body));
 }
 
 // Concatenates the output of `emit` for each interface of the file.
@@ -89,7 +97,7 @@ std::string source_path(const schema_file& file) { return stem(file.path) + ".tr
 
 std::string emit_header(const schema_file& file) {
   std::string text = preamble(file) + "#pragma once\n\n" + emit_includes(file);
-  text += in_namespace(file.cpp_namespace, emit_value_types(file.values));
+  text += in_namespace(file, emit_value_types(file.values));
   text += in_namespace("troupe::detail", emit_value_traits(file.values, file.cpp_namespace));
   if (file.interfaces.empty()) return finalize(text);
   text += R"(// A service overrides only one of the two handlers of a method.
@@ -97,14 +105,14 @@ std::string emit_header(const schema_file& file) {
 #pragma GCC diagnostic ignored "-Woverloaded-virtual"
 
 )";
-  text += in_namespace(file.cpp_namespace, for_interfaces(file, emit_service_class));
+  text += in_namespace(file, for_interfaces(file, emit_service_class));
   text += "#pragma GCC diagnostic pop\n\n";
   return finalize(text + in_namespace("troupe", for_interfaces(file, emit_client_class)));
 }
 
 std::string emit_source(const schema_file& file) {
   std::string text = preamble(file) + "#include \"" + base_name(header_path(file)) + "\"\n\n";
-  text += in_namespace(file.cpp_namespace, for_interfaces(file, emit_service_source));
+  text += in_namespace(file, for_interfaces(file, emit_service_source));
   return finalize(text + in_namespace("troupe", for_interfaces(file, emit_client_source)));
 }
 

@@ -1,5 +1,6 @@
 #include "emit_service.hpp"
 
+#include "literals.hpp"
 #include "rpc/annotation_table.hpp"
 #include "templates.hpp"
 
@@ -142,6 +143,7 @@ $traits$       return traits;
   if (!method.param_item.empty()) text += ",\n     .takes_stream = true";
   if (method.is_interleaved) text += ",\n     .is_interleaved = true";
   if (!method.allow.empty()) text += ",\n     .allow = \"" + method.allow + "\"";
+  if (!method.layout.empty()) text += ",\n     .layout = std::string_view" + sized_literal(method.layout);
   return text + "},\n";
 }
 

@@ -17,8 +17,11 @@ std::string emit_constant(const value_constant& constant) {
 }
 
 std::string emit_enum(const value_type& type) {
-  std::string text = "enum class " + type.name + " : std::uint16_t {\n";
-  for (const auto& enumerant : type.enumerants) text += "  " + enumerant + ",\n";
+  const bool has_numbers = !type.numbers.empty();
+  std::string text =
+      "enum class " + type.name + (has_numbers ? " : std::int32_t {\n" : " : std::uint16_t {\n");
+  for (std::size_t i = 0; i < type.enumerants.size(); ++i)
+    text += "  " + type.enumerants[i] + (has_numbers ? " = " + std::to_string(type.numbers[i]) : "") + ",\n";
   return text + "};\n\n";
 }
 
@@ -91,6 +94,12 @@ std::string emit_traits(const value_type& type, const std::string& scope) {
             ", .data_words = " + std::to_string(type.data_words) +
             ", .pointers = " + std::to_string(type.pointers) + "};\n";
   if (type.kind != category::enumeration) return text + emit_visit(type) + "};\n\n";
+  if (!type.numbers.empty()) {
+    text +=
+        "  static constexpr std::array<std::int32_t, " + std::to_string(type.numbers.size()) + "> numbers{";
+    for (const auto number : type.numbers) text += std::to_string(number) + ", ";
+    text += "};\n";
+  }
   text += "  static constexpr std::array<std::string_view, " + std::to_string(type.enumerants.size()) +
           "> enumerants{\n";
   for (const auto& enumerant : type.enumerants) text += "      \"" + enumerant + "\",\n";

@@ -26,10 +26,6 @@ std::string string_literal(std::string_view bytes) {
   return text + "\"";
 }
 
-std::string sized_literal(std::string_view bytes) {
-  return "(" + string_literal(bytes) + ", " + std::to_string(bytes.size()) + ")";
-}
-
 template <class Float>
 std::string float_literal(Float value, const std::string& type) {
   const auto limits = "std::numeric_limits<" + type + ">::";
@@ -70,6 +66,10 @@ std::int64_t signed_value(schema::Value::Reader value) {
 }
 
 }  // namespace
+
+std::string sized_literal(std::string_view bytes) {
+  return "(" + string_literal(bytes) + ", " + std::to_string(bytes.size()) + ")";
+}
 
 std::uint64_t bits_of(schema::Value::Reader value) {
   switch (value.which()) {

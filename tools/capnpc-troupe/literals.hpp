@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "value_names.hpp"
 
@@ -14,6 +15,9 @@ std::uint64_t bits_of(schema::Value::Reader value);
 
 /// Returns the encoded size of a Text, Data, list or struct. Returns 0 if it is empty or null, or a scalar.
 std::size_t pointer_bytes_of(schema::Value::Reader value);
+
+/// Returns the arguments that construct a string or a view from `bytes`, in parentheses.
+std::string sized_literal(std::string_view bytes);
 
 /// Returns an expression for `value`, which has the type `type`.
 std::string literal_of(schema::Value::Reader value, capnp::Type type, const value_names& names);

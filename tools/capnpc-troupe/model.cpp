@@ -19,6 +19,7 @@
 #include "stream_position.hpp"
 #include "types.hpp"
 #include "wire/annotations.hpp"
+#include "wire/layout.hpp"
 #include "wire/marked_field.hpp"
 
 namespace troupe::capnpc {
@@ -102,6 +103,7 @@ class schema_reader {
     out.id = file.getId();
     out.path = file.getFilename().cStr();
     out.cpp_namespace = names_.value_namespace(file.getId());
+    out.is_imported = is_imported(names_.node(file.getId()));
     out.values = values_.read_file(file.getId());
     for (const auto imported : file.getImports())
       if (out.values.used_files.contains(imported.getId()))
@@ -259,7 +261,7 @@ class schema_reader {
 
   void read_method(schema::Node::Reader owner, schema::Method::Reader proto, std::uint16_t ordinal,
                    const declaration& decl, service_interface& service) {
-    if (!is_callable(proto, decl)) return;
+    if (wire::is_removed(proto.getAnnotations()) || !is_callable(proto, decl)) return;
     method parsed;
     parsed.name = proto.getName().cStr();
     parsed.cpp_name = identifier(member_name(proto), reserved_methods);
@@ -298,6 +300,10 @@ class schema_reader {
              "$Troupe.interleave: handlers always interleave outside virtual actors; remove the annotation");
     if (service.is_virtual() && !parsed.result_item.empty()) parsed.is_interleaved = true;
     parsed.allow = read_allow(service.id, owner, proto, decl);
+    parsed.layout = wire::layout_of(loader_.get(owner.getId()).asInterface().getMethods()[ordinal]);
+    if (service.is_virtual() && !parsed.layout.empty())
+      report(decl.file, decl.path,
+             "an imported service cannot be a virtual actor; call one from this method instead");
     service.methods.push_back(std::move(parsed));
   }
 

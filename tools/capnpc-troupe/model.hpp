@@ -67,7 +67,8 @@ struct method {
   /// `$Troupe.position` field, such as "After" for `setAfter`. Both are empty for other methods.
   std::string resume_after;
   std::string position;
-  std::string allow;  // The allowed principals, such as "operator:*"; empty if none are declared.
+  std::string allow;   // The allowed principals, such as "operator:*"; empty if none are declared.
+  std::string layout;  // See `wire::layout_of`.
 };
 
 /// An interface that is annotated with `$Troupe.service`.
@@ -94,6 +95,7 @@ struct schema_file {
   std::uint64_t id = 0;
   std::string path;                    // As passed to the compiler, such as "shop/cart.capnp".
   std::string cpp_namespace;           // For example, "shop". It is empty for the global namespace.
+  bool is_imported = false;            // True if it comes from a .proto file.
   std::vector<imported_file> imports;  // Only those whose value types this file uses.
   value_file values;
   std::vector<service_interface> interfaces;

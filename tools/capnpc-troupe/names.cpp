@@ -44,7 +44,14 @@ bool is_upper(char character) { return character >= 'A' && character <= 'Z'; }
 bool is_lower(char character) { return character >= 'a' && character <= 'z'; }
 
 std::string declared_namespace(schema::Node::Reader file) {
-  return std::string(wire::text_annotation(file.getAnnotations(), cxx_namespace_id).value_or(""));
+  auto declared = wire::text_annotation(file.getAnnotations(), cxx_namespace_id).value_or("");
+  if (!is_imported(file)) return std::string(declared);
+  std::string escaped;  // A package can contain a keyword, as in "shop.public.v1".
+  for (auto end = declared.find("::"); end != std::string_view::npos; end = declared.find("::")) {
+    escaped += safe_identifier(declared.substr(0, end)) + "::";
+    declared.remove_prefix(end + 2);
+  }
+  return escaped + safe_identifier(declared);
 }
 
 }  // namespace
@@ -64,6 +71,10 @@ std::string hex(std::uint64_t value) {
   char text[24];
   std::snprintf(text, sizeof text, "0x%016llxULL", static_cast<unsigned long long>(value));
   return text;
+}
+
+bool is_imported(schema::Node::Reader file) {
+  return wire::find_annotation(file.getAnnotations(), wire::proto_name_annotation.id).has_value();
 }
 
 bool has_values(schema::Node::Reader file) {
@@ -123,6 +134,10 @@ std::string node_names::qualified(std::uint64_t id) const {
   return namespace_name.empty() ? "" : "::" + namespace_name;
 }
 
-std::string node_names::value_namespace(std::uint64_t file) const { return declared_namespace(node(file)); }
+std::string node_names::value_namespace(std::uint64_t file) const {
+  const auto declared = declared_namespace(node(file));
+  if (!is_imported(node(file))) return declared;
+  return declared + (declared.empty() ? "" : "::") + std::string(imported_namespace);
+}
 
 }  // namespace troupe::capnpc

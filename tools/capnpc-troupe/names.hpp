@@ -41,6 +41,11 @@ std::string value_identifier(Member member) {
   return safe_identifier(snake_case(member_name(member)));
 }
 
+/// The inline namespace of the types of an imported file. Without it, they would have the same symbols as the
+/// classes that protoc generates, such as the well-known types in libprotobuf.
+inline constexpr std::string_view imported_namespace = "imported";
+/// Returns true for a file that `troupe idl import` has written.
+bool is_imported(schema::Node::Reader file);
 /// Returns false for a file with `$Troupe.zeroCopyOnly`, and for Cap'n Proto's own files.
 bool has_values(schema::Node::Reader file);
 /// Returns the namespace of the file's Readers and Builders, which is empty for the global namespace.
@@ -68,7 +73,8 @@ class node_names {
   std::string joined(std::uint64_t id) const;
   /// Returns the fully qualified name of the Cap'n Proto class, such as "::shop::zero_copy::Outer::Inner".
   std::string qualified(std::uint64_t id) const;
-  /// Returns the file's `$Cxx.namespace`, or an empty string for the global namespace.
+  /// Returns the file's `$Cxx.namespace`, followed by `imported_namespace` if it is imported. Returns an
+  /// empty string for the global namespace.
   std::string value_namespace(std::uint64_t file) const;
   bool has_values(std::uint64_t file) const { return capnpc::has_values(node(file)); }
 

@@ -26,7 +26,7 @@ std::optional<std::string> problem_of_optional(capnp::StructSchema::Field field)
 std::optional<std::string> problem_of_type(capnp::Type type, const value_names& names) {
   const auto element = innermost_type(type);
   if (!element.isStruct()) return std::nullopt;
-  if (type.isList() && wire::wrapped_value(element))
+  if (type.isList() && wire::wrapped_value(element) && !wire::is_proto_enum(element))
     return "the elements of a list need no wrapper; use the plain type, as in List(Int32)";
   if (element.asStruct().getProto().getId() == wire::map_id && !wire::map_of(element))
     return "the key of a Troupe.Map must be Text, or the wrapper of an integer or Bool such as "

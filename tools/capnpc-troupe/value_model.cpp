@@ -17,9 +17,11 @@ bool is_in_union(capnp::StructSchema::Field field) {
   return field.getProto().getDiscriminantValue() != schema::Field::NO_DISCRIMINANT;
 }
 
-/// Void carries no data, and a capability, such as the marker `Troupe.Stream`, has no value type.
+/// Void carries no data, and a capability, such as the marker `Troupe.Stream`, has no value type. The data of
+/// a hidden field is kept among the struct's unknown fields.
 bool has_data(capnp::StructSchema::Field field) {
-  return !field.getType().isVoid() && !innermost_type(field.getType()).isInterface();
+  return !field.getType().isVoid() && !innermost_type(field.getType()).isInterface() &&
+         !wire::is_hidden(field);
 }
 
 bool is_generic_struct(capnp::Type type) {
@@ -88,21 +90,16 @@ std::vector<std::uint64_t> value_reader::children_of(std::uint64_t id) const {
   if (!node.isInterface()) return children;
   for (const auto method : node.getInterface().getMethods())
     for (const auto list : {method.getParamStructType(), method.getResultStructType()})
-      if (nodes_.node(list).getScopeId() == 0 && !nodes_.node(list).getIsGeneric()) children.push_back(list);
+      if (nodes_.node(list).getScopeId() == 0 && !nodes_.node(list).getIsGeneric() &&
+          !wire::is_removed(method.getAnnotations()))
+        children.push_back(list);
   return children;
 }
 
 void value_reader::add_declaration(std::uint64_t id) {
   const auto node = nodes_.node(id);
   if (node.isStruct()) add_struct(id);
-  if (node.isEnum()) {
-    value_type type{.kind = category::enumeration, .name = names_.flat_name(id)};
-    type.display_name = names_.local_name(id);
-    for (const auto enumerant : node.getEnum().getEnumerants())
-      type.enumerants.push_back(value_identifier(enumerant));
-    check_names(id, type);
-    file_.types.push_back(std::move(type));
-  }
+  if (is_enum(id)) add_enum(id);
   if (node.isInterface()) {
     auto type = start_type(id, category::scope);
     for (const auto superclass : node.getInterface().getSuperclasses())
@@ -114,6 +111,28 @@ void value_reader::add_declaration(std::uint64_t id) {
     file_.types.push_back(std::move(type));
   }
   for (const auto child : children_of(id)) add_declaration(child);
+}
+
+bool value_reader::is_enum(std::uint64_t id) const {
+  const auto node = nodes_.node(id);
+  return node.isEnum() || (node.isStruct() && wire::is_proto_enum(loader_.get(id).asStruct()));
+}
+
+void value_reader::add_enum(std::uint64_t id) {
+  value_type type{.kind = category::enumeration, .name = names_.flat_name(id)};
+  type.display_name = names_.local_name(id);
+  if (const auto node = nodes_.node(id); node.isEnum()) {
+    for (const auto enumerant : node.getEnum().getEnumerants())
+      type.enumerants.push_back(value_identifier(enumerant));
+  } else {
+    for (const auto field : loader_.get(id).asStruct().getFields())
+      if (const auto number = wire::proto_number(field)) {
+        type.enumerants.push_back(value_identifier(field.getProto()));
+        type.numbers.push_back(*number);
+      }
+  }
+  check_names(id, type);
+  file_.types.push_back(std::move(type));
 }
 
 // First adds the structs that `id` uses, even indirectly, because the initializers of its members need them.
@@ -144,7 +163,7 @@ value_type value_reader::start_type(std::uint64_t id, category kind) {
   type.constants = constants_of(id);
   for (const auto child : children_of(id)) {
     const auto node = nodes_.node(child);
-    if (node.isStruct() && wire::wrapped_value(loader_.get(child).asStruct())) continue;
+    if (node.isStruct() && !is_enum(child) && wire::wrapped_value(loader_.get(child).asStruct())) continue;
     auto parameters = node.isEnum() ? std::vector<std::string>() : names_.parameters(child);
     const auto target = names_.qualified(child) + template_list(parameters);
     parameters.erase(parameters.begin(), parameters.end() - node.getParameters().size());
@@ -177,7 +196,7 @@ void value_reader::read_fields(std::uint64_t id, std::uint64_t owner, value_type
   for (const auto field : in_code_order(type)) {
     if (is_in_union(field)) {
       if (!std::exchange(has_union, true)) target.fields.push_back(read_union(id, owner, target));
-    } else if (field.getProto().isGroup()) {
+    } else if (field.getProto().isGroup() && !wire::is_hidden(field)) {
       const auto alias = title_case(member_name(field.getProto()));
       target.aliases.push_back({alias, add_group(field, owner, "")});
       target.fields.push_back(
@@ -281,7 +300,8 @@ void value_reader::note_uses_of_list(capnp::StructSchema list) {
 
 void value_reader::note_use(capnp::Type type) {
   type = innermost_type(type);
-  if (const auto wrapped = wire::wrapped_value(type)) return note_use(wrapped->getType());
+  if (const auto wrapped = wire::wrapped_value(type); wrapped && !wire::is_proto_enum(type))
+    return note_use(wrapped->getType());
   if (!type.isStruct() && !type.isEnum()) return;
   const auto id = type.isEnum() ? type.asEnum().getProto().getId() : type.asStruct().getProto().getId();
   if (names_.has_value_type(id)) file_.used_files.insert(names_.file_of(id));

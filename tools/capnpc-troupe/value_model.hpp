@@ -56,7 +56,8 @@ struct value_type {
   std::vector<value_constant> constants = {};
   std::vector<value_field> fields = {};
   std::vector<std::string> enumerants = {};
-  std::uint64_t id = 0;  // The next three are set for a `structure`.
+  std::vector<std::int32_t> numbers = {};  // Those of the enumerants. Empty unless the enum was imported.
+  std::uint64_t id = 0;                    // The next three are set for a `structure`.
   std::uint16_t data_words = 0;
   std::uint16_t pointers = 0;
 };
@@ -84,7 +85,9 @@ class value_reader {
   void check_declarations(std::uint64_t id);
   std::vector<std::uint64_t> children_of(std::uint64_t id) const;
   void add_declaration(std::uint64_t id);
+  void add_enum(std::uint64_t id);
   void add_struct(std::uint64_t id);
+  bool is_enum(std::uint64_t id) const;
   value_type start_type(std::uint64_t id, value_type::category kind);
   std::vector<value_constant> constants_of(std::uint64_t scope);
   void read_fields(std::uint64_t id, std::uint64_t owner, value_type& target);

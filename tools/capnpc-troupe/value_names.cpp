@@ -66,8 +66,9 @@ std::vector<capnp::Type> value_names::arguments_of(capnp::StructSchema type) con
 }
 
 std::string value_names::struct_type(capnp::StructSchema type) const {
-  if (const auto wrapped = wire::wrapped_value(type)) return type_of(wrapped->getType());
   const auto id = type.getProto().getId();
+  if (wire::is_proto_enum(type) && has_value_type(id)) return qualified(id);
+  if (const auto wrapped = wire::wrapped_value(type)) return type_of(wrapped->getType());
   if (id != wire::map_id && !has_value_type(id)) return opaque_type;
   std::vector<std::string> arguments;
   for (const auto argument : arguments_of(type)) arguments.push_back(type_of(argument));

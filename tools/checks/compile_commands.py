@@ -73,10 +73,11 @@ class compilation_database:
         headers = [line.split(":")[0] for line in run_ninja_tool("targets", "all")
                    if re.fullmatch(r"[^/:][^:]*\.(h|hpp): CUSTOM_COMMAND", line)]
         commands = [line for line in run_ninja_tool("commands", *headers)
-                    if re.search(r"/capnp compile |/protoc ", line)]
-        plugin = os.path.join(self.tree.root, "build", "release", "bin", "capnpc-troupe")
+                    if re.search(r"/capnp compile |/protoc |/troupe-import-proto ", line)]
+        programs = os.path.join(self.tree.root, "build", "release", "bin")
         for line in dict.fromkeys(commands):
-            line = line.replace(os.path.join(self.build, "bin", "capnpc-troupe"), plugin)
+            for name in ("capnpc-troupe", "troupe-import-proto"):
+                line = line.replace(os.path.join(self.build, "bin", name), os.path.join(programs, name))
             result = subprocess.run(line, shell=True, capture_output=True, text=True)
             if result.returncode != 0:
                 sys.exit(f"cannot generate a header: {line}\n{result.stderr}")

@@ -17,7 +17,8 @@ CLANG = "clang++-14"
 OPTIONS = ["-D__cpp_impl_coroutine=201902L", "-fsyntax-only", "-w", "-x", "c++-header"]
 ERROR = re.compile(r"^([^:\n]+):(\d+):\d+: (?:fatal )?error: (.*)$", re.MULTILINE)
 # These files need an optional package, or are built outside this project.
-OPTIONAL = re.compile(r"tools/benchmarks/echo/grpc_|tests/end_to_end/package/(outside|embedded)/|examples/starter/")
+OPTIONAL = re.compile(r"tools/attach/(?!core/)|tools/benchmarks/echo/grpc_"
+                      r"|tests/end_to_end/package/(outside|embedded)/|examples/starter/")
 
 
 class header_checker:

@@ -20,7 +20,7 @@ import source_tree
 
 CLANG_TIDY = "clang-tidy-14"
 # These files need an optional package, or are built outside this project.
-OPTIONAL = re.compile(r"tools/benchmarks/(echo/grpc_|(routing|sealing)_bench)"
+OPTIONAL = re.compile(r"tools/attach/(?!core/)|tools/benchmarks/(echo/grpc_|(routing|sealing)_bench)"
                       r"|tests/end_to_end/package/(outside|embedded)/|examples/starter/|tests/testing/(gtest|catch2)_")
 DIAGNOSTIC = re.compile(r"^(/[^:\n]+):(\d+):\d+: (warning|error|note): (.*)$", re.MULTILINE)
 BATCH_SIZE = 32

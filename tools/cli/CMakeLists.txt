@@ -54,10 +54,12 @@ troupe_add_tool(troupe_command
     cluster_status.cpp
     connection.cpp
     effective_settings.cpp
+    idl_import.cpp
     idl_proto.cpp
     keyring_command.cpp
     load_run.cpp
     main.cpp
+    node_command.cpp
     node_keys.cpp
     output.cpp
     parameters.cpp

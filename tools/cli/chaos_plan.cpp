@@ -66,11 +66,10 @@ chaos_plan parse_chaos_plan(section& root) {
     if (method.empty()) entry.report_error("[[call]] requires a method, such as \"shop.Cart.get\"");
   });
   root.subtable("metadata")
-      .read_settings(plan.metadata,
-                     [](const std::string& key, std::string value, router::metadata& metadata) {
-                       metadata.emplace_back(key, std::move(value));
-                       return result<void>();
-                     });
+      .read_settings(plan.metadata, [](const std::string& key, std::string value, metadata_list& metadata) {
+        metadata.emplace_back(key, std::move(value));
+        return result<void>();
+      });
   root.for_each_table("step", [&](section& entry) {
     std::string line;
     entry.read_string("run", line);

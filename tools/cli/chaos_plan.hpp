@@ -22,7 +22,7 @@ struct chaos_step {
 
 struct chaos_plan {
   std::vector<std::pair<std::string, std::string>> calls;  // (method, JSON parameters); never empty
-  router::metadata metadata;                               // sent with every call
+  metadata_list metadata;                                  // sent with every call
   double per_second = 100;                                 // total call rate, 1 to 10,000
   std::vector<chaos_step> steps;                           // run in order; never empty
   std::vector<chaos_step> finally;                         // cleanup steps; run even if a step fails

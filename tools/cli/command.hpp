@@ -97,9 +97,9 @@ struct command_line {
   }
 };
 
-/// Adds an option whose value is a duration, such as "300ms".
-inline CLI::Option* add_duration_option(CLI::App* command, const std::string& name, duration& target,
-                                        const std::string& description) {
+/// Adds an option whose value is a duration, such as "300ms". `target` may be an optional.
+CLI::Option* add_duration_option(CLI::App* command, const std::string& name, auto& target,
+                                 const std::string& description) {
   return command
       ->add_option_function<std::string>(
           name,

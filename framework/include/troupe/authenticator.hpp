@@ -14,6 +14,7 @@
 
 #include <troupe/context.hpp>
 #include <troupe/detail/co_await_checks.hpp>
+#include <troupe/metadata.hpp>
 #include <troupe/principal.hpp>
 #include <troupe/result.hpp>
 #include <troupe/task.hpp>
@@ -42,7 +43,7 @@ struct authentication {
   /// uses the client's certificate or `gateway.allow_anonymous`, or responds with 401.
   std::optional<end_user> user = {};
   /// Metadata for the call, such as the tenant. It replaces the client's metadata with the same keys.
-  std::vector<std::pair<std::string, std::string>> metadata = {};
+  metadata_list metadata = {};
   /// The time until the credentials expire, which ends a stream. If empty, they do not expire.
   std::optional<duration> expires_in = {};
   TROUPE_BRACE_CHECK(authentication);

@@ -29,7 +29,8 @@
 namespace troupe {
 
 /// The outcome of a call: either its result or a `call_error`. It converts to true on success. A moved-from
-/// response converts to false, and reading it throws `bad_result_access`.
+/// response converts to false, and reading it throws `bad_result_access`. In either case, `headers()` and
+/// `trailers()` return the metadata that the handler has added.
 ///
 /// `T` is the method's only result, a struct with its several results, or `void`. With a zero-copy stub it is
 /// a Cap'n Proto struct, and the result is a `Reader` that is valid only as long as this object.
@@ -168,6 +169,11 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
     unsent_.set_metadata(std::move(key), std::move(value));
     return std::move(*this);
   }
+  /// Adds several entries, which may repeat a key. They override all earlier entries with the same keys.
+  call&& metadata(metadata_list entries)&& {
+    unsent_.set_metadata(std::move(entries));
+    return std::move(*this);
+  }
 
   /// Makes the call for `user`, which the handler reads with `context::user`. It replaces the user inherited
   /// from a handler's context. The call fails with INVALID_ARGUMENT if `user` is invalid, and with
@@ -291,7 +297,7 @@ class client_base {
  private:
   detail::channel_ptr channel_;
   std::shared_ptr<const std::string> service_;  // shared with the calls, which may outlive the stub
-  std::vector<std::pair<std::string, std::string>> metadata_;
+  metadata_list metadata_;
 };
 
 /// Returns a copy of `stub` that adds a metadata entry to every call.

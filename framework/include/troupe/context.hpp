@@ -1,6 +1,6 @@
 // The per-request context that is passed to every handler, like gRPC's `ServerContext`. It provides the
-// request's deadline, caller and metadata, and lets the handler fail the request. Pass it to outgoing calls
-// to propagate the deadline, criticality and trace.
+// request's deadline, caller and metadata, and lets the handler add headers and trailers or fail the request.
+// Pass it to outgoing calls to propagate the deadline, criticality and trace.
 //
 //   troupe::task<std::string> checkout(troupe::context& ctx, std::string user) override {
 //     ctx.log().info("checking out for {}", ctx.caller());
@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <capnp/any.h>
 
@@ -21,6 +22,7 @@
 #include <troupe/detail/api/await_state.hpp>
 #include <troupe/detail/api/handles.hpp>
 #include <troupe/detail/logger.hpp>
+#include <troupe/metadata.hpp>
 #include <troupe/method_traits.hpp>
 #include <troupe/metrics.hpp>
 #include <troupe/principal.hpp>
@@ -69,6 +71,10 @@ class context {
   /// Returns the request's deadline, which calls made with this context inherit. For a streaming method,
   /// returns `never` once the stream has started.
   time_point deadline() const;
+  /// Returns the deadline that a gateway's gRPC or Connect client has set, which covers the whole call
+  /// including its streams. The gateway cancels the request at that time. Returns `never` if the client has
+  /// set none, or if the call did not come from such a client.
+  time_point client_deadline() const;
   /// Returns true if the caller is no longer waiting for the response. The handler's waits then throw
   /// `operation_cancelled`. A handler that computes for long without waiting should check this periodically.
   ///
@@ -110,9 +116,31 @@ class context {
   /// Returns the time since the first call in `call_chain` started. A service that is not congested uses this
   /// age to order its queue, oldest first.
   duration chain_age() const;
-  /// Returns the metadata value for `key`, or an empty string if there is none. Calls made with this context
-  /// inherit the keys that the option `inherited_metadata` lists.
+  /// Returns the first metadata value for `key`, or an empty string if there is none. Calls made with this
+  /// context inherit the keys that the option `inherited_metadata` lists.
   std::string_view metadata(std::string_view key) const;
+  /// Returns all metadata values for `key`, in the order in which the caller sent them.
+  std::vector<std::string_view> metadata_values(std::string_view key) const;
+  /// Returns a copy of all of the request's metadata.
+  metadata_list all_metadata() const;
+
+  /// Adds a header to the response, also if the request fails. `key` consists of `a-z 0-9 - _ .`, and may be
+  /// added several times. `value` is printable ASCII, unless `key` ends in "-bin". The headers may have 16
+  /// KiB in all, counting 32 bytes extra for each. See framework/docs/guides/metadata.md for the reserved
+  /// keys.
+  ///
+  /// Throws `std::invalid_argument` if the entry breaks these rules. Throws `std::logic_error` if the headers
+  /// have been sent, or if there is no request.
+  void add_header(std::string_view key, std::string_view value);
+  /// Like `add_header`, but for a trailer. Trailers are sent last, and have their own limit of 16 KiB.
+  void add_trailer(std::string_view key, std::string_view value);
+  /// Sends the headers of a streaming method now, and opens its stream. Otherwise they are sent by
+  /// `sink::open`, with the first item, or at the end. Does nothing in a unary method, in an interceptor
+  /// before `proceed`, and the second time.
+  void send_headers();
+  /// Opens the stream of a streaming method, so that `deadline` no longer applies, but does not send the
+  /// headers. The first `source::next` does the same. Does nothing where `send_headers` does nothing.
+  void open_stream();
 
   /// Returns the name of the node on which this handler runs.
   const std::string& node_name() const;
@@ -156,8 +184,8 @@ class context {
   void fail(const error& failure);
   /// Fails the request with the error of a downstream call, including whether that error advises against a
   /// retry and whether its message is public. Its typed details are passed on only if this method declares
-  /// the same error type. This is a template so that `fail({code, message})` unambiguously selects the
-  /// `error` overload.
+  /// the same error type, and its headers and trailers never are. This is a template so that
+  /// `fail({code, message})` unambiguously selects the `error` overload.
   template <std::same_as<call_error> CallError>
   void fail(const CallError& failure) {
     fail_with_advice(failure);
@@ -220,6 +248,7 @@ class context {
 
   cancellation_scope& cancellation() const;
   void fail_with_advice(const call_error& failure);
+  void add_response_metadata(bool is_header, std::string_view key, std::string_view value);
   capnp::AnyPointer::Builder results_builder();
   void skip_handler();
   activation_interface& activation_in_turn(const char* function) const;

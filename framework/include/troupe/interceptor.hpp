@@ -81,9 +81,9 @@ class intercepted_call : public intercepted_rpc {
   virtual bool resumes_stream() const = 0;
   /// Returns the call's end user, or null if the call has no user.
   virtual const end_user* user() const = 0;
-  /// Returns the metadata value for `key`, or an empty string if the key is missing.
+  /// Returns the first metadata value for `key`, or an empty string if the key is missing.
   virtual std::string metadata(std::string_view key) const = 0;
-  /// Adds a metadata entry, or replaces the entry with the same key. Throws `std::logic_error` if the call
+  /// Adds a metadata entry, in place of those with the same key. Throws `std::logic_error` if the call
   /// has already been sent.
   virtual void add_metadata(std::string key, std::string value) = 0;
   /// Fails the call. Before `proceed`, this prevents the call from being sent. Afterwards it replaces the
@@ -91,6 +91,9 @@ class intercepted_call : public intercepted_rpc {
   virtual void fail(code code, std::string_view message) = 0;
   /// Returns the call's error, or null if the call has not failed so far. `fail` invalidates the pointer.
   virtual const call_error* failure() const = 0;
+  /// Return the metadata of the response or error. The lists are complete once `proceed` has finished.
+  virtual const metadata_list& headers() const = 0;
+  virtual const metadata_list& trailers() const = 0;
 
  protected:
   ~intercepted_call() = default;

@@ -17,6 +17,10 @@
 
 namespace troupe {
 
+namespace reflection {
+class interface_view;
+}
+
 using rpc::criticality;
 using rpc::hedging;
 
@@ -45,6 +49,9 @@ struct method_descriptor {
   bool is_interleaved = false;
   /// The principals that may call the method, from `$Troupe.allow`; see framework/docs/guides/security.md.
   std::string_view allow;
+  /// For a method that was imported from a .proto file, describes where its fields are stored, so that a
+  /// replica can convert the messages of a caller with another version. Otherwise empty.
+  std::string_view layout;
 };
 
 /// Describes an interface that has a `$Troupe.service` annotation. Descriptors have static storage duration.
@@ -58,6 +65,9 @@ struct interface_descriptor {
   /// One flag per entry of `methods`, which is true if the service class does not override that method (see
   /// `descriptor_of`). If empty, all methods are implemented.
   std::span<const bool> unimplemented_methods;
+  /// For internal use. Set if the schema was loaded at run time, and then replaces `schema` and the `cost` of
+  /// each method. Such a descriptor lives as long as the node that hosts it.
+  const reflection::interface_view* loaded = nullptr;
 
   /// Returns the method with the given ids, or null if there is none.
   const method_descriptor* find(std::uint64_t interface_id, std::uint16_t ordinal) const {

@@ -132,8 +132,8 @@ class sink<Item> : public detail::item_sender<sink<Item>, Item> {
   sink(const sink&) = default;
   sink& operator=(const sink&) = default;
 
-  /// Awaiting `open()` completes the caller's call now, instead of with the first item. Use it if the first
-  /// item may take longer than the method's timeout.
+  /// Awaiting `open()` completes the caller's call and sends the headers now, instead of with the first item.
+  /// Use it if the first item may take longer than the method's timeout.
   [[nodiscard("nothing is sent until you co_await this")]] auto open() { return capacity(); }
 
  private:
@@ -206,6 +206,11 @@ class [[nodiscard]] stream_response : public response<T> {
   /// handler's request is cancelled during the wait.
   auto next() { return detail::item_awaiter<detail::caller_input, Item>(items_.get()); }
 
+  /// Waits until `headers()` is complete: use `co_await` or `wait()`. That is already so if the handler has
+  /// opened the stream with its `sink`. Yields true if the handler has sent its headers before the end of the
+  /// stream. `trailers()` is complete once `next` has reported the end or thrown `call_failed`.
+  auto wait_for_headers() { return detail::headers_awaiter(items_.get()); }
+
   /// Consumes the stream asynchronously, calling `on_item` for each item and then `on_end` once. `on_end`
   /// receives null at a normal end, or the error if the stream broke or `on_item` threw. If `for_each` is
   /// called from a handler, the callbacks run on the same actor. Otherwise they run on the first event loop
@@ -271,6 +276,9 @@ class [[nodiscard]] upload : public detail::finished_call, public outgoing_strea
   /// With `close_send`, the two halves of `finish`. Await it while another task sends, to notice at once if
   /// the service responds early or the call fails. Call it at most once, and not together with `finish`.
   auto receive_response() { return detail::response_awaiter<T>({input_.get(), call_}, decode_result_); }
+  /// Waits until the handler has called `context::send_headers` and yields true, or until the call has ended.
+  /// The final response has the headers in any case.
+  auto wait_for_headers() { return detail::headers_awaiter(input_.get()); }
 
  private:
   detail::input_owner input_;

@@ -16,6 +16,7 @@
 #include <troupe/clock.hpp>
 #include <troupe/endpoint.hpp>
 #include <troupe/ids.hpp>
+#include <troupe/metadata.hpp>
 #include <troupe/principal.hpp>
 #include <troupe/random.hpp>
 #include <troupe/result.hpp>

@@ -183,6 +183,10 @@ void write_topic(admin::TopicInfo::Builder builder, const virtual_actors::topic_
   }
 }
 
+capnp::InterfaceSchema schema_of(const interface_descriptor& interface) {
+  return interface.loaded != nullptr ? interface.loaded->schema() : interface.schema();
+}
+
 }  // namespace
 
 void admin_service::audit(context& ctx, std::string_view method, const std::string& target) const {
@@ -252,7 +256,7 @@ task<> admin_service::describe(context& ctx, DescribeParams::Reader params,
   if (interface == nullptr)
     co_return ctx.fail(code::not_found,
                        "node " + node_.shared->name + " does not serve " + text_of(params.getService()));
-  const auto schema = interface->schema();
+  const auto schema = schema_of(*interface);
   const auto schemas = reflection::schema_nodes(schema);
   results.setInterfaceId(interface->id);
   auto nodes = results.initNodes(static_cast<capnp::uint>(schemas.size()));
@@ -625,7 +629,7 @@ task<> admin_service::record(context& ctx, RecordParams::Reader params, RecordRe
   if (name == descriptor().service)
     co_return ctx.fail(code::invalid_argument,
                        name + " cannot be recorded because its calls contain cluster keys and actor state");
-  auto view = reflection::interface_view::load(name, interface->schema());
+  auto view = reflection::interface_view::load(name, schema_of(*interface));
   if (!view) co_return ctx.fail(view.error());
 
   const auto recorder = std::make_shared<call_recorder>(std::move(*view), params);

@@ -39,7 +39,10 @@ class call_recorder final : public server::request_observer {
     if (method == nullptr || method->result_item_type || method->param_item_type) return;
     if (!method_.empty() && method->info.name != method_) return;
     const std::lock_guard lock(mutex_);
-    auto item = buffered_bytes_ < max_buffered_bytes ? copy_call(request, *method, status) : nullptr;
+    // Converted results no longer match this schema, so their secrets could not be found.
+    auto item = buffered_bytes_ < max_buffered_bytes && !request.converter
+                    ? copy_call(request, *method, status)
+                    : nullptr;
     if (!item) return void(++missed_);
     buffered_bytes_ += item->sizeInWords() * sizeof(capnp::word);
     buffer_.push_back(std::move(item));

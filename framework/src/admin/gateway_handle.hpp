@@ -8,6 +8,7 @@
 #include <troupe/time.hpp>
 
 #include "admin/route_set.hpp"
+#include "config/gateway_options.hpp"
 #include "net/socket.hpp"
 
 namespace troupe {
@@ -40,6 +41,7 @@ class gateway_handle {
 /// Throws `std::runtime_error` if a configured file is invalid, or if no thread or file descriptor is
 /// available.
 [[gnu::weak]] std::unique_ptr<gateway_handle> start_gateway(managed_node& node,
-                                                            std::vector<listening_port> ports);
+                                                            std::vector<listening_port> ports,
+                                                            options config);
 
 }  // namespace troupe::gateway

@@ -94,6 +94,8 @@ class request_queue {
   request_queue(request_queue&&) = default;
   request_queue& operator=(request_queue&&) = default;
 
+  void set_max_concurrency(std::uint32_t limit) { options_.max_concurrency = limit; }
+
   bool empty() const { return heap_.empty(); }
   std::size_t size() const { return heap_.size(); }
   /// Returns the time at which the queue stops being congested, unless further signs of congestion extend it.

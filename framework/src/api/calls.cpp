@@ -49,6 +49,10 @@ void unsent_call::set_metadata(std::string key, std::string value) {
   router::set_metadata(get().metadata, std::move(key), std::move(value));
 }
 
+void unsent_call::set_metadata(metadata_list entries) {
+  rpc::override_metadata(get().metadata, std::move(entries));
+}
+
 void unsent_call::set_parent(const trace_context& trace, std::uint64_t local_span) {
   get().spec.trace = trace;
   call->spec.local_parent_span = local_span;
@@ -112,6 +116,14 @@ const call_error& finished_call::error() const& {
   if (!call_->failure())
     throw bad_result_access("cannot read the error of a successful call; check the response first");
   return *call_->failure();
+}
+
+const metadata_list& finished_call::headers() const& {
+  return call_ ? call_->response_metadata().headers() : rpc::no_metadata();
+}
+
+const metadata_list& finished_call::trailers() const& {
+  return call_ ? call_->response_metadata().trailers() : rpc::no_metadata();
 }
 
 void finished_call::decode(read_function read, bool is_zero_copy) {

@@ -45,12 +45,11 @@ void add_waiting_turns(router::outgoing_call& outgoing, const context& ctx) {
 }
 
 /// Copies the metadata with the given `keys` from the request of `ctx`, unless the stub has set the same key.
-void inherit_metadata(router::metadata& entries, const context& ctx, const std::vector<std::string>& keys) {
+void inherit_metadata(metadata_list& entries, const context& ctx, const std::vector<std::string>& keys) {
   for (const auto& key : keys)
-    if (const auto value = ctx.metadata(key);
-        !value.empty() &&
-        std::ranges::none_of(entries, [&](const auto& entry) { return entry.first == key; }))
-      entries.emplace_back(key, value);
+    if (std::ranges::none_of(entries, [&](const auto& entry) { return entry.first == key; }))
+      for (const auto value : ctx.metadata_values(key))
+        if (!value.empty()) entries.emplace_back(key, value);
 }
 
 /// Makes `call` inherit the deadline, trace, user and call chain of `ctx`.
@@ -92,6 +91,7 @@ detail::unsent_call client_base::make_call(const interface_descriptor& interface
       {service_ ? std::string_view(*service_) : interface.service, method.interface_id, method.ordinal},
       method.name);
   call->envelope().reserve(channel_->params_size_of(call->spec.method));
+  if (!method.layout.empty()) call->envelope().set_layout(method.layout);
   call->name_storage = service_;
   if (!metadata_.empty()) call->metadata = metadata_;
   call->spec.policy = interface.policy;

@@ -123,8 +123,14 @@ class client_interceptors::call_view final : public intercepted_call {
   }
   void fail(code code, std::string_view message) override { chain_.fail(code, message); }
   const call_error* failure() const override { return chain_.failure(); }
+  const metadata_list& headers() const override { return received().headers(); }
+  const metadata_list& trailers() const override { return received().trailers(); }
 
  private:
+  const router::received_metadata& received() const {
+    return chain_.stream ? chain_.stream->metadata() : chain_.call->response_metadata();
+  }
+
   chain& chain_;
   interceptor_chain::stage& stage_;
 };

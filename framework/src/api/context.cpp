@@ -91,6 +91,8 @@ time_point context::deadline() const {
   return stream_ && stream_->has_started() ? never : request_->deadline();
 }
 
+time_point context::client_deadline() const { return request_ ? request_->client_deadline() : never; }
+
 const std::shared_ptr<server::result_stream>& detail::context_access::stream(context& ctx) {
   if (!ctx.stream_) ctx.stream_ = std::make_shared<server::result_stream>(*ctx.request_);
   return ctx.stream_;
@@ -163,6 +165,40 @@ duration context::chain_age() const {
 
 std::string_view context::metadata(std::string_view key) const {
   return request_ ? wire::read_metadata(request_->message(), key) : std::string_view();
+}
+
+std::vector<std::string_view> context::metadata_values(std::string_view key) const {
+  return request_ ? wire::read_metadata_values(request_->message(), key) : std::vector<std::string_view>();
+}
+
+metadata_list context::all_metadata() const {
+  return request_ ? wire::read_all_metadata(request_->message()) : metadata_list();
+}
+
+void context::add_header(std::string_view key, std::string_view value) {
+  if (stream_ && stream_->has_sent_headers())
+    throw std::logic_error("add_header() was called after the stream's headers were sent; use add_trailer()");
+  add_response_metadata(true, key, value);
+}
+
+void context::add_trailer(std::string_view key, std::string_view value) {
+  add_response_metadata(false, key, value);
+}
+
+void context::add_response_metadata(bool is_header, std::string_view key, std::string_view value) {
+  if (!request_) throw std::logic_error("a header or trailer was added in a task that has no request");
+  auto& metadata = request_->response_metadata;
+  if (!metadata) metadata = std::make_unique<rpc::response_metadata>();
+  const auto added = rpc::add_response_entry(is_header ? metadata->headers : metadata->trailers, key, value);
+  if (!added) throw std::invalid_argument(added.error().message);
+}
+
+void context::send_headers() {
+  if (stream_ && stream_->is_enabled()) stream_->send_headers();
+}
+
+void context::open_stream() {
+  if (stream_ && stream_->is_enabled()) stream_->open();
 }
 
 spdlog::logger& context::log() {

@@ -89,6 +89,11 @@ void coroutine_host::log_exception(const std::string& source) {
 }
 
 time_point coroutine_host::start(server::request_ptr request) {
+  if (request->converter && !request->convert_params()) {
+    const auto now = runtime::now();
+    request->complete(request->execution_start(), now);
+    return now;
+  }
   auto& record = in_flight_.emplace_back(*this, std::move(request));
   record.self = std::prev(in_flight_.end());
   auto& incoming = detail::context_access::request(record.ctx);

@@ -31,7 +31,8 @@ call_error failure_of(code status, std::string message) {
 }
 
 template <class Stream>
-void block_on_stream(Stream& stream) {
+void block_on_stream(Stream& stream,
+                     void (Stream::*when_ready)(std::function<void()>) = &Stream::when_ready) {
   if (const auto refusal = why_not_block(*stream.router_channel(), "use co_await instead of wait()")) {
     auto failure = failure_of(code::failed_precondition, refusal->reason);
     failure.hint = refusal->hint;
@@ -39,7 +40,7 @@ void block_on_stream(Stream& stream) {
   }
   const auto ready = std::make_shared<std::promise<void>>();
   auto future = ready->get_future();
-  stream.when_ready([ready] { ready->set_value(); });
+  (stream.*when_ready)([ready] { ready->set_value(); });
   runtime::block_on(std::move(future));
 }
 
@@ -157,6 +158,28 @@ void post_when_ready(caller_input& stream, std::function<void()> callback) {
        callback = std::move(callback)] { queue ? queue->post(callback) : channel->post(callback); });
 }
 
+bool headers_awaiter::await_ready() const {
+  if (stream_->are_headers_awaited) throw_concurrent_use();
+  return stream_->has_headers();
+}
+
+void headers_awaiter::await_suspend(awaiting_coroutine handler) {
+  const auto& queue = runtime::run_queue::require_current("co_await on a stream");
+  wait_.begin(stream_->are_headers_awaited);
+  stream_->when_headers_ready([queue, resume = suspend(handler)] { queue->post(resume); });
+}
+
+bool headers_awaiter::await_resume() {
+  wait_.end();
+  throw_if_interrupted();
+  return stream_->has_headers();
+}
+
+bool headers_awaiter::wait() && {
+  if (!await_ready()) block_on_stream(*stream_, &caller_input::when_headers_ready);
+  return await_resume();
+}
+
 input_owner::input_owner(const call_record& call) : stream_(call.response_stream) {}
 
 input_owner::~input_owner() {
@@ -180,7 +203,7 @@ std::shared_ptr<handler_stream> open_input(context& ctx) {
 }
 
 std::shared_ptr<handler_input> begin_reading(const std::shared_ptr<handler_stream>& stream) {
-  if (!stream->has_started()) stream->open();
+  stream->open();
   return {stream, stream->params()};
 }
 
@@ -199,6 +222,7 @@ call_ptr upload_awaiter::take_response() {
   } else {
     completed->fail(*stream_->failure());
   }
+  completed->response_stream = stream_;  // has the headers and trailers
   return completed;
 }
 
@@ -214,7 +238,10 @@ sink_awaiter::~sink_awaiter() {
   if (is_waiting_) stream_->when_ready({});
 }
 
-bool sink_awaiter::await_ready() const { return stream_->has_capacity() || stream_->is_finished(); }
+bool sink_awaiter::await_ready() const {
+  stream_->send_headers();
+  return stream_->has_capacity() || stream_->is_finished();
+}
 
 void sink_awaiter::await_suspend(awaiting_coroutine handler) {
   if (stream_->has_waiter()) throw_concurrent_use();
@@ -226,7 +253,6 @@ void sink_awaiter::await_suspend(awaiting_coroutine handler) {
     is_waiting_ = false;
     handler_.resume();
   });
-  if (!stream_->has_started()) stream_->open();
 }
 
 void sink_awaiter::await_resume() const {

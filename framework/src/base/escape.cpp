@@ -59,4 +59,19 @@ std::string summarize_message(std::string_view text) {
   return escape_string(text.substr(0, size), "\\n") + "...";
 }
 
+std::string percent_encode(std::string_view text) {
+  constexpr std::string_view digits = "0123456789ABCDEF";
+  std::string encoded;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const auto byte = static_cast<unsigned char>(text[i]);
+    // HTTP/2 forbids a header value that starts or ends with a space.
+    const bool is_outer_space = byte == ' ' && (i == 0 || i + 1 == text.size());
+    if (byte >= ' ' && byte <= '~' && byte != '%' && !is_outer_space)
+      encoded += text[i];
+    else
+      encoded.append({'%', digits[byte >> 4], digits[byte & 15]});
+  }
+  return encoded;
+}
+
 }  // namespace troupe

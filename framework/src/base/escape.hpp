@@ -23,4 +23,9 @@ std::string escape_log_entry(std::string_view text);
 /// characters escaped, and cut off with "..." after 512 bytes of `text`.
 std::string summarize_message(std::string_view text);
 
+/// Encodes `text` for a header, as gRPC does for a status message: "%" and all bytes other than printable
+/// ASCII become
+/// "%XX".
+std::string percent_encode(std::string_view text);
+
 }  // namespace troupe

@@ -41,8 +41,8 @@ constexpr std::array all_options = {
     option_of<&gateway_options::allowed_metadata>(
         "allowed_metadata", any_value(),
         "The metadata keys that clients may set with Troupe-Meta-KEY headers or as gRPC metadata, in "
-        "lowercase, "
-        "where * matches any characters. A request with any other Troupe-Meta-KEY header is rejected."),
+        "lowercase, where * matches any characters. A credential or protocol header, such as authorization, "
+        "needs its exact name. A request with any other Troupe-Meta-KEY header is rejected."),
     option_of<&gateway_options::allow_anonymous>(
         "allow_anonymous", any_value(),
         "Let clients without credentials call every exposed method that no authorization rule restricts. "
@@ -198,6 +198,21 @@ result<void> validate_listen(const options& config) {
 }  // namespace
 
 option_list<gateway_options> gateway_option_list() { return {"gateway", all_options}; }
+
+options outbound_options(const gateway_options& gateway, std::size_t max_message_bytes) {
+  return {{.access_log = gateway.access_log,
+           .error_detail = gateway.error_detail,
+           .admin_principals = {},
+           .dashboard = false,
+           .max_connections = gateway.max_connections,
+           .max_calls = gateway.max_calls,
+           .max_streams = gateway.max_streams,
+           .max_concurrent_streams = gateway.max_concurrent_streams,
+           .max_body_bytes = max_message_bytes,
+           .max_buffer_bytes = gateway.max_buffer_bytes},
+          {},
+          /*is_outbound=*/true};
+}
 
 result<void> options::validate() const {
   if (auto status = gateway_option_list().check(*this); !status) return status;

@@ -37,7 +37,15 @@ struct options : gateway_options, tuning {
   bool requires_credentials() const { return authenticates() && !allow_anonymous; }
   /// Returns `invalid_argument` if an option is out of bounds or conflicts with another option.
   result<void> validate() const;
+
+  /// True if the clients are part of this node. They can then call all methods, whether or not they are
+  /// exposed, under the node's own identity and with any metadata.
+  bool is_outbound = false;
 };
+
+/// Returns the options of the port on which an attached gRPC server makes its outgoing calls. It has the
+/// limits of the node's own `gateway`, but none of its credentials or routes.
+options outbound_options(const gateway_options& gateway, std::size_t max_message_bytes);
 
 /// Returns `invalid_argument` if an option is missing, malformed or out of bounds.
 result<void> validate_jwt_options(const jwt_options& config);

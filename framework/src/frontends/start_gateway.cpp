@@ -10,7 +10,6 @@
 #include "admin/managed_node.hpp"
 #include "base/key_value_list.hpp"
 #include "base/name_validation.hpp"
-#include "config/options.hpp"
 #include "exporters/metrics.hpp"
 #include "exporters/span_collector.hpp"
 #include "frontends/server.hpp"
@@ -96,11 +95,11 @@ node_interface make_node_interface(managed_node& node) {
       .make_throttled_log = [&node] { return make_throttled_log(node, spdlog::level::err); }};
 }
 
-telemetry::trace_export_settings make_trace_export_settings(managed_node& node) {
+telemetry::trace_export_settings make_trace_export_settings(managed_node& node, const options& config) {
   const auto& tracing = node.options.tracing;
   return {.collect_spans = std::bind_front(collect_spans, std::ref(node)),
           .origin = describe_origin(node),
-          .url = node.options.gateway.otlp_endpoint,
+          .url = config.otlp_endpoint,
           .headers = parse_header_list(tracing.otlp_headers).value(),
           .timeout = tracing.otlp_timeout,
           .certificate_authority = tracing.otlp_certificate_authority,
@@ -109,10 +108,11 @@ telemetry::trace_export_settings make_trace_export_settings(managed_node& node) 
 
 }  // namespace
 
-std::unique_ptr<gateway_handle> start_gateway(managed_node& node, std::vector<listening_port> ports) {
-  return std::make_unique<server>(
-      std::move(ports), options{node.options.gateway, tuning_of(node.options).gateway},
-      make_node_interface(node), make_trace_export_settings(node), node.shared->engine);
+std::unique_ptr<gateway_handle> start_gateway(managed_node& node, std::vector<listening_port> ports,
+                                              options config) {
+  auto tracing = make_trace_export_settings(node, config);
+  return std::make_unique<server>(std::move(ports), std::move(config), make_node_interface(node),
+                                  std::move(tracing), node.shared->engine);
 }
 
 }  // namespace troupe::gateway

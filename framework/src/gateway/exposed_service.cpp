@@ -8,12 +8,12 @@
 namespace troupe::gateway {
 
 exposed_service::exposed_service(std::shared_ptr<const reflection::interface_view> schema,
-                                 const std::vector<std::string>& patterns, node_id replica)
+                                 const std::vector<std::string>& patterns, node_id replica, bool exposes_all)
     : schema_(std::move(schema)), replica_(replica) {
   for (const auto& method : schema_->methods()) {
     const auto name = service() + "." + method.info.name;
     const auto matches = [&name](const std::string& pattern) { return glob_matches(pattern, name); };
-    if (method.expose.value_or(std::any_of(patterns.begin(), patterns.end(), matches)))
+    if (exposes_all || method.expose.value_or(std::any_of(patterns.begin(), patterns.end(), matches)))
       methods_.push_back(method);
   }
 }
@@ -28,6 +28,12 @@ const reflection::method_view* exposed_service::find(std::uint64_t interface_id,
                                                      std::uint16_t ordinal) const {
   for (const auto& method : methods_)
     if (method.info.interface_id == interface_id && method.info.ordinal == ordinal) return &method;
+  return nullptr;
+}
+
+const reflection::method_view* exposed_service::find_by_grpc_name(std::string_view name) const {
+  for (const auto& method : methods_)
+    if (protobuf::has_grpc_name(method, name)) return &method;
   return nullptr;
 }
 

@@ -24,9 +24,10 @@ namespace troupe::gateway {
 /// Thread-safe.
 class exposed_service {
  public:
-  /// `patterns` is the option `gateway.expose`. REQUIRES: `schema` is not null.
+  /// `patterns` is the option `gateway.expose`. With `exposes_all`, neither they nor the annotations
+  /// apply. REQUIRES: `schema` is not null.
   exposed_service(std::shared_ptr<const reflection::interface_view> schema,
-                  const std::vector<std::string>& patterns, node_id replica = {});
+                  const std::vector<std::string>& patterns, node_id replica = {}, bool exposes_all = false);
 
   const std::string& service() const { return schema_->service(); }
   /// Returns the node from which the schema was fetched, if any.
@@ -36,6 +37,7 @@ class exposed_service {
   /// Looks up an exposed method. Returns null if the method is hidden or does not exist.
   const reflection::method_view* find(std::string_view name) const;
   const reflection::method_view* find(std::uint64_t interface_id, std::uint16_t ordinal) const;
+  const reflection::method_view* find_by_grpc_name(std::string_view name) const;
   /// Returns the Protocol Buffers view of the exposed methods, which is built on first use. Returns an error
   /// if the service's name cannot be mapped.
   const result<std::shared_ptr<const protobuf::service_mapping>>& protobuf_mapping() const;

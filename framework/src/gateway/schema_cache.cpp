@@ -145,7 +145,8 @@ task<service_result> schema_cache::fetch(std::string service) {
         await_callback<interface_result>([&](auto on_done) { node_.find_interface(service, on_done); });
     const auto found = co_await lookup;
     if (found) {
-      auto schema = std::make_shared<const exposed_service>(found->schema, config_.expose, found->replica);
+      auto schema = std::make_shared<const exposed_service>(found->schema, config_.expose, found->replica,
+                                                            config_.is_outbound);
       const std::lock_guard lock(mutex_);
       entries_.insert_or_assign(service, entry{schema, runtime::now(), version});
       co_return schema;

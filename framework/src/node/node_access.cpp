@@ -60,4 +60,29 @@ void node_access::await_loops() const {
 
 std::shared_ptr<router::channel> node_access::channel() const { return impl_.port; }
 
+managed_node& node_access::managed() const { return impl_; }
+
+std::string node_access::shutdown_reason() const {
+  const std::lock_guard lock(impl_.mutex);
+  return impl_.stop_reason;
+}
+
+result<void> node_access::host(const interface_descriptor& interface, const service_config& config,
+                               const std::function<std::unique_ptr<service>()>& factory) const {
+  const std::lock_guard lock(impl_.hosting_mutex);
+  if (has_stopped()) return {code::unavailable, "the node is stopping"};
+  return impl_.host(interface, config, [factory](std::size_t) { return factory(); }, {.on_start = true});
+}
+
+result<void> node_access::replace_interface(const std::string& service,
+                                            const interface_descriptor* interface) const {
+  const std::lock_guard lock(impl_.hosting_mutex);
+  if (has_stopped()) return {code::unavailable, "the node is stopping"};
+  return impl_.replace_interface(service, interface);
+}
+
+endpoint node_access::open_outbound_port(const endpoint& address) const {
+  return impl_.open_outbound_port(address);
+}
+
 }  // namespace troupe

@@ -1,6 +1,8 @@
 // Gives Troupe's own tools and tests access to a node's internals. Do not use it from inside an actor.
 #pragma once
 
+#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,11 +16,14 @@
 
 namespace troupe {
 
+class managed_node;
+
 class node_access {
  public:
   explicit node_access(const node& target) : impl_(*target.impl_) {}
 
-  /// Returns true once shutdown has begun. Only this function and `kill` may be called then.
+  /// Returns true once shutdown has begun. Unless noted otherwise, only this function and `kill` may be
+  /// called then.
   bool has_stopped() const;
   /// Stops the node as if its process had been killed: requests are not drained, virtual actors are not
   /// handed off, and the cluster is not notified.
@@ -40,6 +45,24 @@ class node_access {
   /// Blocks until each event loop has run everything that was posted to it before this call.
   void await_loops() const;
   std::shared_ptr<router::channel> channel() const;
+  managed_node& managed() const;
+  /// Returns why the node was asked to shut down, or an empty string if it was not.
+  std::string shutdown_reason() const;
+
+  // These two functions host schemas that were loaded at run time. They may be called while the node stops,
+  // and then fail with `unavailable`. An interface must stay valid as long as the node, even if it is
+  // replaced.
+
+  /// Like `node::host`, for a service that overrides `on_start`.
+  result<void> host(const interface_descriptor& interface, const service_config& config,
+                    const std::function<std::unique_ptr<service>()>& factory) const;
+  /// Gives a hosted service another version of its interface, without restarting it. If `interface` is null,
+  /// the node stops advertising the service.
+  result<void> replace_interface(const std::string& service, const interface_descriptor* interface) const;
+
+  /// Serves `gateway::outbound_options` at `address`, until the node has drained its requests. Returns the
+  /// bound address, or throws. REQUIRES: `address` is on loopback, and the program links `troupe::gateway`.
+  endpoint open_outbound_port(const endpoint& address) const;
 
  private:
   node_impl& impl_;

@@ -11,6 +11,8 @@
 
 #include <unistd.h>
 
+#include <troupe/reflection/interface_view.hpp>
+
 #include "admin/admin_service.hpp"
 #include "api/client_interceptors.hpp"
 #include "api/coroutine_host.hpp"
@@ -128,6 +130,21 @@ std::vector<gateway::listening_port> listen_for_http(const gateway_options& conf
   return ports;
 }
 
+std::vector<server::request_format> request_formats_of(const interface_descriptor& interface) {
+  std::vector<server::request_format> formats;
+  for (const auto& method : interface.methods) {
+    formats.push_back({method.cost, method.layout});
+    const auto* const view =
+        interface.loaded != nullptr ? interface.loaded->find(method.interface_id, method.ordinal) : nullptr;
+    if (view == nullptr || view->cost.empty()) continue;
+    formats.back().cost = [view](capnp::AnyPointer::Reader params) {
+      return reflection::cost_amount(*view, params.getAs<capnp::DynamicStruct>(view->params)) /
+             view->typical_cost;
+    };
+  }
+  return formats;
+}
+
 void warn_about_tls_mode(tls_mode mode, spdlog::logger& log) {
   if (mode == tls_mode::permissive)
     log.warn(
@@ -215,7 +232,7 @@ os::thread_pool::options node_impl::blocking_pool_options() {
 void node_impl::open_gateway(std::vector<gateway::listening_port> ports) {
   if (!options.gateway.otlp_endpoint.empty()) server().enable_request_log();
   try {
-    gateway_ = gateway::start_gateway(*this, std::move(ports));
+    gateway_ = gateway::start_gateway(*this, std::move(ports), {options.gateway, tuning_of(options).gateway});
   } catch (const std::runtime_error& failure) {  // includes errors in the gateway's configuration files
     (void)stop();
     throw start_error({code::unavailable, failure.what()});
@@ -227,6 +244,19 @@ void node_impl::open_gateway(std::vector<gateway::listening_port> ports) {
     shared->log->info("node {} is serving Cap'n Proto RPC at {}", shared->name, to_string(*address));
   if (const auto* const address = gateway_address(gateway::route_set::monitoring))
     shared->log->info("node {} is serving metrics at http://{}/metrics", shared->name, to_string(*address));
+}
+
+endpoint node_impl::open_outbound_port(const endpoint& address) {
+  auto listener = net::listen_tcp(address);
+  if (!listener) throw start_error(listener.error());
+  const auto bound = listener->bound;
+  std::vector<gateway::listening_port> ports;
+  ports.push_back({std::move(*listener), gateway::route_set::calls});
+  outbound_gateway_ = gateway::start_gateway(
+      *this, std::move(ports),
+      gateway::outbound_options(options.gateway, shared->connection_limits.frames.max_message_size));
+  shared->log->info("node {} is accepting outgoing calls at {}", shared->name, to_string(bound));
+  return bound;
 }
 
 void node_impl::create_gossip(net::owned_fd socket, security::keyring keys,
@@ -341,7 +371,7 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
       },
       std::move(*authorizer)};
   spec.tuning = tuning_of(options).hosting;
-  for (const auto& method : interface.methods) spec.costs.push_back(method.cost);
+  spec.formats = request_formats_of(interface);
   spec.has_start_hook = hooks.on_start;
   spec.choose_instance = std::move(choose_instance);
   if (hooks.on_start || hooks.on_stop) has_hooks_ = true;
@@ -355,10 +385,27 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
   return {};
 }
 
+result<void> node_impl::replace_interface(const std::string& service, const interface_descriptor* interface) {
+  if (interface != nullptr) {
+    auto authorizer = authorization_->authorizer_for(service, *interface);
+    if (!authorizer) return authorizer.error();
+    const server::service_spec spec{
+        .name = service, .authorizer = *std::move(authorizer), .formats = request_formats_of(*interface)};
+    wait_for_actor([&](auto on_applied) { server().set_methods(spec, std::move(on_applied)); });
+  }
+  {
+    const std::lock_guard lock(services_mutex_);
+    services_.at(service).first = interface;
+  }
+  publish_services();
+  return {};
+}
+
 std::vector<membership::service_entry> node_impl::advertised_services() const {
   std::vector<membership::service_entry> entries;
   const std::lock_guard lock(services_mutex_);
   for (const auto& [name, hosted] : services_) {
+    if (hosted.first == nullptr) continue;
     const auto current = health.get(name);
     entries.push_back({name, hosted.first->id, hosted.second, hosted.first->implemented(), current.stuck,
                        current.status.state});
@@ -404,7 +451,8 @@ void node_impl::mark_ready() {
   std::map<std::string, const interface_descriptor*> hosted;
   {
     const std::lock_guard lock(services_mutex_);
-    for (const auto& [name, service] : services_) hosted.emplace(name, service.first);
+    for (const auto& [name, service] : services_)
+      if (service.first != nullptr) hosted.emplace(name, service.first);
   }
   authorization_->warn_about_misspelled_rules(hosted);
   gossip().set_mode(membership::mode::ready);
@@ -470,12 +518,16 @@ std::size_t node_impl::stop(stop_mode mode) {
   if (!port->is_in_this_process()) return unfinished;
   // A concurrent caller also blocks until shutdown is complete, because it may be about to destroy the node.
   std::call_once(stop_once_, [&] {
-    stopped_ = true;
+    {
+      const std::lock_guard lock(hosting_mutex);
+      stopped_ = true;
+    }
     if (mode == stop_mode::graceful)
       unfinished = drain_and_leave();
     else
       server().close_connections();
     if (mode == stop_mode::abrupt && gateway_) gateway_->stop(0s);
+    if (outbound_gateway_) outbound_gateway_->stop(0s);
     stop_actors();
   });
   return unfinished;
@@ -500,6 +552,8 @@ std::size_t node_impl::drain_and_leave() {
   if (unfinished > 0)
     shared->log->warn("{} requests were still in flight after the drain timeout of {}", unfinished,
                       format_duration(drain_time));
+  // The requests that have just ended may have needed this port.
+  if (outbound_gateway_) outbound_gateway_->drain(std::max<duration>(deadline - runtime::now(), 0s));
   wind_down_services(stop_deadline);
   actors.wait_for_late_redirects();
   wait_for_actor([this](auto on_done) { gossip().leave(std::move(on_done)); });

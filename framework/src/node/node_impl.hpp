@@ -40,6 +40,10 @@ class node_impl final : public managed_node {
   result<void> host(const interface_descriptor& interface, const service_config& base_config,
                     std::function<std::unique_ptr<service>(std::size_t instance)> factory,
                     detail::overridden_hooks hooks = {}, server::instance_chooser choose_instance = {});
+  /// See `node_access::replace_interface`.
+  result<void> replace_interface(const std::string& service, const interface_descriptor* interface);
+  /// See `node_access::open_outbound_port`.
+  endpoint open_outbound_port(const endpoint& address);
   void mark_ready();
   /// Makes a virtual actor service not ready for `reason`, or ready if `reason` is empty. Thread-safe.
   void set_store_problem(const std::string& service, const std::string& reason);
@@ -83,6 +87,7 @@ class node_impl final : public managed_node {
   std::mutex mutex;                                         // guards the next two members
   std::function<void(const std::string&)> on_stop_request;  // called for the first shutdown request only
   std::string stop_reason;
+  std::mutex hosting_mutex;  // while a thread holds it, the shutdown does not begin
 
  private:
   /// Drains requests, hands off virtual actors and leaves the cluster. Returns the number of requests that
@@ -115,7 +120,7 @@ class node_impl final : public managed_node {
   std::unique_ptr<tls_contexts> tls_;
   std::unique_ptr<certificate_watch> certificate_watch_;  // null if the node has no certificate
   std::unique_ptr<runtime::actor_runtime> runtime_;
-  std::unique_ptr<gateway::gateway_handle> gateway_;
+  std::unique_ptr<gateway::gateway_handle> gateway_, outbound_gateway_;
   std::shared_ptr<spdlog::logger> handler_log_;  // writes to the node's log and to the per-call log buffer
   std::unique_ptr<node_authorization> authorization_;
   std::unique_ptr<server::server_group> server_;
@@ -129,7 +134,8 @@ class node_impl final : public managed_node {
   std::atomic<bool> has_hooks_{false};  // a hosted service overrides `on_start` or `on_stop`
   std::mutex publish_mutex_;            // keeps an older list of services from overtaking a newer one
   mutable std::mutex services_mutex_;
-  /// The interface and the weight of each hosted service, by name.
+  /// The interface and the weight of each hosted service, by name. If the interface is null, the service is
+  /// not advertised.
   std::map<std::string, std::pair<const interface_descriptor*, std::uint32_t>, std::less<>> services_;
 };
 

@@ -25,6 +25,9 @@ bool starts_with_ascii_word(std::string_view text) {
 }  // namespace
 
 wire_format::WireType wire_type_of(const value_type& type) {
+  if (type.integers == integer_encoding::fixed)
+    return type.source.isInt32() || type.source.isUInt32() ? wire_format::WIRETYPE_FIXED32
+                                                           : wire_format::WIRETYPE_FIXED64;
   switch (type.source.which()) {
     case capnp::schema::Type::FLOAT32:
       return wire_format::WIRETYPE_FIXED32;

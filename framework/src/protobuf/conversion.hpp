@@ -18,9 +18,8 @@ namespace troupe::protobuf {
 
 using wire_format = google::protobuf::internal::WireFormatLite;
 
-/// The limit on nested messages. It equals Cap'n Proto's default nesting limit, and the limit of
-/// libprotobuf's JSON printer.
-inline constexpr std::size_t max_message_depth = 64;
+/// The limit on nested messages. It equals the default of libprotobuf's parser.
+inline constexpr std::size_t max_message_depth = 100;
 
 /// Returns the wire type of one value. Values of all wire types but `WIRETYPE_LENGTH_DELIMITED` can be
 /// packed.
@@ -39,6 +38,7 @@ struct value_path {
 
   /// Throws `conversion_failure` with the path, followed by `problem`.
   [[noreturn]] void fail(const std::string& problem) const;
+  [[noreturn]] void fail_unset() const { fail("is a required field, but is not set"); }
   /// Fails unless `text`, the value at this path, is valid UTF-8.
   void require_utf8(std::string_view text) const;
 };

@@ -4,6 +4,7 @@
 #include "protobuf/decoder.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -27,13 +28,15 @@ using coded_input = google::protobuf::io::CodedInputStream;
 /// One occurrence of a field in a message. The payload is the encoded value without its tag and length, or
 /// several values if they are packed. A record takes at least 2 bytes of input, and 12 bytes here.
 struct field_record {
-  std::uint32_t field;   // an index into `proto_type::fields`
+  std::uint32_t field;   // an index into `proto_type::fields`, or `unknown_field`
   std::uint32_t offset;  // of the payload in the input
   std::uint32_t size;
 
   friend auto operator<=>(const field_record&, const field_record&) = default;
 };
 using record_span = std::span<const field_record>;
+/// Marks the record of an unknown field. Its payload includes the tag.
+constexpr std::uint32_t unknown_field = std::numeric_limits<std::uint32_t>::max();
 
 // --- Targets: adapters that give fields, list elements and stream items one interface -------------------
 
@@ -80,6 +83,15 @@ field_target init_only_field(Target target) {
 
 [[noreturn]] void fail_malformed(const value_path& path) {
   path.fail("is truncated or is not in protobuf's wire format");
+}
+
+[[noreturn]] void fail_wrong_wire_type(const proto_field& field, wire_format::WireType received,
+                                       const value_path& message) {
+  constexpr std::array names = {"varint", "fixed64", "length-delimited", "group", "group", "fixed32"};
+  value_path{&message, field.name}.fail(
+      std::string("has the wire type ") + names.at(received) + ", but the service expects " +
+      type_text(field.type) + " for field " + std::to_string(field.number) +
+      "; if the client has its own .proto file, generate the schema from it with `troupe idl import`");
 }
 
 std::uint64_t read_bits(coded_input& input, wire_format::WireType wire_type, const value_path& path) {
@@ -136,7 +148,11 @@ capnp::DynamicValue::Reader to_scalar(std::uint64_t bits, capnp::Type type, cons
 /// Reads one number, Bool or enum.
 template <class Target>
 void read_scalar(const value_type& type, coded_input& input, Target target, const value_path& path) {
-  const auto value = to_scalar(read_bits(input, wire_type_of(type), path), type.source, path);
+  auto bits = read_bits(input, wire_type_of(type), path);
+  if (type.integers == integer_encoding::zigzag)
+    bits = static_cast<std::uint64_t>(
+        wire_format::ZigZagDecode64(type.source.isInt32() ? static_cast<std::uint32_t>(bits) : bits));
+  const auto value = to_scalar(bits, type.source, path);
   if constexpr (requires { target.set(value); })  // A stream item is always wrapped.
     if (!type.is_wrapped) return target.set(value);
   init_only_field(target).set(value);
@@ -148,7 +164,8 @@ void read_scalar(const value_type& type, coded_input& input, Target target, cons
 class message_decoder {
  public:
   explicit message_decoder(std::string_view input)
-      : input_(input), max_struct_bytes_(base_bytes + max_growth_factor * input.size()) {
+      : input_(input),
+        max_struct_bytes_(base_bytes + std::clamp(usual_growth_bytes, 16 * input.size(), 64 * input.size())) {
     if (!std::in_range<int>(input.size())) throw conversion_failure{"the message has 2 GiB or more"};
     whole_input_.size = static_cast<std::uint32_t>(input.size());
   }
@@ -159,7 +176,7 @@ class message_decoder {
 
   bool read_item(const proto_type& type, const proto_field& stream, capnp::AnyPointer::Builder item) {
     const nesting_guard guard(depth_);
-    auto records = index_records(type, {&whole_input_, 1}, {});
+    auto& records = index_records(type, {&whole_input_, 1}, {});
     std::erase_if(records, [&](const field_record& record) { return &type.fields[record.field] != &stream; });
     if (records.empty()) return false;
     read_value(stream.type, records, item_target{item, *wire::item_type(stream.source)},
@@ -168,11 +185,10 @@ class message_decoder {
   }
 
  private:
-  // The structs of a message may take `base_bytes`, plus `max_growth_factor` bytes per byte of input. Only
-  // structs need a limit, because two bytes allocate a whole struct of any size. Every other value takes at
-  // most 8 times the size of its encoding.
+  // Only structs need a limit, because two bytes allocate a whole struct of any size. Every other value takes
+  // at most 8 times the size of its encoding. Messages with many fields, of which few are set, grow the most.
   static constexpr std::size_t base_bytes = 8u << 20;
-  static constexpr std::size_t max_growth_factor = 16;
+  static constexpr std::size_t usual_growth_bytes = 64u << 20;
 
   std::string_view payload_of(const field_record& record) const {
     return input_.substr(record.offset, record.size);
@@ -187,73 +203,99 @@ class message_decoder {
     return input.CurrentPosition() == static_cast<int>(record.size);
   }
 
-  /// Returns the records of the known fields in a message, sorted by field and then by position. The message
-  /// is the concatenation of `parts`, because protobuf merges the occurrences of a singular message field.
-  std::vector<field_record> index_records(const proto_type& type, record_span parts,
-                                          const value_path& path) const {
-    std::vector<field_record> records;
+  /// Returns the records of a message, sorted by field and then by position. They stay valid until the next
+  /// call at this depth. The message is the concatenation of `parts`, because protobuf merges the occurrences
+  /// of a singular message field.
+  std::vector<field_record>& index_records(const proto_type& type, record_span parts,
+                                           const value_path& path) {
+    auto& records = records_by_depth_[depth_ - 1];
+    records.clear();
     for (const auto& part : parts) index_part(type, part, records, path);
-    if (!type.oneof_name.empty()) remove_replaced_members(type, records);
+    remove_replaced_members(type, records);
     if (!std::ranges::is_sorted(records)) std::ranges::sort(records);
     return records;
   }
 
   void index_part(const proto_type& type, const field_record& part, std::vector<field_record>& records,
                   const value_path& path) const {
-    constexpr std::size_t typical_record_count = 8;
-    if (part.size > 0) records.reserve(typical_record_count);
     auto input = open(part);
+    const auto position = [&] { return static_cast<std::uint32_t>(input.CurrentPosition()); };
     while (!is_at_end(input, part)) {
+      const auto tag_start = position();
       const auto tag = input.ReadTagNoLastTag();
       const auto number = static_cast<std::uint32_t>(wire_format::GetTagFieldNumber(tag));
       const auto wire_type = wire_format::GetTagWireType(tag);
       if (number == 0) fail_malformed(path);
       const bool is_delimited = wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED;
       const auto length = is_delimited ? read_bits(input, wire_format::WIRETYPE_VARINT, path) : 0;
-      const auto start = static_cast<std::uint32_t>(input.CurrentPosition());
+      const auto start = position();
       const bool is_complete = is_delimited
                                    ? length <= part.size - start && input.Skip(static_cast<int>(length))
                                    : wire_format::SkipField(&input, tag);
       if (!is_complete) fail_malformed(path);
-      // Protobuf treats a field with the wrong wire type like an unknown field.
       const auto* field = type.find_field(number);
-      if (field == nullptr) continue;
-      if (wire_type == wire_type_of(field->type) || (is_delimited && field->label == field_label::repeated))
+      if (field != nullptr &&
+          (wire_type == wire_type_of(field->type) || (is_delimited && field->label == field_label::repeated)))
         records.push_back({static_cast<std::uint32_t>(field - type.fields.data()), part.offset + start,
-                           static_cast<std::uint32_t>(input.CurrentPosition()) - start});
+                           position() - start});
+      else if (field != nullptr && !type.is_imported)
+        fail_wrong_wire_type(*field, wire_type, path);
+      else if (type.unknown_fields)
+        records.push_back({unknown_field, part.offset + tag_start, position() - tag_start});
     }
   }
 
   /// Removes the records of oneof members that a later record of another member replaces.
-  static void remove_replaced_members(const proto_type& type, std::vector<field_record>& records) {
-    const auto in_oneof = [&](const field_record& record) {
-      return type.fields[record.field].label == field_label::oneof_member;
+  void remove_replaced_members(const proto_type& type, std::vector<field_record>& records) {
+    const auto first_kept = [&](const field_record& record) -> field_record* {
+      if (record.field == unknown_field || type.fields[record.field].label != field_label::oneof_member)
+        return nullptr;
+      const auto index = type.fields[record.field].oneof_index;
+      if (index >= first_kept_members_.size()) first_kept_members_.resize(index + 1, {unknown_field, 0, 0});
+      return &first_kept_members_[index];
     };
-    const field_record* first_kept = nullptr;
+    first_kept_members_.clear();
     for (const auto& record : records)
-      if (in_oneof(record) && (first_kept == nullptr || first_kept->field != record.field))
-        first_kept = &record;
-    if (first_kept == nullptr) return;
-    std::erase_if(records, [&, start = first_kept->offset](const field_record& record) {
-      return in_oneof(record) && record.offset < start;
+      if (auto* kept = first_kept(record); kept != nullptr && kept->field != record.field) *kept = record;
+    if (first_kept_members_.empty()) return;
+    std::erase_if(records, [&](const field_record& record) {
+      const auto* kept = first_kept(record);
+      return kept != nullptr && record.offset < kept->offset;
     });
   }
 
   void read_struct(const proto_type& type, record_span parts, capnp::DynamicStruct::Builder output,
                    const value_path& path) {
     const nesting_guard guard(depth_);
-    const auto records = index_records(type, parts, path);
+    const auto& records = index_records(type, parts, path);
+    if (type.has_required_fields) check_required_fields(type, records, path);
     for (auto first = records.begin(); first != records.end();) {
       const auto end = std::find_if(first, records.end(),
                                     [&](const field_record& record) { return record.field != first->field; });
-      const auto& field = type.fields[first->field];
-      if (!field.is_stream) read_field(field, {first, end}, output, {&path, field.name});
+      if (first->field == unknown_field)
+        read_unknown_fields({first, end}, {output, *type.unknown_fields});
+      else if (const auto& field = type.fields[first->field]; !field.is_stream)
+        read_field(field, {first, end}, output, {&path, field.name});
       first = end;
     }
   }
 
+  static void check_required_fields(const proto_type& type, record_span records, const value_path& path) {
+    for (std::uint32_t i = 0; i < type.fields.size(); ++i)
+      if (type.fields[i].is_required && !std::ranges::binary_search(records, i, {}, &field_record::field))
+        value_path{&path, type.fields[i].name}.fail_unset();
+  }
+
+  void read_unknown_fields(record_span records, field_target target) const {
+    capnp::uint size = 0;
+    for (const auto& record : records) size += record.size;
+    auto* next = target.init(size).as<capnp::Data>().asChars().begin();
+    for (const auto& record : records) next = std::ranges::copy(payload_of(record), next).out;
+  }
+
   void read_field(const proto_field& field, record_span records, capnp::DynamicStruct::Builder parent,
                   const value_path& path) {
+    if (field.named_union) parent = parent.get(*field.named_union).as<capnp::DynamicStruct>();
     field_target target{parent, field.source};
     if (field.label == field_label::repeated) return read_repeated(field, records, target, path);
     if (field.type.is_message() && field.type.named->kind == proto_type::form::optional_member) {
@@ -278,12 +320,12 @@ class message_decoder {
     }
     if (type.named != nullptr) {  // a list wrapper, a map wrapper or Void
       const nesting_guard guard(depth_);
-      const auto elements = index_records(*type.named, records, path);
+      const auto& elements = index_records(*type.named, records, path);
       if (!type.source.isVoid()) read_repeated(type.named->fields.front(), elements, target, path);
       return;
     }
     const auto bytes = payload_of(records.back());
-    if (type.source.isText()) path.require_utf8(bytes);
+    if (type.source.isText() && type.requires_utf8) path.require_utf8(bytes);
     auto blob = target.init(records.back().size);
     if (type.source.isText())
       std::ranges::copy(bytes, blob.template as<capnp::Text>().begin());
@@ -338,6 +380,9 @@ class message_decoder {
   std::size_t max_struct_bytes_;
   std::size_t struct_bytes_ = 0;
   std::size_t depth_ = 0;
+  // These are reused, so that a list of messages needs no allocation for each element.
+  std::array<std::vector<field_record>, max_message_depth> records_by_depth_;
+  std::vector<field_record> first_kept_members_;  // by `proto_field::oneof_index`
 };
 
 }  // namespace
@@ -345,6 +390,11 @@ class message_decoder {
 result<void> decode_struct(const proto_type& type, std::string_view message,
                            capnp::DynamicStruct::Builder output) {
   return catch_failures(code::invalid_argument, [&] { message_decoder(message).read_root(type, output); });
+}
+
+void init_default_item(capnp::Type type, capnp::AnyPointer::Builder item) {
+  item_target target{item, type};
+  type.isStruct() ? target.init_struct() : target.init(0);
 }
 
 result<bool> decode_stream_item(const proto_type& type, const proto_field& stream, std::string_view message,

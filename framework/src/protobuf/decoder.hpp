@@ -2,8 +2,8 @@
 // https://protobuf.dev/programming-guides/encoding/.
 //
 // The functions accept untrusted input. They return `invalid_argument` if it is malformed, is nested too
-// deeply, has a value that its Cap'n Proto type cannot hold, or if its structs would take more than 8 MiB
-// plus 16 times its size. The output is then partly filled.
+// deeply, lacks a required field, has a value that its Cap'n Proto type cannot hold, or if its structs would
+// exceed the limit in framework/docs/reference/protobuf-mapping.md. The output is then partly filled.
 #pragma once
 
 #include <string_view>
@@ -24,5 +24,7 @@ result<void> decode_struct(const proto_type& type, std::string_view message,
 /// Decodes only the field `stream` of `message`. Returns false if that field is not set.
 result<bool> decode_stream_item(const proto_type& type, const proto_field& stream, std::string_view message,
                                 capnp::AnyPointer::Builder item);
+/// Sets `item` to the empty or default value of `type`, which is a struct, a list, Text or Data.
+void init_default_item(capnp::Type type, capnp::AnyPointer::Builder item);
 
 }  // namespace troupe::protobuf

@@ -1,9 +1,11 @@
 #include "protobuf/descriptor.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver_util.h>
@@ -11,6 +13,7 @@
 #include <troupe/method_traits.hpp>
 
 #include "base/utf8.hpp"
+#include "protobuf/conversion.hpp"
 #include "protobuf/encoder.hpp"
 #include "reflection/json_document.hpp"
 
@@ -121,10 +124,11 @@ std::string printable_message(const pb::util::Status& status) {
 }
 
 /// libprotobuf needs this check, because it accepts text that is not JSON and does not limit nested arrays.
-result<void> require_json_object(std::string_view json) {
+result<void> require_json_message(const proto_type& type, std::string_view json) {
   const auto document = reflection::json_document::parse(json);
   if (!document) return document.error();
-  if (!document->root().is_object())
+  // Well-known types such as Timestamp have other forms.
+  if (!document->root().is_object() && !type.name.starts_with("google.protobuf."))
     return error{code::invalid_argument, "the message must be a JSON object"};
   return {};
 }
@@ -134,7 +138,7 @@ result<void> require_json_object(std::string_view json) {
 std::string spell_out_negative_zeros(std::string_view json) {
   std::string text;
   std::size_t copied = 0;
-  bool in_string = false;
+  bool in_string = json.starts_with('"');
   for (std::size_t i = 1; i + 2 < json.size(); ++i) {
     if (json[i] == '"') in_string = !in_string;
     if (json[i] == '\\') ++i;
@@ -145,6 +149,40 @@ std::string spell_out_negative_zeros(std::string_view json) {
     copied = i + 2;
   }
   return text.append(json.substr(copied));
+}
+
+constexpr std::string_view any_type_name = "google.protobuf.Any";
+
+/// Returns false if `message` is malformed, or has more than `levels` levels of messages. The content of an
+/// Any counts as 8 levels, because libprotobuf's JSON printer copies it. The printer has no limit across an
+/// Any.
+bool is_shallow_enough(const pb::Descriptor& type, std::string_view message, int levels) {
+  constexpr int levels_of_any = 8;
+  pb::io::CodedInputStream input(reinterpret_cast<const std::uint8_t*>(message.data()),
+                                 static_cast<int>(message.size()));
+  std::array<std::string_view, 2> url_and_value;
+  while (const auto tag = input.ReadTag()) {
+    const auto number = wire_format::GetTagFieldNumber(tag);
+    if (wire_format::GetTagWireType(tag) != wire_format::WIRETYPE_LENGTH_DELIMITED) {
+      if (!wire_format::SkipField(&input, tag)) return false;
+      continue;
+    }
+    int size = 0;
+    if (!input.ReadVarintSizeAsInt(&size) || !input.Skip(size)) return false;
+    const auto payload = message.substr(static_cast<std::size_t>(input.CurrentPosition() - size),
+                                        static_cast<std::size_t>(size));
+    if (number == 1 || number == 2) url_and_value[static_cast<std::size_t>(number - 1)] = payload;
+    const auto* field = type.FindFieldByNumber(number);
+    if (field != nullptr && field->message_type() != nullptr &&
+        (levels <= 0 || !is_shallow_enough(*field->message_type(), payload, levels - 1)))
+      return false;
+  }
+  if (!input.ConsumedEntireMessage()) return false;
+  if (type.full_name() != any_type_name) return true;
+  const auto [url, value] = url_and_value;
+  const auto* content =
+      type.file()->pool()->FindMessageTypeByName(std::string(url.substr(url.rfind('/') + 1)));
+  return content == nullptr || (levels > 0 && is_shallow_enough(*content, value, levels - levels_of_any));
 }
 
 /// Collects output in a string, and discards all of it that follows the first `max_bytes`.
@@ -164,26 +202,51 @@ struct bounded_output : pb::io::CopyingOutputStream {
 
 }  // namespace
 
-result<std::unique_ptr<const descriptor_set>> descriptor_set::create(const proto_file& file) {
-  std::unique_ptr<descriptor_set> set(new descriptor_set);
-  const auto descriptor = describe_file(file);
+descriptor_set::descriptor_set(const std::string& scope)
+    : url_prefix_(std::string(type_url_host) + "/" + scope),
+      resolver_(pb::util::NewTypeResolverForDescriptorPool(type_url_host, &pool_)) {}
+
+result<void> descriptor_set::add_file(const pb::FileDescriptorProto& file) {
   first_descriptor_error failure;
-  if (set->pool_.BuildFileCollectingErrors(descriptor, &failure) == nullptr)
-    return error{code::invalid_argument, "libprotobuf rejects " + file.name + ": " + failure.text};
-  set->serialized_ = descriptor.SerializeAsString();
-  set->url_prefix_ = std::string(type_url_host) + "/" + file.qualify("");
-  set->resolver_.reset(pb::util::NewTypeResolverForDescriptorPool(type_url_host, &set->pool_));
-  return std::unique_ptr<const descriptor_set>(std::move(set));
+  if (pool_.BuildFileCollectingErrors(file, &failure) == nullptr)
+    return error{code::invalid_argument, "libprotobuf rejects " + file.name() + ": " + failure.text};
+  files_.push_back(file.SerializeAsString());
+  return {};
 }
 
-bool descriptor_set::defines(std::string_view symbol) const {
-  const std::string name(symbol);
-  return pool_.FindServiceByName(name) != nullptr || pool_.FindMethodByName(name) != nullptr ||
-         pool_.FindMessageTypeByName(name) != nullptr || pool_.FindEnumTypeByName(name) != nullptr;
+result<std::shared_ptr<const descriptor_set>> descriptor_set::create(const proto_file& file) {
+  const std::shared_ptr<descriptor_set> set(new descriptor_set(file.qualify("")));
+  if (const auto added = set->add_file(describe_file(file)); !added) return added.error();
+  return std::shared_ptr<const descriptor_set>(set);
+}
+
+result<std::shared_ptr<const descriptor_set>> descriptor_set::load(std::string_view file_descriptor_set) {
+  pb::FileDescriptorSet embedded;
+  if (!embedded.ParsePartialFromArray(file_descriptor_set.data(),
+                                      static_cast<int>(file_descriptor_set.size())) ||
+      !embedded.IsInitialized())
+    return error{code::invalid_argument, "its descriptors are malformed; run `troupe idl import` again"};
+  const std::shared_ptr<descriptor_set> set(new descriptor_set(""));
+  set->pool_
+      .AllowUnknownDependencies();  // A server's reflection may lack the files that only define options.
+  for (const auto& file : embedded.file())
+    if (const auto added = set->add_file(file); !added) return added.error();
+  set->has_any_ = set->pool_.FindMessageTypeByName(std::string(any_type_name)) != nullptr;
+  // An Any may hold a well-known type that no file imports.
+  for (const std::string stem : {"duration", "empty", "field_mask", "struct", "timestamp", "wrappers"}) {
+    const auto* built_in =
+        pb::DescriptorPool::generated_pool()->FindFileByName("google/protobuf/" + stem + ".proto");
+    if (!set->has_any_ || built_in == nullptr || set->pool_.FindFileByName(built_in->name()) != nullptr)
+      continue;
+    pb::FileDescriptorProto file;
+    built_in->CopyTo(&file);
+    (void)set->add_file(file);  // This fails only if another file defines the same types.
+  }
+  return std::shared_ptr<const descriptor_set>(set);
 }
 
 result<std::string> descriptor_set::json_to_binary(const proto_type& type, std::string_view json) const {
-  if (const auto checked = require_json_object(json); !checked) return checked.error();
+  if (const auto checked = require_json_message(type, json); !checked) return checked.error();
   pb::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;
   std::string binary;
@@ -195,6 +258,11 @@ result<std::string> descriptor_set::json_to_binary(const proto_type& type, std::
 
 result<std::string> descriptor_set::binary_to_json(const proto_type& type, const std::string& binary,
                                                    std::size_t max_bytes) const {
+  constexpr int max_levels = 100;
+  if (has_any_ && !is_shallow_enough(*pool_.FindMessageTypeByName(type.name), binary, max_levels))
+    return error{code::data_loss,
+                 "the content of an Any is malformed or nested too deeply; use the binary encoding"};
+  const pb::LogSilencer silencer;  // libprotobuf would warn about each invalid value of a well-known type
   pb::io::ArrayInputStream input(binary.data(), static_cast<int>(binary.size()));
   bounded_output output(max_bytes);
   pb::io::CopyingOutputStreamAdaptor stream(&output);

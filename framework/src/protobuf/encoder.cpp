@@ -31,7 +31,8 @@ std::uint64_t scalar_bits(const value_type& type, const dynamic_value& value) {
     case capnp::DynamicValue::BOOL:
       return value.as<bool>() ? 1 : 0;
     case capnp::DynamicValue::INT:
-      return static_cast<std::uint64_t>(value.as<std::int64_t>());
+      return type.integers == integer_encoding::zigzag ? wire_format::ZigZagEncode64(value.as<std::int64_t>())
+                                                       : static_cast<std::uint64_t>(value.as<std::int64_t>());
     case capnp::DynamicValue::ENUM:
       return value.as<capnp::DynamicEnum>().getRaw();
     case capnp::DynamicValue::FLOAT:
@@ -61,8 +62,12 @@ class message_encoder {
   void write_struct(const proto_type& type, capnp::DynamicStruct::Reader reader, const value_path& path) {
     const nesting_guard guard(depth_);
     count_visits(type.fields.size());
+    const auto stored = reader.as<capnp::AnyStruct>();
     for (const auto& field : type.fields)
-      if (!field.is_stream) write_field(field, reader, {&path, field.name});
+      if (!field.is_stream && !field.omission.is_unset_in(stored))
+        write_field(field, reader, {&path, field.name});
+    if (type.unknown_fields && reader.has(*type.unknown_fields))
+      write_unknown_fields(reader.get(*type.unknown_fields).as<capnp::Data>(), path);
   }
 
   void write_item(const proto_field& stream, const dynamic_value& item) {
@@ -83,24 +88,27 @@ class message_encoder {
     remaining_visits_ -= count;
   }
 
+  void write_unknown_fields(capnp::Data::Reader bytes, const value_path& path) {
+    append(wire::bytes_of(bytes));
+    google::protobuf::io::CodedInputStream input(bytes.begin(), static_cast<int>(bytes.size()));
+    if (!wire_format::SkipMessage(&input) || !input.ConsumedEntireMessage())
+      path.fail("has unknown fields that are not in protobuf's wire format");
+  }
+
   void write_field(const proto_field& field, capnp::DynamicStruct::Reader parent, const value_path& path) {
     if (field.label == field_label::repeated) return write_repeated(field, parent.get(field.source), path);
     const bool in_oneof = field.label == field_label::oneof_member;
-    if (in_oneof && !is_active(field, parent)) return;
+    if (field.named_union) parent = parent.get(*field.named_union).as<capnp::DynamicStruct>();
     if (in_oneof && field.type.is_message() && field.type.named->kind == proto_type::form::optional_member)
       return write_value(field, parent, path);
     if (!in_oneof && field.type.source.isVoid()) return;
     if (!parent.has(field.source)) {  // a null pointer
+      if (field.is_required) path.fail_unset();
       if (in_oneof || field.has_default) write_default(field, parent, path);
       return;
     }
     const auto value = parent.get(field.source);
     if (field.label != field_label::none || !is_zero(field.type, value)) write_value(field, value, path);
-  }
-
-  static bool is_active(const proto_field& field, capnp::DynamicStruct::Reader parent) {
-    KJ_IF_MAYBE (active, parent.which()) return active->getIndex() == field.source.getIndex();
-    return false;
   }
 
   /// Writes the value that a null pointer reads as. That value is infinite if it contains the same field
@@ -128,7 +136,8 @@ class message_encoder {
     if (field.type.source.isText()) {
       const auto text = wire::view_of(value.as<capnp::Text>());
       write_bytes(text);
-      return path.require_utf8(text);
+      if (field.type.requires_utf8) path.require_utf8(text);
+      return;
     }
     write_delimited([&] {
       const auto& message = *field.type.named;
@@ -161,7 +170,7 @@ class message_encoder {
     if (list.size() == 0) return;
     require_space(list.size());  // Each element takes at least one byte.
     const auto wire_type = wire_type_of(field.type);
-    if (wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED) {
+    if (wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED || !field.is_packed) {
       for (capnp::uint i = 0; i < list.size(); ++i) write_value(field, list[i], {&path, {}, i});
       return;
     }

@@ -1,7 +1,7 @@
 // Converts Cap'n Proto values to protobuf's wire format in a single pass.
 //
 // The functions accept untrusted values. They return `data_loss` if a value is malformed, is nested too
-// deeply, contains Text that is not UTF-8, or needs more than `max_bytes`.
+// deeply, lacks a required field, contains Text that is not UTF-8, or needs more than `max_bytes`.
 #pragma once
 
 #include <cstddef>

@@ -31,6 +31,18 @@ std::string single_field_message(int number, const std::string& value) {
   return serialize_fields(fields);
 }
 
+/// Returns each value of a string, bytes or message field, or none if `message` is malformed.
+std::vector<std::string> values_of_field(int number, const std::string& message) {
+  schemaless_message fields;
+  std::vector<std::string> values;
+  if (!fields.ParseFromString(message)) return values;
+  for (int i = 0; i < fields.field_count(); ++i)
+    if (const auto& entry = fields.field(i);
+        entry.number() == number && entry.type() == entry.TYPE_LENGTH_DELIMITED)
+      values.emplace_back(entry.length_delimited());
+  return values;
+}
+
 std::string encode_reflection_response(const reflection_request& request, int number,
                                        const std::string& value) {
   constexpr int original_request = 2;
@@ -109,6 +121,17 @@ std::string encode_status(code status, const std::string& message, std::span<con
   return serialize_fields(fields);
 }
 
+std::vector<error_message> decode_status_details(const std::string& status) {
+  std::vector<error_message> details;
+  for (const auto& any : values_of_field(3, status)) {
+    const auto urls = values_of_field(1, any), values = values_of_field(2, any);
+    if (urls.empty()) continue;
+    details.push_back(
+        {urls.back().substr(urls.back().rfind('/') + 1), values.empty() ? "" : values.back(), ""});
+  }
+  return details;
+}
+
 error_message make_retry_info(duration delay) {
   const auto seconds = static_cast<std::uint64_t>(delay / std::chrono::seconds(1));
   const auto nanos = static_cast<std::uint64_t>((delay % std::chrono::seconds(1)).count());
@@ -150,13 +173,10 @@ std::string encode_health_response(serving_status status, encoding format) {
   return serialize_fields(fields);
 }
 
-std::span<const standard_file> standard_files() {
-  static const std::array<standard_file, 3> files = {{
-      {"grpc/health/v1/health.proto", "grpc.health.v1.Health", parse_file_descriptor(health_file_text)},
-      {"google/protobuf/duration.proto", "google.protobuf.Duration",
-       parse_file_descriptor(duration_file_text)},
-      {"google/rpc/error_details.proto", "google.rpc.RetryInfo", parse_file_descriptor(retry_info_file_text)},
-  }};
+std::span<const std::string> standard_files() {
+  static const std::array files = {parse_file_descriptor(health_file_text),
+                                   parse_file_descriptor(duration_file_text),
+                                   parse_file_descriptor(retry_info_file_text)};
   return files;
 }
 
@@ -174,9 +194,12 @@ result<reflection_request> decode_reflection_request(const std::string& message)
   return error{code::invalid_argument, "the request is not a ServerReflectionRequest with a query"};
 }
 
-std::string encode_file_response(const reflection_request& request, const std::string& descriptor) {
+std::string encode_file_response(const reflection_request& request,
+                                 std::span<const std::string> descriptors) {
   constexpr int file_descriptor_response = 4;
-  return encode_reflection_response(request, file_descriptor_response, single_field_message(1, descriptor));
+  schemaless_message list;
+  for (const auto& descriptor : descriptors) list.AddLengthDelimited(1, descriptor);
+  return encode_reflection_response(request, file_descriptor_response, serialize_fields(list));
 }
 
 std::string encode_no_extensions_response(const reflection_request& request) {

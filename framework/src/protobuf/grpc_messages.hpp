@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
@@ -19,6 +20,8 @@ namespace troupe::protobuf {
 
 /// Returns a serialized `google.rpc.Status`. REQUIRES: `message` is valid UTF-8.
 std::string encode_status(code status, const std::string& message, std::span<const error_message> details);
+/// Returns the details of a serialized `google.rpc.Status`, without their JSON. Skips what is malformed.
+std::vector<error_message> decode_status_details(const std::string& status);
 /// Returns a `google.rpc.RetryInfo`.
 error_message make_retry_info(duration delay);
 
@@ -29,14 +32,8 @@ enum class serving_status : std::uint8_t { serving = 1, not_serving = 2, service
 result<std::string> decode_health_request(const std::string& message, encoding format);
 std::string encode_health_response(serving_status status, encoding format);
 
-/// A .proto file that server reflection offers in addition to those of the services.
-struct standard_file {
-  std::string name;
-  std::string symbol_prefix;  // the file defines the symbols that start with this
-  std::string descriptor;     // a serialized `FileDescriptorProto`
-};
-/// Returns the files of the health service and of `RetryInfo`.
-std::span<const standard_file> standard_files();
+/// Returns the files of the health service and of `RetryInfo`, each as a serialized `FileDescriptorProto`.
+std::span<const std::string> standard_files();
 
 /// A `ServerReflectionRequest`.
 struct reflection_request {
@@ -55,7 +52,7 @@ struct reflection_request {
 /// Returns `invalid_argument` if `message` is malformed or has no query.
 result<reflection_request> decode_reflection_request(const std::string& message);
 // Each of these returns the serialized response.
-std::string encode_file_response(const reflection_request& request, const std::string& descriptor);
+std::string encode_file_response(const reflection_request& request, std::span<const std::string> descriptors);
 std::string encode_services_response(const reflection_request& request,
                                      std::span<const std::string> services);
 std::string encode_no_extensions_response(const reflection_request& request);

@@ -11,6 +11,7 @@
 #include <capnp/any.h>
 
 #include "base/escape.hpp"
+#include "protobuf/imported_file.hpp"
 #include "protobuf/names.hpp"
 #include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
@@ -24,11 +25,6 @@ namespace troupe::protobuf {
 namespace {
 
 using source_field = capnp::StructSchema::Field;
-
-/// Thrown if the service cannot be mapped at all.
-struct unmappable_service {
-  std::string reason;
-};
 
 /// Returns the field's ordinal. For a group, returns the lowest ordinal in it, which stays the same when the
 /// group gains members, because they get higher ordinals.
@@ -109,7 +105,7 @@ class file_builder {
                             ? unmappable_reason(method)
                             : "it is inherited, and another method has the same name";
     if (!reason.empty()) return report(location, reason);
-    proto_method mapped{capitalize(method.info.name), &method};
+    proto_method mapped{grpc_method_name(method), &method};
     mapped.request = &add_method_message(method.params, mapped.name + "Request", location);
     mapped.response = &add_method_message(method.results, mapped.name + "Response", location + " -> ");
     if (method.error_type) mapped.error_type = map_struct(*method.error_type);
@@ -295,7 +291,7 @@ class file_builder {
     for (const auto field : source.getFields()) {
       const auto name = wire::text_of(field.getProto().getName());
       charge(message.name.size() + name.size());
-      if (message.is_method_message && wire::error_type(field)) continue;
+      if ((message.is_method_message && wire::error_type(field)) || wire::is_hidden(field)) continue;
       const bool is_stream = stream == field.getIndex();
       const auto ordinal = lowest_ordinal(field);
       auto reason = is_stream ? "" : unmappable_reason(field.getType());
@@ -390,6 +386,14 @@ proto_file empty_file(const std::string& service) {
   return file;
 }
 
+proto_file generate_file(const std::string& service, std::span<const reflection::method_view> methods) {
+  auto file = empty_file(service);
+  file_builder builder(file);
+  for (const auto& method : methods) builder.add_method(method);
+  builder.finish();
+  return file;
+}
+
 }  // namespace
 
 const proto_field* proto_type::find_field(std::uint32_t number) const {
@@ -413,10 +417,13 @@ result<proto_file> map_service(const std::string& service, std::span<const refle
         escape_control_characters("service " + service + " cannot be mapped to protobuf: " + reason)};
   };
   try {
-    auto file = empty_file(service);
-    file_builder builder(file);
-    for (const auto& method : methods) builder.add_method(method);
-    builder.finish();
+    const bool is_imported = !methods.empty() && !methods.front().proto_descriptors.empty();
+    auto file = is_imported ? map_imported_service(service, methods) : generate_file(service, methods);
+    for (auto& type : file.types)
+      for (auto& field : type.fields)
+        if (type.kind == proto_type::form::structure &&
+            (field.label == field_label::oneof_member || (!field.has_default && !field.is_required)))
+          field.omission = unset_check(field.source);
     return file;
   } catch (const unmappable_service& problem) {
     return failure(problem.reason);
@@ -430,6 +437,11 @@ std::string type_text(const value_type& type) {
     return "map<" + type_text(type.named->fields[0].type) + ", " + type_text(type.named->fields[1].type) +
            ">";
   if (type.named != nullptr) return type.named->name;
+  if (type.integers != integer_encoding::varint) {
+    const bool is_signed = type.source.isInt32() || type.source.isInt64();
+    return std::string(is_signed ? "s" : "") + (type.integers == integer_encoding::fixed ? "fixed" : "int") +
+           (type.source.isInt64() || type.source.isUInt64() ? "64" : "32");
+  }
   switch (type.source.which()) {
     case capnp::schema::Type::BOOL:
       return "bool";

@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -16,10 +18,14 @@
 #include <troupe/result.hpp>
 
 #include "protobuf/service_mapping.hpp"
+#include "protobuf/unset_check.hpp"
 
 namespace troupe::protobuf {
 
 struct proto_type;
+
+/// How an integer is written: as for `int32`, `sint32` or `fixed32`.
+enum class integer_encoding : std::uint8_t { varint, zigzag, fixed };
 
 /// The type of a singular field, or of the elements of a repeated field.
 struct value_type {
@@ -27,6 +33,8 @@ struct value_type {
   const proto_type* named = nullptr;  // null for a scalar
   /// True if the Cap'n Proto value is a `$Troupe.wrapper` struct. `source` is then the type inside it.
   bool is_wrapped = false;
+  integer_encoding integers = integer_encoding::varint;
+  bool requires_utf8 = true;  // false for a string of proto2
 
   bool is_message() const { return named != nullptr && !source.isEnum(); }
 };
@@ -47,6 +55,16 @@ struct proto_field {
   bool is_stream = false;
   /// Set for a `map<K, V>`. As in protobuf's descriptors, that is a repeated field of this message type.
   proto_type* map_entry = nullptr;
+  /// In a structure, tells the encoder that it can skip the field.
+  unset_check omission{};
+
+  // The other members differ from their defaults only in an imported message.
+  bool is_packed = true;
+  bool is_required = false;
+  /// For a member of a oneof, the position of the oneof in its message, and the named union that holds
+  /// `source`.
+  std::uint32_t oneof_index = 0;
+  std::optional<capnp::StructSchema::Field> named_union{};
 };
 
 /// A message or an enum.
@@ -69,6 +87,11 @@ struct proto_type {
   std::string oneof_name{};                 // empty if no field is a member of a oneof
   std::vector<std::string> values{};        // the names of an enum's values, indexed by number
   std::vector<const proto_type*> nested{};  // excludes map entries
+  /// True if a .proto file defines the message. Protobuf's rule then applies that a field with the wrong wire
+  /// type is unknown. In any other message, such a field shows that the client has a different definition.
+  bool is_imported = false;
+  bool has_required_fields = false;
+  std::optional<capnp::StructSchema::Field> unknown_fields{};  // the field with `$Proto.unknown`
 
   bool is_enum() const { return kind == form::enumeration; }
   /// Returns true if each field stands for a field of the Cap'n Proto struct that the message stands for.
@@ -84,6 +107,8 @@ struct proto_type {
   std::vector<const proto_field*> declared_fields() const;
 };
 
+/// In an imported method, each message of a stream is one item, so `request_item` and `response_item` are
+/// null.
 struct proto_method {
   std::string name;
   const reflection::method_view* source = nullptr;
@@ -107,6 +132,9 @@ struct proto_file {
   std::deque<proto_type> types;
   std::vector<const proto_type*> top_level;
   std::vector<unmapped_element> unmapped;
+  /// Set for an imported service. It has no file of its own, so the names above are empty, `top_level` is
+  /// empty, and the names of the types are fully qualified.
+  std::shared_ptr<const descriptor_set> imported_descriptors;
 
   /// Prepends the package to a name.
   std::string qualify(const std::string& relative) const {
@@ -115,7 +143,8 @@ struct proto_file {
 };
 
 /// Applies the mapping. `methods` must outlive the result. Returns `invalid_argument` if the name `service`
-/// is not valid in a .proto file, or if the file would be too large or too deeply nested.
+/// is not valid in a .proto file, if the file would be too large or too deeply nested, or if an imported
+/// schema does not match its descriptors.
 result<proto_file> map_service(const std::string& service, std::span<const reflection::method_view> methods);
 
 /// Returns the type as it is written in a .proto file, such as "uint32", "CartTypes.Item" or

@@ -8,7 +8,7 @@ namespace troupe::reflection {
 
 dynamic_client dynamic_client::on_behalf_of(std::string principal) const {
   TROUPE_INVARIANT(!principal.empty());
-  dynamic_client copy(channel_);
+  auto copy = *this;
   copy.principal_ = std::move(principal);
   return copy;
 }
@@ -84,8 +84,10 @@ router::call_ptr dynamic_client::prepare(const method_info& method) const {
   const auto owned_info = std::make_shared<const method_info>(method);
   outgoing->init({owned_info->service, method.interface_id, method.ordinal}, owned_info->name);
   outgoing->envelope().reserve(channel_->params_size_of(outgoing->spec.method));
+  if (!method.layout.empty()) outgoing->envelope().set_layout(method.layout);
   if (!principal_.empty()) outgoing->envelope().set_on_behalf_of(principal_);
   outgoing->spec.policy = owned_info->policy;
+  outgoing->client_deadline = client_deadline_;
   outgoing->spec.traits = method.traits;
   channel_->policies.apply_to(outgoing->spec);
   outgoing->name_storage = owned_info;

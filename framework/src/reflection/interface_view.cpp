@@ -12,7 +12,9 @@
 #include "reflection/schema_validation.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
+#include "wire/layout.hpp"
 #include "wire/marked_field.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::reflection {
 
@@ -55,6 +57,16 @@ std::optional<bool> read_allows_anonymous(wire::annotation_list annotations) {
   if (!value) return std::nullopt;
   return value->isText() && !wire::is_repeated(annotations, wire::allow_annotation.id) &&
          (" " + std::string(value->getText().cStr()) + " ").find(" anonymous ") != std::string::npos;
+}
+
+void read_proto_origin(capnp::InterfaceSchema::Method declared, method_view& method) {
+  const auto descriptors = wire::find_annotation(
+      declared.getContainingInterface().getProto().getAnnotations(), wire::proto_descriptors_annotation.id);
+  if (!descriptors || !descriptors->isData()) return;
+  method.proto_descriptors = wire::bytes_of(descriptors->getData());
+  method.proto_name =
+      wire::text_annotation(declared.getProto().getAnnotations(), wire::proto_name_annotation.id)
+          .value_or("");
 }
 
 /// Hides the methods that an interface with `$Troupe.expose(false)` inherits, directly or indirectly.
@@ -114,7 +126,8 @@ result<interface_view> interface_view::load_all(const std::string& service, std:
     // The load-balancing policy declared on the service's interface also applies to inherited methods.
     view.policy_ = wire::declared_policy(interface.getProto().getAnnotations());
     std::vector<std::uint64_t> seen;
-    view.add_methods(interface, seen);
+    std::size_t layout_bytes = 0;
+    view.add_methods(interface, seen, layout_bytes);
     std::set<std::pair<std::uint64_t, bool>> visited;
     hide_inherited_methods(interface, false, view.methods_, visited);
     view.schema_ = interface;
@@ -126,13 +139,15 @@ result<interface_view> interface_view::load_all(const std::string& service, std:
   return view;
 }
 
-void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<std::uint64_t>& seen) {
+void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<std::uint64_t>& seen,
+                                 std::size_t& layout_bytes) {
   const auto interface_node = interface.getProto();
   if (std::find(seen.begin(), seen.end(), interface_node.getId()) != seen.end()) return;
   seen.push_back(interface_node.getId());
   wire::field_search keys(wire::affinity_annotation), costs(wire::cost_annotation);
   for (const auto declared : interface.getMethods()) {
     const auto proto = declared.getProto();
+    if (wire::is_removed(proto.getAnnotations())) continue;
     method_view method;
     method.info.service = service_;
     method.info.name = proto.getName().cStr();
@@ -141,11 +156,16 @@ void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<s
     // Ignore annotation values that cannot be parsed, because a newer version may have written them.
     method.info.traits = wire::read_traits(interface_node.getAnnotations(), proto.getAnnotations()).traits;
     method.info.policy = policy_;
+    method.info.layout = wire::layout_of(declared);
+    // Each method repeats the layout of the types that it uses, so the size of the schema is no bound.
+    if ((layout_bytes += method.info.layout.size()) > 4 * max_schema_bytes)
+      throw invalid_schema{"its methods use too many fields in total; split the service"};
     method.expose = read_expose(proto.getAnnotations());
     if (!method.expose) method.expose = read_expose(interface_node.getAnnotations());
     method.allows_anonymous =
         read_allows_anonymous(proto.getAnnotations())
             .value_or(read_allows_anonymous(interface_node.getAnnotations()).value_or(false));
+    if (seen.size() == 1) read_proto_origin(declared, method);
     method.params = declared.getParamType();
     method.results = declared.getResultType();
     method.error_type = wire::declared_error_type(method.results);
@@ -167,7 +187,7 @@ void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<s
         method.cost = std::move(marked.front().path), method.typical_cost = *typical;
     methods_.push_back(std::move(method));
   }
-  for (const auto superclass : interface.getSuperclasses()) add_methods(superclass, seen);
+  for (const auto superclass : interface.getSuperclasses()) add_methods(superclass, seen, layout_bytes);
 }
 
 const method_view* interface_view::find(std::string_view name) const {

@@ -69,20 +69,11 @@ struct value_path {
 };
 
 std::string describe_kind(json_value value) {
-  switch (value.type()) {
-    case json_kind::null:
-      return "null";
-    case json_kind::boolean:
-      return "a boolean";
-    case json_kind::string:
-      return "a string";
-    case json_kind::array:
-      return "an array";
-    case json_kind::object:
-      return "an object";
-    default:
-      return "a number";
-  }
+  if (value.is_number()) return "a number";
+  if (value.is_string()) return "a string";
+  if (value.is_array()) return "an array";
+  if (value.is_object()) return "an object";
+  return value.type() == json_kind::null ? "null" : "a boolean";
 }
 
 std::string type_mismatch(const value_path& path, json_value value, const std::string& expected) {
@@ -262,6 +253,12 @@ std::string fill_data(const value_path& path, json_value value, Target target, f
   return {};
 }
 
+std::string not_an_enum_value(const value_path& path, json_value value, capnp::Type type) {
+  std::string names;
+  for (const auto name : enum_json_names(type)) names.append(names.empty() ? "" : ", ").append(name);
+  return type_mismatch(path, value, "one of " + names);
+}
+
 /// Stores an enum value given by name or by number. Numbers are accepted because the JSON encoder writes them
 /// for values that its schema does not define.
 template <class Target>
@@ -277,15 +274,23 @@ std::string fill_enum(const value_path& path, json_value value, Target target, f
     KJ_IF_MAYBE (enumerant, context.members.find(type, value.string()))
       return target.set(capnp::DynamicEnum(*enumerant)), "";
   }
-  std::string names;
-  for (const auto enumerant : type.getEnumerants())
-    names.append(names.empty() ? "" : ", ").append(json_name(enumerant.getProto()));
-  return type_mismatch(path, value, "one of " + names);
+  return not_an_enum_value(path, value, type);
+}
+
+std::string fill_proto_enum(const value_path& path, json_value value, field_target number,
+                            fill_context& context) {
+  if (value.is_number()) return fill_integer<std::int32_t>(path, value, number);
+  const auto type = number.builder.getSchema();
+  if (value.is_string()) {
+    KJ_IF_MAYBE (named, context.members.find(type, value.string()))
+      if (const auto known = wire::proto_number(*named)) return number.set(*known), "";
+  }
+  return not_an_enum_value(path, value, type);
 }
 
 std::string unknown_field(const value_path& path, std::string_view name, capnp::StructSchema type) {
   std::vector<std::string_view> names;
-  for (const auto field : type.getFields()) names.push_back(json_name(field.getProto()));
+  for (const auto field : wire::visible_fields(type)) names.push_back(json_name(field.getProto()));
   return "unknown field '" + path.of_field(name).text() + "'" + did_you_mean(name, names) +
          (path.text().empty() ? "" : "\n" + path.text() + ": " + fields_text(type));
 }
@@ -400,7 +405,9 @@ std::string fill_map(const value_path& path, json_value value, capnp::DynamicStr
 std::string fill_struct(const value_path& path, json_value value, capnp::DynamicStruct::Builder builder,
                         fill_context& context) {
   if (const auto wrapped = wire::wrapped_value(builder.getSchema()))
-    return fill_value(path, value, field_target{builder, *wrapped}, context);
+    return wire::is_proto_enum(builder.getSchema())
+               ? fill_proto_enum(path, value, {builder, *wrapped}, context)
+               : fill_value(path, value, field_target{builder, *wrapped}, context);
   if (!value.is_object()) return type_mismatch(path, value, "an object");
   if (const auto map = typed_map_of(builder.getSchema()))
     return fill_map(path, value, builder, *map, context);
@@ -410,7 +417,8 @@ std::string fill_struct(const value_path& path, json_value value, capnp::Dynamic
   auto key = value.first_child();
   for (std::uint32_t i = 0; i < value.size(); i += 2, key = key.next_sibling().next_sibling()) {
     const auto found = context.members.find(builder.getSchema(), key.string());
-    if (found == nullptr) return unknown_field(path, key.string(), builder.getSchema());
+    if (found == nullptr || wire::is_hidden(KJ_ASSERT_NONNULL(found)))
+      return unknown_field(path, key.string(), builder.getSchema());
     const auto field = KJ_ASSERT_NONNULL(found);
     const bool is_member = is_union_member(field.getProto());
     if (is_member) ++member_count;

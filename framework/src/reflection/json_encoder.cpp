@@ -131,6 +131,8 @@ class json_encoder {
       case capnp::DynamicValue::LIST:
         return write_list(value.as<capnp::DynamicList>(), pos);
       case capnp::DynamicValue::STRUCT:
+        if (wire::is_proto_enum(type))
+          return write_proto_enum(type.asStruct(), unwrap(value).as<std::int32_t>());
         if (const auto wrapped = wire::wrapped_value(type))
           return write(unwrap(value), wrapped->getType(), pos);
         if (typed_map_of(type)) return write_map(map_index(value.as<capnp::DynamicStruct>()), pos);
@@ -195,7 +197,14 @@ class json_encoder {
     write_number(value.getRaw());
   }
 
+  void write_proto_enum(capnp::StructSchema type, std::int32_t number) {
+    for (const auto value : type.getFields())
+      if (wire::proto_number(value) == number) return write_text(json_name(value.getProto()));
+    write_number(number);
+  }
+
   static bool is_always_short(capnp::Type type) {
+    if (wire::is_proto_enum(type)) return false;
     if (const auto wrapped = wire::wrapped_value(type)) type = wrapped->getType();
     return !type.isStruct() && !type.isList() && !type.isText() && !type.isData() && !type.isEnum();
   }
@@ -248,7 +257,8 @@ class json_encoder {
   field_output choose_output(capnp::DynamicStruct::Reader reader, capnp::StructSchema::Field field) const {
     const auto proto = field.getProto();
     const bool is_member = is_union_member(proto);
-    if (is_member && !is_active_member(reader, field)) return field_output::nothing;
+    if ((is_member && !is_active_member(reader, field)) || wire::is_hidden(field))
+      return field_output::nothing;
     if (const auto type = field.getType(); !is_opaque(type)) {
       if (reader.has(field) || is_plain_wrapper(field)) return field_output::value;
       // The defaults of a recursive type describe an infinite value, so stop where a type would repeat.

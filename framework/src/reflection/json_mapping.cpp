@@ -32,6 +32,18 @@ std::string_view json_name(capnp::schema::Enumerant::Reader enumerant) {
   return json_name_of_member(enumerant);
 }
 
+std::vector<std::string_view> enum_json_names(capnp::Type type) {
+  std::vector<std::string_view> names;
+  if (type.isEnum()) {
+    for (const auto enumerant : type.asEnum().getEnumerants())
+      names.push_back(json_name(enumerant.getProto()));
+  } else {
+    for (const auto value : type.asStruct().getFields())
+      if (wire::proto_number(value)) names.push_back(json_name(value.getProto()));
+  }
+  return names;
+}
+
 capnp::Type innermost_type(capnp::Type type) {
   while (type.isList()) type = type.asList().getElementType();
   return type;

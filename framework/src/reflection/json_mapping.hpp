@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <capnp/schema.capnp.h>
 #include <capnp/schema.h>
@@ -20,6 +21,9 @@ namespace troupe::reflection {
 /// schema. The names in an `interface_view` are printable UTF-8, and unique within their struct or enum.
 std::string_view json_name(capnp::schema::Field::Reader field);
 std::string_view json_name(capnp::schema::Enumerant::Reader enumerant);
+
+/// Returns the names that the values of an enum or of a `$Proto.enum` struct have in JSON.
+std::vector<std::string_view> enum_json_names(capnp::Type type);
 
 /// Strips all list levels from a type, so that `List(List(T))` becomes `T`.
 capnp::Type innermost_type(capnp::Type type);

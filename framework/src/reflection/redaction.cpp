@@ -74,7 +74,7 @@ class redacting_copier {
 bool may_be_shown(capnp::StructSchema::Field field) {
   auto type = field.getType();
   while (type.isList()) type = type.asList().getElementType();
-  if (type.isAnyPointer() || type.isInterface()) return false;
+  if (type.isAnyPointer() || type.isInterface() || wire::is_hidden(field)) return false;
   if (type.isStruct() && has_secret_annotation(type.asStruct().getProto().getAnnotations())) return false;
   return !has_secret_annotation(field.getProto().getAnnotations()) &&
          !has_secret_annotation(field.getContainingStruct().getProto().getAnnotations());

@@ -14,7 +14,8 @@
 namespace troupe::reflection {
 
 /// Returns false if the field, its containing struct, its type or its list element type is annotated as
-/// secret. Also returns false if the field holds untyped pointers or capabilities.
+/// secret. Also returns false if the field holds untyped pointers or capabilities, or is
+/// `wire::is_hidden`.
 bool may_be_shown(capnp::StructSchema::Field field);
 
 /// Copies a struct of the given `type`. Redacted fields have their default values in `target`. Time and

@@ -98,9 +98,10 @@ void check_annotations(node_reader node, wire::annotation_list annotations) {
   for (const auto annotation : annotations) {
     if (!annotation.getValue().isText()) continue;
     const auto text = wire::view_of(annotation.getValue().getText());
-    // Check only the `service`, `policy` and `allow` annotations, because tools print no others.
+    // Check only these annotations, because tools print no others.
     const auto id = annotation.getId();
-    const bool is_name = id == wire::service_annotation.id || id == wire::policy_annotation.id;
+    const bool is_name = id == wire::service_annotation.id || id == wire::policy_annotation.id ||
+                         id == wire::proto_name_annotation.id;
     if ((is_name && !is_printable_line(text)) || (id == wire::allow_annotation.id && !is_printable(text)))
       reject(node, "the annotation value " + quoted_excerpt(text) + " is not printable text");
   }

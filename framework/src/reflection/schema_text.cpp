@@ -85,7 +85,7 @@ std::string path_of(capnp::Schema type) {
 
 std::string fields_text(capnp::StructSchema type) {
   std::string text;
-  for (const auto field : type.getFields()) {
+  for (const auto field : wire::visible_fields(type)) {
     text += text.empty() ? "" : ", ";
     text += field.getProto().getName().cStr();
     text += field.getProto().isGroup() ? " :group " + fields_text(field.getType().asStruct())
@@ -100,7 +100,7 @@ namespace {
 class type_lister {
  public:
   void add_fields(capnp::StructSchema type) {
-    for (const auto field : type.getFields()) {
+    for (const auto field : wire::visible_fields(type)) {
       if (field.getProto().isGroup())
         add_fields(field.getType().asStruct());
       else if (const auto details = wire::error_type(field))
@@ -114,18 +114,24 @@ class type_lister {
  private:
   void add(capnp::Type type) {
     if (const auto map = typed_map_of(type)) return add(innermost_type(map->value.getType()));
-    if (const auto wrapped = wire::wrapped_value(type)) return add(wrapped->getType());
+    const bool is_enum = type.isEnum() || wire::is_proto_enum(type);
+    if (const auto wrapped = wire::wrapped_value(type); wrapped && !is_enum) return add(wrapped->getType());
     if (!type.isStruct() && !type.isEnum()) return;
     const auto name = type_name(type);
     if (lines_.size() >= max_lines || !seen_.insert(name).second) return;
-    lines_.push_back(name + " " +
-                     (type.isEnum() ? format_enumerants(type.asEnum()) : fields_text(type.asStruct())));
-    if (type.isStruct()) add_fields(type.asStruct());
+    lines_.push_back(name + " " + (is_enum ? format_enumerants(type) : fields_text(type.asStruct())));
+    if (!is_enum) add_fields(type.asStruct());
   }
-  static std::string format_enumerants(capnp::EnumSchema type) {
+  static std::string format_enumerants(capnp::Type type) {
     std::string names;
-    for (const auto enumerant : type.getEnumerants())
-      names.append(names.empty() ? "" : " | ").append(enumerant.getProto().getName().cStr());
+    const auto append = [&](auto value) {
+      names.append(names.empty() ? "" : " | ").append(value.getProto().getName().cStr());
+    };
+    if (type.isEnum())
+      for (const auto enumerant : type.asEnum().getEnumerants()) append(enumerant);
+    else
+      for (const auto value : type.asStruct().getFields())
+        if (wire::proto_number(value)) append(value);
     return names;
   }
 
@@ -187,7 +193,7 @@ class example_writer {
     const char* separator = "";
     bool has_union_member = false;
     text_ += '{';
-    for (const auto field : type.getFields()) {
+    for (const auto field : wire::visible_fields(type)) {
       ++fields_visited_;
       const auto proto = field.getProto();
       if (is_union_member(proto) && std::exchange(has_union_member, true)) continue;
@@ -209,6 +215,10 @@ class example_writer {
   }
 
   void write_value(capnp::Type type, int depth) {
+    if (wire::is_proto_enum(type) && type.asStruct().getFields().size() > 1) {
+      text_ += quoted_for_shell(json_name(type.asStruct().getFields()[1].getProto()));
+      return;
+    }
     if (const auto wrapped = wire::wrapped_value(type)) type = wrapped->getType();
     const bool can_expand = depth < max_depth && text_.size() + fields_visited_ < max_size;
     if (const auto map = typed_map_of(type); map && can_expand) return write_map(*map, depth + 1);

@@ -1,6 +1,7 @@
 #include "router/incoming_stream.hpp"
 
 #include <algorithm>
+#include <mutex>
 #include <utility>
 
 #include "wire/frame.hpp"
@@ -31,7 +32,36 @@ bool incoming_stream::begin(attempt_id attempt) {
 void incoming_stream::end(std::unique_ptr<call_error> stream_error) {
   if (is_end_observed_.exchange(false)) end_observer_(stream_error.get());
   items_.end(std::move(stream_error));
+  end_wait_for_headers();
   if (writer) writer->close();
+}
+
+void incoming_stream::receive_headers(metadata_list headers) {
+  if (has_headers_) return;
+  metadata_.set({.headers = std::move(headers)});
+  has_headers_ = true;
+  end_wait_for_headers();
+}
+
+void incoming_stream::receive_final_metadata(rpc::response_metadata received) {
+  if (has_headers_) received.headers.clear();
+  metadata_.set(std::move(received));
+}
+
+void incoming_stream::when_headers_ready(std::function<void()> on_ready) {
+  if (const std::lock_guard lock(headers_mutex_); are_headers_pending_) {
+    on_headers_ = std::move(on_ready);
+    return;
+  }
+  on_ready();
+}
+
+void incoming_stream::end_wait_for_headers() {
+  std::unique_lock lock(headers_mutex_);
+  are_headers_pending_ = false;
+  const auto on_ready = std::exchange(on_headers_, nullptr);
+  lock.unlock();
+  if (on_ready) on_ready();
 }
 
 wire::message_ptr incoming_stream::take() {

@@ -20,6 +20,8 @@
 
 #include "router/channel.hpp"
 #include "router/client_stream_writer.hpp"
+#include "router/received_metadata.hpp"
+#include "runtime/adaptive_mutex.hpp"
 #include "runtime/item_queue.hpp"
 #include "streaming/flow_control.hpp"
 #include "wire/message.hpp"
@@ -63,6 +65,10 @@ class incoming_stream {
   /// if any. Must be called before `add`.
   result<void> admit(std::size_t bytes) const { return admit_ ? admit_(bytes) : result<void>(); }
   void add(attempt_id attempt, wire::message_ptr item) { items_.add({attempt, std::move(item)}); }
+  /// Stores the stream's headers. Only the first call has an effect, so a resumed stream keeps its headers.
+  void receive_headers(metadata_list headers);
+  /// Stores the metadata of the reply that ends the stream. Call it before `end`.
+  void receive_final_metadata(rpc::response_metadata received);
   /// Ends the stream, successfully if `stream_error` is null. Only the first call has an effect.
   void end(std::unique_ptr<call_error> stream_error = nullptr);
   /// Sets a function that is called once, on any thread, when the stream ends or the reader cancels it. Its
@@ -83,6 +89,13 @@ class incoming_stream {
   /// Runs `on_ready` once an item is queued or the stream has ended: immediately if that is already the case,
   /// and otherwise on the event loop.
   void when_ready(std::function<void()> on_ready);
+  const received_metadata& metadata() const { return metadata_; }
+  /// Returns true if the headers, which may be empty, have arrived before the end of the stream.
+  bool has_headers() const { return has_headers_; }
+  /// Runs `on_ready` once `has_headers` is true or the stream has ended: immediately if that is already the
+  /// case, and otherwise on the event loop.
+  void when_headers_ready(std::function<void()> on_ready);
+  bool are_headers_awaited = false;  // like `is_awaited`
   /// Bounds the stream's memory use. Intended for proxies, whose own clients may stop reading. Must be called
   /// before the call is submitted. It has these effects:
   /// - `admit` is called with the size of each item. If it returns an error, the stream fails.
@@ -102,6 +115,7 @@ class incoming_stream {
   };
 
   void grant_credit(std::size_t credit);
+  void end_wait_for_headers();
 
   std::shared_ptr<channel> channel_;
   runtime::item_queue<queued_item, call_error> items_;
@@ -110,6 +124,12 @@ class incoming_stream {
   /// The initial window in bytes. It is set before the first item arrives, so the reader needs no lock.
   std::uint32_t initial_credit_ = streaming::stream_window::default_initial_size;
   std::atomic<std::uint64_t> attempt_{0};  // The id of the attempt that opened the stream, or 0 until then.
+
+  received_metadata metadata_;
+  std::atomic<bool> has_headers_{false};
+  runtime::adaptive_mutex headers_mutex_;  // guards the next two members
+  bool are_headers_pending_ = true;
+  std::function<void()> on_headers_;
 
   // Accessed only by the reader:
   attempt_id window_attempt_;  // the attempt that `receive_window_` belongs to

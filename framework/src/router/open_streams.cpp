@@ -63,15 +63,21 @@ result<void> open_streams::on_message(node_id node, wire::message_ptr message) {
   const auto found = streams_.find(item->attempt.value);
   if (found == streams_.end() || found->second.node != node) return {};
   auto& entry = found->second;
+  const auto& reader = entry.call->response_stream;
+  if (message->has_extension()) {
+    auto headers = wire::read_headers_frame(*message);
+    if (!headers) return headers.error();
+    return reader->receive_headers(*std::move(headers)), result<void>();
+  }
+  if (!reader->has_headers()) reader->receive_headers({});
   if (!entry.window.has_credit())
     return error{code::invalid_argument, "the peer sent stream items beyond its flow-control window"};
-  if (const auto admitted = entry.call->response_stream->admit(message->bytes()); !admitted) {
+  if (const auto admitted = reader->admit(message->bytes()); !admitted) {
     cancel(item->attempt, admitted.error());
     return {};
   }
   entry.window.consume(wire::header_bytes + message->bytes());
   entry.policy.on_item();
-  const auto& reader = entry.call->response_stream;
   if (reader->set_resume_position) entry.last_item = message->source_frame();
   reader->add(item->attempt, std::move(message));
   return {};
@@ -177,6 +183,7 @@ bool open_streams::on_final_response(node_id node, const wire::reply& response, 
   streams_.erase(found);
   if (!response.failed) {
     hooks_.on_end(response.attempt, {.load = &response.load});
+    entry.call->receive_final_metadata(response.metadata);
     if (!response.results.isNull()) entry.call->response_stream->add(response.attempt, std::move(message));
     entry.call->response_stream->end();
   } else if (response.failed->outcome == rpc::attempt_outcome::lost) {
@@ -185,6 +192,7 @@ bool open_streams::on_final_response(node_id node, const wire::reply& response, 
                    std::string(response.failed->message), now);
   } else {
     hooks_.on_end(response.attempt, {.code = response.failed->code, .message = response.failed->message});
+    entry.call->receive_final_metadata(response.metadata);
     fail_stream(entry, *response.failed);
   }
   return true;
@@ -350,7 +358,8 @@ void open_streams::fail_stream(const stream& entry, const wire::failure& cause) 
   failure->call_id = call_name(hooks_.self, entry.call->id);
   failure->is_message_public = cause.is_message_public;
   const auto items = entry.policy.items();
-  if (!entry.replay_buffer || items > 0) failure->message += " (after " + format_item_count(items) + ")";
+  if (cause.outcome != rpc::attempt_outcome::responded && (!entry.replay_buffer || items > 0))
+    failure->message += " (after " + format_item_count(items) + ")";
   entry.call->response_stream->end(std::move(failure));
 }
 

@@ -1,6 +1,5 @@
 #include "router/outgoing_call.hpp"
 
-#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -13,13 +12,9 @@ namespace troupe::router {
 // `detail::block_pool`.
 static_assert(sizeof(outgoing_call) + 2 * sizeof(void*) <= 2048);
 
-void set_metadata(metadata& entries, std::string key, std::string value) {
-  const auto found =
-      std::find_if(entries.begin(), entries.end(), [&](const auto& entry) { return entry.first == key; });
-  if (found != entries.end())
-    found->second = std::move(value);
-  else
-    entries.emplace_back(std::move(key), std::move(value));
+void set_metadata(metadata_list& entries, std::string key, std::string value) {
+  std::erase_if(entries, [&](const auto& entry) { return entry.first == key; });
+  entries.emplace_back(std::move(key), std::move(value));
 }
 
 void outgoing_call::init(const wire::method_address& address, std::string_view method_name) {
@@ -37,16 +32,6 @@ void outgoing_call::set_user(const end_user& user) {
 }
 
 namespace {
-
-bool is_default_value(capnp::AnyPointer::Reader pointer_reader) {
-  if (pointer_reader.isNull()) return true;
-  if (!pointer_reader.isStruct()) return false;
-  const auto fields = pointer_reader.getAs<capnp::AnyStruct>();
-  const auto data = fields.getDataSection();
-  for (const auto pointer : fields.getPointerSection())
-    if (!pointer.isNull()) return false;
-  return std::all_of(data.begin(), data.end(), [](kj::byte byte) { return byte == 0; });
-}
 
 /// A completed streaming call on its way to the calling actor. If the caller has stopped waiting or its actor
 /// has exited, no response object will own the stream, so this object cancels it.
@@ -71,10 +56,19 @@ class stream_delivery final : public runtime::completed_call {
 
 }  // namespace
 
+void outgoing_call::receive_final_metadata(rpc::response_metadata received) {
+  if (response_stream) return response_stream->receive_final_metadata(std::move(received));
+  outcome_.metadata.set(std::move(received));
+}
+
+const received_metadata& outgoing_call::response_metadata() const {
+  return response_stream ? response_stream->metadata() : outcome_.metadata;
+}
+
 void outgoing_call::succeed(wire::message_ptr message, capnp::AnyPointer::Reader results) {
   // The response that opens a stream usually has only default results, and an empty reader returns the same
   // defaults. In that case, free the message instead of keeping it for the lifetime of the stream.
-  if (response_stream && is_default_value(results)) return;
+  if (response_stream && wire::is_default_value(results)) return;
   outcome_.message = std::move(message);
   outcome_.results = results;
 }
@@ -98,6 +92,7 @@ call_ptr outgoing_call::clone() {
   copy->envelope_.begin_copy(envelope_);
   copy->spec = spec;
   copy->metadata = metadata;
+  copy->client_deadline = client_deadline;
   copy->name_storage = name_storage;
   copy->response_stream = response_stream;
   if (admission) copy->admission = std::make_unique<const partial_admission>(*admission);

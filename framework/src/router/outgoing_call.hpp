@@ -23,6 +23,7 @@
 #include <troupe/time.hpp>
 
 #include "router/core/call.hpp"
+#include "router/received_metadata.hpp"
 #include "runtime/run_queue.hpp"
 #include "wire/call.hpp"
 
@@ -35,9 +36,8 @@ class output_gate;
 
 namespace troupe::router {
 
-using metadata = std::vector<std::pair<std::string, std::string>>;
-/// Adds an entry, or replaces the value if `key` is already present.
-void set_metadata(metadata& entries, std::string key, std::string value);
+/// Adds an entry, in place of those that have the same key.
+void set_metadata(metadata_list& entries, std::string key, std::string value);
 
 /// Decides whether a response or stream item of size `bytes` may be received. It runs on the event loop,
 /// repeatedly, while a large message arrives from another node. If it returns an error, the message is
@@ -79,7 +79,8 @@ class outgoing_call final : public runtime::completed_call {
   /// cancelled.
   std::atomic<std::uint8_t> router_number{0};
   actor_key (*key_of)(capnp::AnyPointer::Reader params) = nullptr;  // see `method_descriptor::key`
-  router::metadata metadata;
+  metadata_list metadata;
+  time_point client_deadline = never;        // see `context::client_deadline`
   std::shared_ptr<const void> name_storage;  // owns the strings of `spec`, unless they are static
   /// Receives the items of a streaming method, and is null for other methods. If the replica responds without
   /// opening a stream, this stream ends with no items.
@@ -109,6 +110,8 @@ class outgoing_call final : public runtime::completed_call {
   result<void> admit_partial(std::size_t bytes) const {
     return admission ? (*admission)(bytes) : result<void>();
   }
+  /// Stores the metadata of the reply that ends the call. Call it before `succeed` or `fail`.
+  void receive_final_metadata(rpc::response_metadata received);
   /// The router calls either `succeed` or `fail`, once, and then `finish`. If the response opens a stream,
   /// the stream must be opened before `succeed` is called.
   void succeed(wire::message_ptr message, capnp::AnyPointer::Reader results);
@@ -133,6 +136,8 @@ class outgoing_call final : public runtime::completed_call {
   /// Returns the results. Reading them throws `kj::Exception` if the peer sent malformed data.
   /// REQUIRES: `failure()` is null.
   capnp::AnyPointer::Reader results() const { return outcome_.results; }
+  /// Returns the headers and trailers of the response, or of its stream.
+  const received_metadata& response_metadata() const;
   /// Returns the size of the response message, or 0 without a response.
   std::size_t response_bytes() const { return outcome_.message ? outcome_.message->bytes() : 0; }
 
@@ -144,6 +149,7 @@ class outgoing_call final : public runtime::completed_call {
     wire::message_ptr message;
     capnp::AnyPointer::Reader results;  // points into `message`
     std::unique_ptr<call_error> failure;
+    received_metadata metadata;  // unused if the call has a stream
   };
 
   wire::request_envelope envelope_;

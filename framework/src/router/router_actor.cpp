@@ -334,6 +334,7 @@ void router_actor::stamp_request(outgoing_call& call, const router::send_attempt
        .chain_age = now - spec.chain_started,
        .admit_cycle = spec.is_reentrant},
       trace);
+  if (call.client_deadline != never) call.envelope().set_client_timeout(call.client_deadline - now);
   // A read has no sequence number, but its actor must know of lost attempts to detect that it crashes nodes.
   if (call.sequence == 0 && (command.lost_attempts == 0 || !is_actor_call(spec) || spec.pinned_node)) return;
   const auto oldest_open = call.sequence != 0 ? open_actor_calls_.oldest(*spec.affinity) : 0;
@@ -400,7 +401,7 @@ call_ptr router_actor::take_call(call_id id) {
 }
 
 result<void> router_actor::on_response(node_id node, wire::message_ptr response, time_point now) {
-  const auto reply = wire::read_reply(*response);
+  auto reply = wire::read_reply(*response);
   if (!reply) return reply.error();
   if (streams_.on_final_response(node, *reply, response, now)) return {};
   const bool is_result = core_.on_response(reply->attempt, to_attempt_response(*reply, node), now, actions_);
@@ -409,16 +410,22 @@ result<void> router_actor::on_response(node_id node, wire::message_ptr response,
   auto call = take_call(router_core::call_of(reply->attempt));
   call->replica = node;
   if (const auto& failed = reply->failed) {
-    auto failure = build_call_error(*call, {failed->code, std::string(failed->message)}, failed->advice);
+    auto failure = build_call_error(*call, {failed->code, ""}, failed->advice);
+    // A handler's message stays as it is, so a warning that the router has added becomes the hint.
+    failure.hint = std::exchange(failure.message, failed->message);
     failure.details = wire::details_of(*failed);
     failure.is_message_public = failed->is_message_public;
-    fail_call(std::move(call), std::move(failure));
+    fail_call(std::move(call), std::move(failure), std::move(reply->metadata));
     return {};
   }
-  if (reply->opens_stream)
+  if (reply->opens_stream) {
+    if (call->response_stream && !reply->headers_follow)
+      call->response_stream->receive_headers(std::move(reply->metadata.headers));
     streams_.open(call, reply->attempt, node, reply->stream_credit);
-  else if (call->response_stream)
-    call->response_stream->end();
+  } else {
+    if (!reply->metadata.empty()) call->receive_final_metadata(std::move(reply->metadata));
+    if (call->response_stream) call->response_stream->end();
+  }
   call->succeed(std::move(response), reply->results);
   complete_call(std::move(call));
   return {};
@@ -432,11 +439,12 @@ void router_actor::perform(router::finish&& command) {
   fail_call(std::move(call), std::move(failure));
 }
 
-void router_actor::fail_call(call_ptr call, call_error failure) {
+void router_actor::fail_call(call_ptr call, call_error failure, rpc::response_metadata metadata) {
   if (call->failed_after_retry && has_used_retries(core_.history(call->id))) *call->failed_after_retry = true;
   // If another call will try to resume the stream, detach the stream so that this failure does not end it.
   if (call->response_stream && streams_.retry_resumption(*call, failure.code, core_.now()))
     call->response_stream = nullptr;
+  call->receive_final_metadata(std::move(metadata));
   call->fail(std::move(failure));
   complete_call(std::move(call));
 }

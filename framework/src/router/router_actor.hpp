@@ -154,7 +154,7 @@ class router_actor final : public runtime::pinned_actor,
   }
   /// Removes a call that the core has finished from `calls_`.
   call_ptr take_call(call_id id);
-  void fail_call(call_ptr call, call_error failure);
+  void fail_call(call_ptr call, call_error failure, rpc::response_metadata metadata = {});
   void complete_call(call_ptr call);
   void deliver_to_caller(call_ptr call);
   call_error build_call_error(const outgoing_call& call, error cause, rpc::retry_advice advice);

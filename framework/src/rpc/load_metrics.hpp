@@ -22,6 +22,9 @@ inline constexpr std::size_t max_load_metric_name_bytes = 32;
 /// report.
 inline constexpr duration load_metric_lifetime = std::chrono::seconds(10);
 
+/// The metric that has the weight 1 if the traffic policy lists no metrics.
+inline constexpr const char* utilization_metric = "utilization";
+
 /// Returns `invalid_argument` unless `name` has 1 to 32 characters from `a-z 0-9 _`, and differs from the
 /// names of the score's built-in terms.
 result<void> check_load_metric_name(std::string_view name);

@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <string_view>
 
 #include <capnp/any.h>
@@ -16,16 +17,18 @@
 
 namespace troupe::server {
 
-/// See `method_descriptor::cost`.
-using cost_function = double (*)(capnp::AnyPointer::Reader params);
+/// What the server needs to read a method's requests. See the same members of `method_descriptor`.
+struct request_format {
+  std::function<double(capnp::AnyPointer::Reader params)> cost{};
+  std::string_view layout{};
+};
 
 /// Immutable, except for the hints. Thread-safe.
-struct hosted_method : security::authorizer::method {
+struct hosted_method : security::authorizer::method, request_format {
   std::string_view service;
   /// The 1-based position in `interface_descriptor::methods`. Statistics count unknown methods as number 0.
   std::uint32_t number = 0;
   std::uint64_t hash = 0;  // of the interface id and the ordinal
-  cost_function cost = nullptr;
   mutable wire::size_hint results_size;
   /// Set once a handler has decoded the parameters into values, which shows that it keeps no Reader.
   mutable std::atomic<bool> has_value_handler = false;

@@ -5,21 +5,16 @@
 
 #include <troupe/ids.hpp>
 
+#include "wire/layout.hpp"
+
 namespace troupe::server {
 
 hosted_service::hosted_service(service_spec specification, std::size_t loop_count)
     : spec(std::move(specification)),
       admission(admission_options_of(spec.config, spec.tuning)),
       instances(spec.config.instances),
-      methods_(spec.authorizer.methods().size()),
       mutex_(loop_count > 1 ? std::make_unique<runtime::adaptive_mutex>() : nullptr) {
-  for (std::uint32_t i = 0; i < methods_.size(); ++i) {
-    static_cast<security::authorizer::method&>(methods_[i]) = spec.authorizer.methods()[i];
-    methods_[i].service = spec.name;
-    methods_[i].number = i + 1;
-    if (i < spec.costs.size()) methods_[i].cost = spec.costs[i];
-    methods_[i].hash = mix(mix(methods_[i].interface_id) + methods_[i].ordinal);
-  }
+  set_methods(spec.authorizer, spec.formats);
   auto options = admission_options_of(spec.config, spec.tuning);
   if (spec.choose_instance) options.workers = 1;
   for (std::size_t i = 0; i < instances.size(); ++i) {
@@ -47,9 +42,28 @@ readiness_status hosted_service::combined_status() const {
 }
 
 const hosted_method* hosted_service::find_method(method_id id) const {
-  for (const auto& method : methods_)
+  for (const auto& method : *methods_.load(std::memory_order_acquire))
     if (method.ordinal == id.ordinal && method.interface_id == id.interface_id) return &method;
   return nullptr;
+}
+
+const hosted_method* hosted_service::find_imported_method(std::string_view signature) const {
+  for (const auto& method : *methods_.load(std::memory_order_acquire))
+    if (!method.layout.empty() && wire::signature_of(method.layout) == signature) return &method;
+  return nullptr;
+}
+
+void hosted_service::set_methods(const security::authorizer& authorizer,
+                                 const std::vector<request_format>& formats) {
+  auto& methods = method_versions_.emplace_back(authorizer.methods().size());
+  for (std::uint32_t i = 0; i < methods.size(); ++i) {
+    static_cast<security::authorizer::method&>(methods[i]) = authorizer.methods()[i];
+    methods[i].service = spec.name;
+    methods[i].number = i + 1;
+    if (i < formats.size()) static_cast<request_format&>(methods[i]) = formats[i];
+    methods[i].hash = mix(mix(methods[i].interface_id) + methods[i].ordinal);
+  }
+  methods_.store(&methods, std::memory_order_release);
 }
 
 hosted_service* find_service(const service_table& services, std::uint64_t key) {

@@ -4,6 +4,7 @@
 // record that all loops share, so that a single connection can use the service's whole capacity.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -53,7 +54,7 @@ struct service_spec {
   bool has_start_hook = false;
   instance_chooser choose_instance;  // If null, the instances share one queue.
   service_tuning tuning{};
-  std::vector<cost_function> costs{};  // In the order of the authorizer's methods. May be empty.
+  std::vector<request_format> formats{};  // In the order of the authorizer's methods. May be empty.
 };
 
 /// One instance of a service: an actor that runs the service's handlers, never more than one at a time.
@@ -89,6 +90,10 @@ struct hosted_service {
 
   /// Returns null if the service has no such method. Needs no lock.
   const hosted_method* find_method(method_id id) const;
+  /// Returns the method with this `wire::signature_of`, or null.
+  const hosted_method* find_imported_method(std::string_view signature) const;
+  /// Replaces the methods that `spec` has declared. Requests that have arrived keep their `hosted_method`.
+  void set_methods(const security::authorizer& authorizer, const std::vector<request_format>& formats);
 
   const service_spec spec;
   admission::service_admission admission;
@@ -108,7 +113,8 @@ struct hosted_service {
   std::function<void(result<void>)> on_ready;  // Set until the first instance has started or failed to start.
 
  private:
-  std::vector<hosted_method> methods_;
+  std::deque<std::vector<hosted_method>> method_versions_;
+  std::atomic<const std::vector<hosted_method>*> methods_{nullptr};  // the last of those
   std::unique_ptr<runtime::adaptive_mutex> mutex_;
 };
 

@@ -247,9 +247,9 @@ void incoming_request::suspend(time_point now) {
 void incoming_request::begin_stream(time_point now) {
   if (execution_time_ == duration::zero()) execution_time_ = now - execution_start_;
   finish_execution(now);
+  stream_ = failed() ? stream::failed : stream::open;
   outcome_ = outcome::succeeded;
   was_executed_ = true;
-  stream_ = stream::open;
   charge_response();
 }
 
@@ -265,7 +265,36 @@ std::optional<wire::failure> incoming_request::stream_failure() {
                        .message = "the service stopped before the stream was complete"};
 }
 
+bool incoming_request::convert_params() {
+  if (converter->takes_stream()) return true;
+  const auto converted = wire::catch_kj_errors("cannot convert the parameters to the replica's schema", [&] {
+    converted_params_ = converter->convert_request(head_.params);
+    head_.params = converted_params_->payload();
+  });
+  if (!converted) return refuse(converted.error().code, converted.error().message), false;
+  auto charge = charge_decoded(budget(), converted_params_->bytes(), 0);
+  if (!charge) return reject(budget()->rejection()), false;
+  memory_.converted_params = std::move(*charge);
+  return true;
+}
+
+bool incoming_request::make_converter() {
+  converter = wire::layout_converter::create(method_->layout, head_.layout);
+  if (!converter) return refuse(code::invalid_argument, "the request's layout is malformed"), false;
+  memory_.converter = charge_peer(budget(), &peer_budget::requests, converter->bytes());
+  return true;
+}
+
+void incoming_request::convert_results() {
+  if (converter->returns_stream() || failed() || stream_ == stream::failed) return;
+  const auto converted = wire::catch_kj_errors("cannot convert the results to the caller's schema", [&] {
+    converter->convert_response(results().asReader(), [&] { return reply_.renew_results(); });
+  });
+  if (!converted) fail(code::data_loss, converted.error().message, rpc::attempt_outcome::responded);
+}
+
 void incoming_request::complete(time_point turn_start, time_point now) {
+  if (converter) convert_results();
   if (has_stream()) {
     if (stream_ == stream::open) stream_ = stream::ended;
     return;
@@ -304,6 +333,7 @@ void incoming_request::return_to_server() noexcept try {
       fail(code::unavailable, "the service stopped before the request started",
            rpc::attempt_outcome::rejected);
   }
+  if (!has_stream()) write_metadata(reply_);
   if (has_started) charge_response();
   const auto destination = std::move(outbox_);
   destination->put(std::move(owned));

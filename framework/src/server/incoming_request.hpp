@@ -37,6 +37,7 @@
 #include "server/service_shared_state.hpp"
 #include "streaming/flow_control.hpp"
 #include "wire/call.hpp"
+#include "wire/layout_converter.hpp"
 #include "wire/message.hpp"
 
 namespace troupe::server {
@@ -116,6 +117,16 @@ class incoming_request final : public runtime::queued_request, public detail::po
   const hosted_method& method() const { return *method_; }
   void set_method(const hosted_method& resolved) { method_ = &resolved; }
   capnp::AnyPointer::Reader params() const { return head_.params; }
+  /// Set if the caller has another version of an imported schema. The request then converts its messages.
+  std::shared_ptr<const wire::layout_converter> converter;
+  /// Sets `converter` for the layout in the request. Fails the request and returns false if that is
+  /// malformed.
+  bool make_converter();
+  /// Replaces the parameters with their conversion. Fails the request and returns false if that fails.
+  /// REQUIRES: `converter` is set.
+  bool convert_params();
+  /// Returns the message whose payload is `params`.
+  const wire::message& params_message() const { return converted_params_ ? *converted_params_ : message_; }
   /// Applies `wire::guard_reader` to the parameters, unless the handler is known to take values.
   void guard_params() {
     if (!method_->has_value_handler.load(std::memory_order_relaxed)) message_.guard(head_.params);
@@ -127,12 +138,17 @@ class incoming_request final : public runtime::queued_request, public detail::po
   /// The position of this attempt within its call, starting at 1.
   unsigned attempt_number() const { return head_.attempt.number; }
   time_point deadline() const { return arrived_ + head_.attempt.remaining; }
+  /// See `context::client_deadline`. Throws `kj::Exception` if the request is malformed.
+  time_point client_deadline() const {
+    const auto offset = wire::read_client_deadline_offset(message_);
+    return offset ? deadline() + *offset : never;
+  }
   rpc::criticality criticality() const { return head_.attempt.criticality; }
   /// The request's cost, or `rpc::no_cost`. It is final once `read_cost` has been called.
   float cost() const { return head_.cost; }
   /// Takes the cost from the method's annotated parameter, unless a trusted caller has stated one.
   void read_cost() {
-    if (method_->cost != nullptr && head_.cost == rpc::no_cost) head_.cost = annotated_cost();
+    if (method_->cost != nullptr && head_.cost == rpc::no_cost && !converter) head_.cost = annotated_cost();
   }
   /// The services whose handlers made the nested calls that led to this request; see rpc/call_chain.hpp.
   std::string_view chain() const { return head_.chain; }
@@ -271,6 +287,12 @@ class incoming_request final : public runtime::queued_request, public detail::po
   // --- Response ------------------------------------------------------------------------------------------
 
   capnp::AnyPointer::Builder results() { return reply_.results(); }
+  /// The response's headers and trailers, or null if the handler has added none.
+  std::unique_ptr<rpc::response_metadata> response_metadata;
+  /// Copies `response_metadata` into `destination`.
+  void write_metadata(wire::reply_envelope& destination) const {
+    if (response_metadata) destination.set_metadata(response_metadata->headers, response_metadata->trailers);
+  }
   /// Fails the request and discards any results. `reported` tells the caller whether the handler has run.
   void fail(code code, std::string_view message, rpc::attempt_outcome reported) {
     fail({.code = code, .outcome = reported, .message = message});
@@ -348,6 +370,7 @@ class incoming_request final : public runtime::queued_request, public detail::po
   bool is_running() const { return execution_start_ != time_point{} && !was_completed() && open_waits_ == 0; }
   void count_running(bool was_running) const;
   float annotated_cost() const;
+  void convert_results();
   void finish_execution(time_point now);
   /// Counts the response against the caller's memory budget. This runs on the handler's thread rather than
   /// the event loop, so that backpressure already applies to the next request that the service starts.
@@ -355,6 +378,7 @@ class incoming_request final : public runtime::queued_request, public detail::po
 
   wire::message message_;
   wire::request_head head_;
+  wire::message_ptr converted_params_;
   time_point arrived_;
   time_point execution_start_{};
   std::optional<time_point> first_suspension_;  // Unset if the handler never suspended.
@@ -383,7 +407,7 @@ class incoming_request final : public runtime::queued_request, public detail::po
 
   wire::reply_envelope reply_;
   struct {
-    runtime::permit decoded_params;
+    runtime::permit decoded_params, converted_params, converter;
     runtime::permit response;
     bool response_over_budget = false;
   } memory_;

@@ -11,13 +11,22 @@
 namespace troupe::server {
 
 param_stream::param_stream(incoming_request& request)
-    : request_(&request), budget_(request.budget()), receive_window_(request.params_credit()) {}
+    : request_(&request),
+      budget_(request.budget()),
+      converter_(request.converter),
+      receive_window_(request.params_credit()) {}
 
 wire::message_ptr param_stream::take() {
   auto next = items_.take();
   if (!next) return nullptr;
   grant_credit(receive_window_.on_read(wire::header_bytes + next->message->bytes()));
-  return std::move(next->message);
+  if (!converter_) return std::move(next->message);
+  converted_item_ = {};
+  auto converted = converter_->convert_request(next->message->payload());
+  auto charge = charge_decoded(budget_, converted->bytes(), 0);
+  KJ_REQUIRE(charge.has_value(), "the caller's converted stream items exceed server.max_peer_bytes");
+  converted_item_ = std::move(*charge);
+  return converted;
 }
 
 bool param_stream::charge_decoded_item(std::size_t decoded_bytes, std::size_t message_bytes) {

@@ -11,6 +11,7 @@
 #include "runtime/budget.hpp"
 #include "runtime/item_queue.hpp"
 #include "streaming/flow_control.hpp"
+#include "wire/layout_converter.hpp"
 #include "wire/message.hpp"
 
 namespace troupe::server {
@@ -27,7 +28,8 @@ class param_stream {
 
   // --- Called by the handler, on the service's actor -----------------------------------------------------
 
-  /// Returns the next item, or null if none is queued or the stream has ended.
+  /// Returns the next item, or null if none is queued or the stream has ended. Throws `kj::Exception` if the
+  /// item cannot be converted.
   wire::message_ptr take();
   /// Counts the item that the handler has just decoded against the caller's memory budget, in place of the
   /// previous one. Returns false if the budget is used up.
@@ -64,8 +66,9 @@ class param_stream {
   incoming_request* request_;  // Null after `close`.
   /// The memory budget of the caller's process. Null for callers in this process.
   std::shared_ptr<peer_budget> budget_;
+  std::shared_ptr<const wire::layout_converter> converter_;  // See `incoming_request::converter`.
   runtime::item_queue<queued_item, error> items_;
-  runtime::permit decoded_item_;  // Used by the handler.
+  runtime::permit decoded_item_, converted_item_;  // Used by the handler.
   /// The handler uses this to decide when to grant the caller more flow-control credit.
   streaming::receive_window receive_window_;
   /// Used by the server actor, to keep the caller within its flow-control credit.

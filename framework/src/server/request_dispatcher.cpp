@@ -11,6 +11,7 @@
 #include "rpc/call_chain.hpp"
 #include "runtime/clock.hpp"
 #include "server/delegation.hpp"
+#include "wire/layout.hpp"
 
 namespace troupe::server {
 
@@ -117,6 +118,9 @@ void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, c
     return respond(std::move(request));
   }
   if (!charge_or_reject(*request)) return respond(std::move(request));
+  if (const auto layout = request->head().layout;
+      !layout.empty() && layout != request->method().layout && !request->make_converter())
+    return respond(std::move(request));
   request->read_cost();
   const auto decision = decide_admission(*request, session, *service);
   switch (decision.action) {
@@ -149,7 +153,11 @@ admission::admission_decision request_dispatcher::decide_admission(const incomin
 bool request_dispatcher::authorize(incoming_request& request, const sender& caller,
                                    const hosted_service& service) {
   const auto& authorizer = service.spec.authorizer;
-  const auto* const method = service.find_method(request.head().method);
+  const auto* method = service.find_method(request.head().method);
+  // Two imports of a .proto file may give a method different ordinals.
+  if (const auto layout = request.head().layout;
+      !layout.empty() && (method == nullptr || method->layout != layout))
+    method = service.find_imported_method(wire::signature_of(layout));
   if (method == nullptr) {
     // The caller may retry, because a replica that runs another release may have the method.
     request.fail(code::unimplemented, "this method of " + service.spec.name + " is not implemented",
@@ -503,7 +511,7 @@ void request_dispatcher::forward(stream_part part) {
 void request_dispatcher::abort_stream(incoming_request& request, const error& cause,
                                       client_session& session) {
   request.dispatch.abort_status = cause.code;
-  send_end(request, executed_failure(cause), session);
+  send_end(request, executed_failure(cause), session, with_metadata::no);
   cancel(session, request.attempt());
 }
 
@@ -536,37 +544,32 @@ void request_dispatcher::open_stream(const stream_part& part) {
   // closes.
   orphaned_streams_ += session->detach_stream(request.attempt(), orphans_);
   session->streams.emplace(request.attempt().value, client_session::open_stream{&request, part.opened});
-  const auto failure = check_stream(request, *session, head_charge.size());
+  // The handler is still running and may fail, so the head takes only the results from the request's reply.
+  wire::reply_envelope head;
+  head.set_attempt_id(request.attempt());
+  head.set_load(request.reply().load());
+  head.open_stream(request.params_credit());
+  part.headers != nullptr ? head.set_metadata(*part.headers, {}) : head.defer_headers();
+  const bool sends_results_last = part.opened->sends_results_last();
+  const auto message = sends_results_last ? head.message() : head.message_with_results_of(request.reply());
+  const auto failure = check_stream(request, *session, message.words(), head_charge.size());
   // The stream's initial response stays in memory until the stream ends, so keep counting it against the
   // caller's memory budget.
   request.dispatch.charge.resize(request.dispatch.charge.size() + head_charge.size());
   if (failure) return abort_stream(request, *failure, *session);
   if (request.cancelled()) return cancel(*session, request.attempt());
-  send_head(part, *session);
+  // The head takes the same path as the results, so that they cannot overtake it.
+  sends_results_last ? send(message, *session) : send_on_stream(request.attempt(), message, *session);
   part.opened->on_credit(0);
 }
 
-void request_dispatcher::send_head(const stream_part& part, const client_session& session) const {
-  auto& request = *part.request;
-  if (!part.opened->sends_results_last()) {
-    request.reply().open_stream(request.params_credit());
-    return send_on_stream(request.attempt(), request.reply().message(), session);
-  }
-  wire::reply_envelope head;
-  head.set_attempt_id(request.attempt());
-  head.set_load(request.reply().load());
-  head.open_stream(request.params_credit());
-  send(head.message(), session);
-}
-
-std::optional<error> request_dispatcher::check_stream(incoming_request& request,
-                                                      const client_session& session,
+std::optional<error> request_dispatcher::check_stream(const incoming_request& request,
+                                                      const client_session& session, std::size_t words,
                                                       std::size_t head_bytes) const {
   if (usage_.streams > max_streams_)
     return error{code::resource_exhausted, "node " + shared_.name + " has reached its limit of " +
                                                std::to_string(max_streams_) +
                                                " open streams (server.max_streams)"};
-  const auto words = request.reply().message().words();
   if (auto oversize = check_size("the response size is", words, session)) return oversize;
   if (request.is_response_over_budget() || !may_copy(request, words))
     return unread_responses_error(*request.budget());
@@ -590,22 +593,26 @@ void request_dispatcher::end_stream(std::unique_ptr<incoming_request> request) {
   const auto failure = request->stream_failure();
   record_status(*request, failure ? failure->code : code::ok);
   if (failure || entry.empty() || !entry.mapped().stream->sends_results_last())
-    return send_end(*request, failure, *session);
+    return send_end(*request, failure, *session, with_metadata::yes);
+  request->write_metadata(request->reply());
   request->reply().set_load(make_load_report(*request->dispatch.service, *session, runtime::now()));
   send(std::move(request), *session);
 }
 
 void request_dispatcher::send_end(const incoming_request& request,
-                                  const std::optional<wire::failure>& failure,
-                                  client_session& session) const {
+                                  const std::optional<wire::failure>& failure, client_session& session,
+                                  with_metadata metadata) const {
   wire::reply_envelope final_reply;
   final_reply.set_attempt_id(request.attempt());
   final_reply.set_load(make_load_report(*request.dispatch.service, session, runtime::now()));
   if (failure) final_reply.fail(*failure);
+  if (metadata == with_metadata::yes) request.write_metadata(final_reply);
   // A long message or large error details may exceed a low size limit, which would close the connection.
   const auto words = final_reply.message().words();
-  if (const auto oversize = check_size("the size of the stream's error is", words, session))
-    return send_end(request, executed_failure(*oversize), session);
+  if (const auto oversize =
+          check_size(failure ? "the size of the stream's error is" : "the size of the stream's metadata is",
+                     words, session))
+    return send_end(request, executed_failure(*oversize), session, with_metadata::no);
   send_on_stream(request.attempt(), final_reply.message(), session);
 }
 

@@ -166,16 +166,17 @@ class request_dispatcher {
   void forward(stream_part part);
   void send_credit(const stream_part& part) const;
   void open_stream(const stream_part& part);
-  void send_head(const stream_part& part, const client_session& session) const;
   /// Returns the error that prevents the stream of `request` from opening, or nothing if it can open.
-  /// `head_bytes` is the size of the initial response that precedes the stream's items.
-  std::optional<error> check_stream(incoming_request& request, const client_session& session,
-                                    std::size_t head_bytes) const;
+  /// `words` is the size of the initial response, and `head_bytes` the memory that has been charged for it.
+  std::optional<error> check_stream(const incoming_request& request, const client_session& session,
+                                    std::size_t words, std::size_t head_bytes) const;
   /// Ends an open stream with `cause`, and cancels its handler.
   void abort_stream(incoming_request& request, const error& cause, client_session& session);
   void end_stream(std::unique_ptr<incoming_request> request);
+  /// The request's metadata may be read only after its handler has finished.
+  enum class with_metadata : bool { no, yes };
   void send_end(const incoming_request& request, const std::optional<wire::failure>& failure,
-                client_session& session) const;
+                client_session& session, with_metadata metadata) const;
   void send_on_stream(attempt_id attempt, const wire::outgoing_message& reply,
                       const client_session& session) const;
   /// Queues `frames` behind everything that the stream has already sent.

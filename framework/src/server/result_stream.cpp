@@ -35,7 +35,12 @@ result_stream::~result_stream() = default;
 
 attempt_id result_stream::attempt() const { return request_->attempt(); }
 
+const metadata_list& result_stream::headers() const {
+  return request_->response_metadata ? request_->response_metadata->headers : rpc::no_metadata();
+}
+
 void result_stream::open() {
+  if (has_started()) return;
   phase_ = phase::opening;
   const auto gate = gated_ ? gated_->current_gate() : nullptr;
   gate ? when_open(*gate, &result_stream::send_head) : send_head();
@@ -43,11 +48,31 @@ void result_stream::open() {
 
 void result_stream::send_head() {
   if (gated_ && request_->failed()) return;
+  // In gRPC, such results are the stream's first message, which the headers must precede.
+  has_sent_headers_ |= sends_items_ && !wire::is_default_value(request_->results().asReader());
   request_->begin_stream(runtime::now());
-  request_->post_stream_part({.request = request_, .opened = shared_from_this()});
+  request_->post_stream_part({.request = request_,
+                              .opened = shared_from_this(),
+                              .headers = has_sent_headers_ ? &headers() : nullptr});
+}
+
+void result_stream::send_headers() {
+  if (has_sent_headers_ || is_finished()) return;
+  has_sent_headers_ = true;
+  if (!request_->has_stream()) return open();  // The initial response will carry them.
+  wire::append_headers_frame(frames_, attempt(), headers());
+  unsent_.resize(frames_.size());
+  flush();
 }
 
 void result_stream::add(wire::item_envelope& item) {
+  if (request_ == nullptr || !request_->converter) return append(item);
+  wire::item_envelope converted(attempt());
+  request_->converter->convert_response(item.content().asReader(), [&] { return converted.content(); });
+  append(converted);
+}
+
+void result_stream::append(wire::item_envelope& item) {
   const auto bytes = item.message().frame_bytes();
   last_item_words_ = static_cast<std::uint32_t>(bytes / sizeof(capnp::word));
   stalled_since_.store(never, std::memory_order_relaxed);
@@ -80,7 +105,7 @@ void result_stream::flush() {
 
 void result_stream::send_frames(std::vector<std::byte> frames) {
   stream_part batch{.request = request_, .frames = std::move(frames), .charge = unsent_.split()};
-  if (request_ == nullptr || phase_ != phase::open) return;
+  if (is_finished()) return;
   auto gate = gated_ ? gated_->current_gate() : nullptr;
   if (!gate && (!gated_ || gated_->batches.empty())) return request_->post_stream_part(std::move(batch));
   if (gate) when_open(*gate, &result_stream::send_released_batches);
@@ -110,7 +135,7 @@ void result_stream::send_released_batches() {
   for (auto& batches = gated_->batches; !batches.empty(); batches.pop_front()) {
     auto& [gate, batch] = batches.front();
     if (gate && !gate->is_open()) return;
-    if (phase_ == phase::open) request_->post_stream_part(std::move(batch));
+    if (!is_finished()) request_->post_stream_part(std::move(batch));
   }
 }
 

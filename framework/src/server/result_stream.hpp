@@ -14,6 +14,7 @@
 #include <memory>
 #include <vector>
 
+#include <troupe/metadata.hpp>
 #include <troupe/time.hpp>
 
 #include "runtime/budget.hpp"
@@ -53,12 +54,19 @@ class result_stream final : public std::enable_shared_from_this<result_stream> {
   /// Declares that the handler sends items.
   void enable_items() { sends_items_ = true; }
 
+  /// Returns true if one of the two functions above has been called.
+  bool is_enabled() const { return sends_items_ || params_ != nullptr; }
+
   /// Opens the stream by sending its initial response, which carries the results that the handler has set so
   /// far. Items can be added once the server actor has sent that response. If only the caller streams items,
-  /// the results are sent at the end of the stream instead. REQUIRES: `!has_started()`.
+  /// the results are sent at the end of the stream instead. Does nothing if the stream has started.
   void open();
+  /// Sends the request's headers, which must not change afterwards, and opens the stream if necessary. Does
+  /// nothing the second time.
+  void send_headers();
+  bool has_sent_headers() const { return has_sent_headers_; }
   /// Adds an item to the current batch, which is sent when it is full or when the handler next suspends.
-  /// REQUIRES: `has_capacity()`.
+  /// REQUIRES: `has_capacity()` and `has_sent_headers()`.
   void add(wire::item_envelope& item);
   /// The size of the previous item in words, as an allocation hint for the next one.
   std::size_t last_item_words() const { return last_item_words_; }
@@ -105,6 +113,8 @@ class result_stream final : public std::enable_shared_from_this<result_stream> {
   /// Asks the server actor to call `resume` later, if the handler has flow-control credit and is waiting only
   /// because the client has too many unread responses.
   void report_stall();
+  const metadata_list& headers() const;
+  void append(wire::item_envelope& item);
   void send_head();
   void send_frames(std::vector<std::byte> frames);
   void send_released_batches();
@@ -126,6 +136,7 @@ class result_stream final : public std::enable_shared_from_this<result_stream> {
   bool flush_scheduled_ : 1 = false;
   bool sends_items_ : 1 = false;
   bool awaits_resume_ : 1 = false;
+  bool has_sent_headers_ : 1 = false;
   streaming::stream_window window_;
   std::unique_ptr<param_stream> params_;
   std::unique_ptr<gated_output> gated_;  // Null unless `use_gates` has been called.
@@ -138,6 +149,7 @@ struct stream_part {
   incoming_request* request;
   /// The stream that has just been opened.
   std::shared_ptr<result_stream> opened = nullptr;
+  const metadata_list* headers = nullptr;            // The headers of `opened`, or null if they follow later.
   std::vector<std::byte> frames = {};                // Serialized items.
   std::size_t credit = 0;                            // Flow-control credit for the client's upload, in bytes.
   runtime::permit charge = {};                       // Counts `frames` against the caller's memory budget.

@@ -89,6 +89,16 @@ void server_actor::set_rate_limiter(std::string service, std::shared_ptr<admissi
   });
 }
 
+void server_actor::set_methods(service_spec spec, std::function<void()> on_applied) {
+  post([this, spec = std::move(spec), on_applied = std::move(on_applied)] {
+    if (auto* const found = find_service(supervisor_.services(), spec.name)) {
+      const auto guard = found->lock();
+      found->set_methods(spec.authorizer, spec.formats);
+    }
+    on_applied();
+  });
+}
+
 // --- Timers --------------------------------------------------------------------------------------------
 
 void server_actor::on_timer() {

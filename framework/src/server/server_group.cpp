@@ -96,6 +96,11 @@ void server_group::finish_hosting(const std::vector<std::shared_ptr<hosted_servi
     actors_[loop]->host(records[loop], [count_down](const result<void>&) { count_down(); });
 }
 
+void server_group::set_methods(const service_spec& spec, std::function<void()> on_applied) {
+  const auto count_down = runtime::make_countdown(actors_.size(), std::move(on_applied));
+  for (const auto& actor : actors_) actor->set_methods(spec, count_down);
+}
+
 void server_group::set_fault(const std::string& service, admission::injected_fault fault,
                              std::function<void(result<void>)> on_applied) {
   runtime::gather<result<void>>(

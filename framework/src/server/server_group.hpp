@@ -38,6 +38,7 @@ class server_group {
   const std::vector<std::shared_ptr<server_actor>>& actors() const { return actors_; }
 
   void host(const service_spec& spec, std::function<void(result<void>)> on_ready);
+  void set_methods(const service_spec& spec, std::function<void()> on_applied);
   void set_fault(const std::string& service, admission::injected_fault fault,
                  std::function<void(result<void>)> on_applied);
 

@@ -141,6 +141,12 @@ void service_queue::record_resumed_work(duration work) {
   queue_.record_resumed_work(work);
 }
 
+void service_queue::set_max_concurrency(std::uint32_t limit) {
+  const auto guard = lock();
+  limit_.set_limit(limit);
+  queue_.set_max_concurrency(limit);
+}
+
 void service_queue::on_finished(const incoming_request& request, time_point now) {
   const auto guard = lock();
   --instances_[request.started_by().instance].unfinished;

@@ -56,6 +56,8 @@ class service_queue {
   /// Records that the instance is about to resume earlier work, so that new requests go to other instances.
   void set_busy(std::size_t instance);
   void record_resumed_work(duration work);
+  /// Overrides `max_concurrency` in `options()`, for a handler that adapts it to its backend.
+  void set_max_concurrency(std::uint32_t limit);
 
   struct next_request {
     request_ptr request;          // null if the instance is now idle

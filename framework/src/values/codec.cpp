@@ -10,6 +10,7 @@
 #include <troupe/values.hpp>
 
 #include "base/format_bytes.hpp"
+#include "base/nesting_limit.hpp"
 
 namespace troupe {
 
@@ -66,7 +67,8 @@ void decode_message(std::string_view message, read_function read) {
   const auto words = aligned_copy(message);
   // The traversal limit rejects aliased pointers. It leaves room for reading a part twice, to measure it,
   // and for some list elements that take no space.
-  capnp::FlatArrayMessageReader reader(words, {.traversalLimitInWords = 8 * words.size() + 4096});
+  capnp::FlatArrayMessageReader reader(
+      words, {.traversalLimitInWords = 8 * words.size() + 4096, .nestingLimit = nesting_limit});
   decode_budget budget(message.size());
   read(reader.getRoot<capnp::AnyPointer>(), budget);
 }

@@ -12,7 +12,7 @@ namespace troupe::virtual_actors {
 
 namespace {
 
-void write_entries(capnp::List<stored::MessageCall::Entry>::Builder list, const router::metadata& entries) {
+void write_entries(capnp::List<stored::MessageCall::Entry>::Builder list, const metadata_list& entries) {
   for (capnp::uint i = 0; i < list.size(); ++i) {
     const auto& [key, value] = entries[i];
     wire::fill(list[i].initKey(wire::size_of(key)), key);

@@ -12,6 +12,7 @@
 #include <troupe/result.hpp>
 
 #include "base/format_bytes.hpp"
+#include "base/nesting_limit.hpp"
 #include "virtual_actors/flat_struct.hpp"
 #include "wire/kj_errors.hpp"
 
@@ -22,7 +23,7 @@ inline constexpr std::size_t max_value_bytes = 16u << 20;
 /// The limits for a value that is about to be stored. Checking it traverses it twice, and Cap'n Proto counts
 /// one word for each element of a list of empty structs. The stored form nests the value a little deeper.
 inline constexpr capnp::ReaderOptions write_limits{
-    .traversalLimitInWords = 4 * max_value_bytes / sizeof(capnp::word), .nestingLimit = 64};
+    .traversalLimitInWords = 4 * max_value_bytes / sizeof(capnp::word), .nestingLimit = nesting_limit};
 /// These limits are wider, so every value that was written can be read.
 inline constexpr capnp::ReaderOptions read_limits{
     .traversalLimitInWords = 4 * write_limits.traversalLimitInWords,

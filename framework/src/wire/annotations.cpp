@@ -125,6 +125,7 @@ bool is_optional(capnp::StructSchema::Field field) {
 std::optional<capnp::StructSchema::Field> wrapped_value(capnp::Type type) {
   if (!type.isStruct()) return std::nullopt;
   const auto wrapper = type.asStruct();
+  if (is_proto_enum(type)) return wrapper.getFields()[0];
   if (!find_annotation(wrapper.getProto().getAnnotations(), wrapper_annotation.id)) return std::nullopt;
   if (!has_only_fields(wrapper, {"value"})) return std::nullopt;
   const auto field = wrapper.getFields()[0];
@@ -132,6 +133,39 @@ std::optional<capnp::StructSchema::Field> wrapped_value(capnp::Type type) {
   const bool is_scalar = (kind >= capnp::schema::Type::BOOL && kind <= capnp::schema::Type::FLOAT64) ||
                          kind == capnp::schema::Type::ENUM;
   return is_scalar ? std::optional(field) : std::nullopt;
+}
+
+bool is_proto_enum(capnp::Type type) {
+  if (!type.isStruct()) return false;
+  const auto node = type.asStruct().getProto();
+  if (!find_annotation(node.getAnnotations(), proto_enum_annotation.id)) return false;
+  const auto layout = node.getStruct();
+  if (layout.getIsGroup() || layout.getDiscriminantCount() > 0 || layout.getFields().size() == 0)
+    return false;
+  const auto number = layout.getFields()[0];
+  return number.isSlot() && number.getSlot().getType().isInt32() && !number.getSlot().getHadExplicitDefault();
+}
+
+std::optional<std::int32_t> proto_number(capnp::StructSchema::Field field) {
+  const auto number = find_annotation(field.getProto().getAnnotations(), proto_number_annotation.id);
+  return number && number->isInt32() ? std::optional(number->getInt32()) : std::nullopt;
+}
+
+bool is_removed(annotation_list annotations) {
+  return find_annotation(annotations, proto_removed_annotation.id).has_value();
+}
+
+bool is_hidden(capnp::StructSchema::Field field) {
+  if (!field.getProto().hasAnnotations()) return false;
+  const auto annotations = field.getProto().getAnnotations();
+  return is_removed(annotations) || find_annotation(annotations, proto_unknown_annotation.id);
+}
+
+std::vector<capnp::StructSchema::Field> visible_fields(capnp::StructSchema type) {
+  std::vector<capnp::StructSchema::Field> fields;
+  for (const auto field : type.getFields())
+    if (!is_hidden(field)) fields.push_back(field);
+  return fields;
 }
 
 std::optional<map_fields> map_of(capnp::Type type) {

@@ -39,6 +39,16 @@ inline constexpr known_annotation resume_annotation{"resumeAfter", 0xd8b263f8930
 inline constexpr known_annotation optional_annotation{"optional", 0xa41c7e93d5b2f086};
 inline constexpr known_annotation wrapper_annotation{"wrapper", 0xb7d92f4a61c8e350};
 inline constexpr known_annotation zero_copy_only_annotation{"zeroCopyOnly", 0xc9e5b1837a4d6f02};
+// The annotations of idl/troupe/protobuf.capnp.
+inline constexpr known_annotation proto_name_annotation{"name", 0xa8c35e17f90d4b62};
+inline constexpr known_annotation proto_number_annotation{"number", 0xe57b1d4c83a6f209};
+inline constexpr known_annotation proto_encoding_annotation{"encoding", 0x9f2c64d8b0e7a135};
+inline constexpr known_annotation proto_key_encoding_annotation{"keyEncoding", 0xd61b93f5c28a407e};
+inline constexpr known_annotation proto_enum_annotation{"enum", 0x93d6f2b8417ce05a};
+inline constexpr known_annotation proto_unknown_annotation{"unknown", 0xcb49e0a7d3158f26};
+inline constexpr known_annotation proto_removed_annotation{"removed", 0xf71a85c2e96b3d40};
+inline constexpr known_annotation proto_idempotency_annotation{"idempotencyLevel", 0xb2e8407d5fa1c693};
+inline constexpr known_annotation proto_descriptors_annotation{"descriptors", 0x8e5c3a19b7d4f062};
 /// The id of the struct `Troupe.Map`.
 inline constexpr std::uint64_t map_id = 0xe1a6c3f8492b7d15;
 /// The id of the marker interface `Troupe.Stream`.
@@ -67,9 +77,21 @@ std::optional<capnp::StructSchema> declared_error_type(capnp::StructSchema resul
 
 /// Returns true if the field has `$Troupe.optional`.
 bool is_optional(capnp::StructSchema::Field field);
-/// Returns the field `value` of a `$Troupe.wrapper` struct. Returns nullopt for any other type, and for a
-/// wrapper that breaks the annotation's rules.
+/// Returns the field `value` of a `$Troupe.wrapper` struct, or the number in a `$Proto.enum` struct. Returns
+/// nullopt for any other type, and for a struct that breaks the annotation's rules.
 std::optional<capnp::StructSchema::Field> wrapped_value(capnp::Type type);
+
+/// Returns true for a valid `$Proto.enum` struct, whose fields after the first are the enum's values.
+bool is_proto_enum(capnp::Type type);
+/// Returns the `$Proto.number` of a field or an enum value, or nullopt if it has none.
+std::optional<std::int32_t> proto_number(capnp::StructSchema::Field field);
+/// Returns true if a field, a union or a method has `$Proto.removed`.
+bool is_removed(annotation_list annotations);
+/// Returns true for a field that applications and users do not see: one that was removed from a .proto file,
+/// or the one that holds unknown protobuf fields.
+bool is_hidden(capnp::StructSchema::Field field);
+/// Returns the fields that are not hidden.
+std::vector<capnp::StructSchema::Field> visible_fields(capnp::StructSchema type);
 
 /// The fields through which a `Troupe.Map` is read and written.
 struct map_fields {

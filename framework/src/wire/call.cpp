@@ -18,6 +18,7 @@ namespace {
 
 /// Received timeouts are capped at this value, so that adding one to a time point cannot overflow.
 constexpr std::uint64_t max_remaining_micros = to_micros(max_timeout);
+constexpr std::uint64_t max_client_micros = 366 * max_remaining_micros;
 constexpr std::uint64_t max_chain_age_micros = ~std::uint32_t{0};
 
 /// Decodes a stream's initial flow-control credit. A value of 0 means the default window size.
@@ -80,6 +81,31 @@ idl::RequestExtension::Reader extension_of(const message& source) {
   return source.extension().getAs<idl::RequestExtension>();
 }
 
+capnp::List<idl::Entry>::Reader metadata_of(const message& request) {
+  const auto entries = extension_of(request).getMetadata();
+  // Only zero-sized entries can outnumber the message's words. Skip such a list, which may be huge.
+  return entries.size() > request.bytes() / sizeof(capnp::word) ? capnp::List<idl::Entry>::Reader() : entries;
+}
+
+/// Copies the valid entries, as far as the list is within the size limit.
+metadata_list read_response_entries(capnp::List<idl::Entry>::Reader list) {
+  metadata_list entries;
+  std::size_t bytes = 0;
+  for (const auto entry : list) {
+    const auto key = view_of(entry.getKey()), value = view_of(entry.getValue());
+    bytes += rpc::entry_bytes(key, value);
+    if (bytes > rpc::max_response_metadata_bytes) break;
+    if (rpc::check_response_entry(key, value)) entries.emplace_back(key, value);
+  }
+  return entries;
+}
+
+void write_metadata(message_builder& extension, const metadata_list& headers, const metadata_list& trailers) {
+  auto builder = extension.getRoot<idl::ReplyExtension>();
+  fill_entries(builder.initHeaders(static_cast<capnp::uint>(headers.size())), headers);
+  fill_entries(builder.initTrailers(static_cast<capnp::uint>(trailers.size())), trailers);
+}
+
 }  // namespace
 
 // --- Requests ------------------------------------------------------------------------------------------
@@ -140,6 +166,14 @@ void request_envelope::set_waiting_turns(std::span<const waiting_turn> turns) {
 }
 
 void request_envelope::set_cost(float cost) { edit(extension_).setCost(cost); }
+
+void request_envelope::set_layout(std::string_view layout) {
+  edit(extension_).setLayout(kj::arrayPtr(layout.data(), layout.size()).asBytes());
+}
+
+void request_envelope::set_client_timeout(duration remaining) {
+  edit(extension_).setClientTimeoutMicros(std::max<std::uint64_t>(to_micros(remaining), 1));
+}
 
 void request_envelope::set_origin_identity(std::string_view origin_identity) {
   fill(edit(extension_).initOriginIdentity(size_of(origin_identity)), origin_identity);
@@ -209,6 +243,7 @@ request_head read_request_head(const message& source) {
   if (!source.has_extension()) return head;
   const auto extension = extension_of(source);
   if (extension.getCost() != rpc::no_cost) head.cost = rpc::cost_of(extension.getCost());
+  head.layout = bytes_of(extension.getLayout());
   head.has_user = extension.hasUser();
   head.on_behalf_of = view_of(extension.getOnBehalfOf());
   return head;
@@ -254,26 +289,53 @@ std::vector<waiting_turn> read_waiting_turns(const message& source) {
   return turns;
 }
 
+std::optional<duration> read_client_deadline_offset(const message& source) {
+  using std::chrono::microseconds;
+  const auto client_micros = std::min(extension_of(source).getClientTimeoutMicros(), max_client_micros);
+  if (client_micros == 0) return std::nullopt;
+  return microseconds(client_micros) -
+         microseconds(std::min(source.header<request_header>().remaining_micros, max_remaining_micros));
+}
+
 std::string_view read_metadata(const message& source, std::string_view key) {
   if (!source.has_extension()) return {};
-  const auto entries = extension_of(source).getMetadata();
-  // Only zero-sized entries can outnumber the message's words. Skip such a list, which may be huge.
-  if (entries.size() > source.bytes() / sizeof(capnp::word)) return {};
-  for (const auto entry : entries)
+  for (const auto entry : metadata_of(source))
     if (view_of(entry.getKey()) == key) return view_of(entry.getValue());
   return {};
+}
+
+std::vector<std::string_view> read_metadata_values(const message& source, std::string_view key) {
+  std::vector<std::string_view> values;
+  if (!source.has_extension()) return values;
+  for (const auto entry : metadata_of(source))
+    if (view_of(entry.getKey()) == key) values.push_back(view_of(entry.getValue()));
+  return values;
+}
+
+metadata_list read_all_metadata(const message& source) {
+  metadata_list entries;
+  for (const auto entry : metadata_of(source))
+    if (entry.getKey().size() > 0) entries.emplace_back(view_of(entry.getKey()), view_of(entry.getValue()));
+  return entries;
 }
 
 // --- Replies -------------------------------------------------------------------------------------------
 
 capnp::AnyPointer::Builder reply_envelope::reset_results() {
   extension_ = nullptr;
+  has_failed_ = false;
   return payload_.initRoot<capnp::AnyPointer>();
+}
+
+capnp::AnyPointer::Builder reply_envelope::renew_results() {
+  std::destroy_at(&payload_);
+  return std::construct_at(&payload_)->getRoot<capnp::AnyPointer>();
 }
 
 void reply_envelope::fail(const failure& cause) {
   const auto previous =
       std::exchange(extension_, std::make_unique<message_builder>());  // `cause` may view it
+  has_failed_ = true;
   auto builder = extension_->initRoot<idl::ReplyExtension>().initFailure();
   builder.setCode(static_cast<std::uint16_t>(cause.code));
   builder.setOutcome(static_cast<idl::Outcome>(cause.outcome));
@@ -287,6 +349,12 @@ void reply_envelope::fail(const failure& cause) {
   if (cause.details_type == 0) return;
   builder.setDetailsType(cause.details_type);
   builder.setDetails({reinterpret_cast<const kj::byte*>(cause.details.data()), cause.details.size()});
+}
+
+void reply_envelope::set_metadata(const metadata_list& headers, const metadata_list& trailers) {
+  if (headers.empty() && trailers.empty()) return;
+  if (!extension_) extension_ = std::make_unique<message_builder>();
+  write_metadata(*extension_, headers, trailers);
 }
 
 error_details details_of(const failure& source) {
@@ -303,7 +371,7 @@ void reply_envelope::set_load(const rpc::load_report& report) {
 rpc::load_report reply_envelope::load() const { return read_load(header_, load_metrics_); }
 
 std::optional<failure> reply_envelope::failed() const {
-  if (!extension_) return std::nullopt;
+  if (!has_failed_) return std::nullopt;
   return read(extension_->getRoot<idl::ReplyExtension>().asReader().getFailure());
 }
 
@@ -314,11 +382,17 @@ result<reply> read_reply(const message& source) {
   parsed.attempt = {header.common.id};
   parsed.load = read_load(header, source.text());
   parsed.opens_stream = (header.common.flags & common_header::opens_stream) != 0;
+  parsed.headers_follow = (header.common.flags & common_header::headers_follow) != 0;
   parsed.stream_credit = credit_or_default(header.stream_credit);
   try {
-    if (source.has_extension() && source.extension().getAs<idl::ReplyExtension>().hasFailure())
-      parsed.failed = read(source.extension().getAs<idl::ReplyExtension>().getFailure());
-    else if (source.defect() != message_defect::none && !parsed.opens_stream)
+    if (source.has_extension()) {
+      const auto extension = source.extension().getAs<idl::ReplyExtension>();
+      parsed.metadata = {read_response_entries(extension.getHeaders()),
+                         read_response_entries(extension.getTrailers())};
+      if (extension.hasFailure()) parsed.failed = read(extension.getFailure());
+    }
+    if (parsed.failed) return outcome;
+    if (source.defect() != message_defect::none && !parsed.opens_stream)
       parsed.failed = failure{.code = code::data_loss,
                               .outcome = rpc::attempt_outcome::responded,
                               .message = describe(source.defect())};
@@ -328,6 +402,32 @@ result<reply> read_reply(const message& source) {
     outcome = error_of("malformed reply", exception);
   }
   return outcome;
+}
+
+bool is_default_value(capnp::AnyPointer::Reader results) {
+  if (results.isNull()) return true;
+  if (!results.isStruct()) return false;
+  const auto fields = results.getAs<capnp::AnyStruct>();
+  const auto data = fields.getDataSection();
+  for (const auto pointer : fields.getPointerSection())
+    if (!pointer.isNull()) return false;
+  return std::all_of(data.begin(), data.end(), [](kj::byte byte) { return byte == 0; });
+}
+
+void append_headers_frame(std::vector<std::byte>& output, attempt_id attempt, const metadata_list& headers) {
+  message_builder extension;
+  write_metadata(extension, headers, {});
+  append_frame(output, outgoing_message(common_header{.kind = frame_kind::item, .id = attempt.value}, {},
+                                        extension.segments()));
+}
+
+result<metadata_list> read_headers_frame(const message& source) {
+  metadata_list headers;
+  const auto status = catch_kj_errors("malformed stream headers", [&] {
+    headers = read_response_entries(source.extension().getAs<idl::ReplyExtension>().getHeaders());
+  });
+  if (!status) return status.error();
+  return headers;
 }
 
 }  // namespace troupe::wire

@@ -32,6 +32,7 @@
 #include "rpc/attempt_outcome.hpp"
 #include "rpc/call_cost.hpp"
 #include "rpc/load_report.hpp"
+#include "rpc/metadata.hpp"
 #include "rpc/shedding_priority.hpp"
 #include "wire/message.hpp"
 #include "wire/message_builder.hpp"
@@ -105,6 +106,7 @@ struct request_head {
   bool has_user = false;      // If true, decode the user with `read_user`.
   /// If a gateway forwarded the call, the original caller as claimed by the gateway. Otherwise empty.
   std::string_view on_behalf_of;
+  std::string_view layout;  // See layout.hpp. Empty unless the method was imported.
   rpc::trace_context trace;
   capnp::AnyPointer::Reader params;  // Read in place. Null if the message has a `defect`.
 };
@@ -131,6 +133,10 @@ class request_envelope {
   void set_on_behalf_of(std::string_view principal);
   /// States the cost of the call, which overrides that of an annotated parameter.
   void set_cost(float cost);
+  /// Sets the caller's layout of an imported method; see layout.hpp. May be called at most once.
+  void set_layout(std::string_view layout);
+  /// Sets or replaces the time until the deadline of the whole call, including its streams.
+  void set_client_timeout(duration remaining);
   bool is_forwarded() const { return forwarded_origin_ != 0; }
   /// Sets or replaces the call's end user. REQUIRES: `user` is valid.
   void set_user(const end_user& user);
@@ -180,8 +186,15 @@ std::string_view read_origin_identity(const message& source);
 std::optional<deduplication> read_deduplication(const message& source);
 /// Returns the turns of virtual actors that are waiting for the request, as claimed by the sender.
 std::vector<waiting_turn> read_waiting_turns(const message& source);
-/// Returns the metadata value for `key`, or an empty string if there is none.
+/// Returns the first metadata value for `key`, or an empty string if there is none.
 std::string_view read_metadata(const message& source, std::string_view key);
+/// Returns all metadata values for `key`, in order.
+std::vector<std::string_view> read_metadata_values(const message& source, std::string_view key);
+/// Returns a copy of all metadata entries that have a key.
+metadata_list read_all_metadata(const message& source);
+/// Returns by how much the deadline of `set_client_timeout` is later than the request's, or nothing if the
+/// request has no such deadline.
+std::optional<duration> read_client_deadline_offset(const message& source);
 
 // --- Replies -------------------------------------------------------------------------------------------
 
@@ -209,9 +222,11 @@ error_details details_of(const failure& source);
 struct reply {
   attempt_id attempt;
   rpc::load_report load;
-  std::optional<failure> failed;      // Empty if the reply has results.
-  bool opens_stream = false;          // If true, stream items and a final reply follow.
-  std::uint32_t stream_credit = 0;    // The initial flow-control window for the client's upload, in bytes.
+  std::optional<failure> failed;    // Empty if the reply has results.
+  bool opens_stream = false;        // If true, stream items and a final reply follow.
+  bool headers_follow = false;      // If true, the stream's headers are not in this reply.
+  std::uint32_t stream_credit = 0;  // The initial flow-control window for the client's upload, in bytes.
+  rpc::response_metadata metadata;
   capnp::AnyPointer::Reader results;  // Read in place. Throws `kj::Exception` if malformed.
 };
 
@@ -224,8 +239,12 @@ class reply_envelope {
   capnp::AnyPointer::Builder results() { return payload_.getRoot<capnp::AnyPointer>(); }
   /// Replaces any results or failure with empty results.
   capnp::AnyPointer::Builder reset_results();
+  /// Frees the results, and returns the place for new ones.
+  capnp::AnyPointer::Builder renew_results();
   /// Sets or replaces the failure. A reply that has one is sent without its results.
   void fail(const failure& cause);
+  /// Adds the response's headers and trailers. `fail` and `reset_results` remove them, so call this last.
+  void set_metadata(const metadata_list& headers, const metadata_list& trailers);
   void set_load(const rpc::load_report& report);
   rpc::load_report load() const;
   /// Marks this reply as the initial response of a stream. `credit` is the initial flow-control window for
@@ -234,13 +253,17 @@ class reply_envelope {
     header_.common.flags |= common_header::opens_stream;
     header_.stream_credit = credit;
   }
+  /// Marks the initial response of a stream as one whose headers are sent later, if at all.
+  void defer_headers() { header_.common.flags |= common_header::headers_follow; }
   /// Returns the failure set by `fail`, if any. Its views are valid until the failure is replaced.
   std::optional<failure> failed() const;
 
   /// Returns the reply as it is now. The result is valid until the envelope is changed.
-  outgoing_message message() {
-    return extension_ ? outgoing_message(header_, load_metrics_, extension_->segments())
-                      : outgoing_message(header_, load_metrics_, {}, payload_.segments());
+  outgoing_message message() { return message_with_results_of(*this); }
+  /// Like `message`, but refers to the results of `other`, and reads nothing else of it.
+  outgoing_message message_with_results_of(reply_envelope& other) {
+    return outgoing_message(header_, load_metrics_, extension_ ? extension_->segments() : nullptr,
+                            has_failed_ ? nullptr : other.payload_.segments());
   }
   /// The size of the reply's segments. It includes results that a failure has replaced, which stay allocated.
   std::size_t allocated_bytes() const {
@@ -250,13 +273,22 @@ class reply_envelope {
  private:
   reply_header header_;
   std::string load_metrics_;
-  std::unique_ptr<message_builder> extension_;  // Null unless the request has failed.
+  std::unique_ptr<message_builder> extension_;  // Null unless the reply has a failure or metadata.
   message_builder payload_;
+  bool has_failed_ = false;
 };
 
 /// Decodes a reply; `source` must be a reply frame. Returns `invalid_argument` if it is malformed. If the
 /// message failed validation (see `message::defect`) and does not open a stream, its results are replaced by
 /// a `data_loss` failure.
 result<reply> read_reply(const message& source);
+
+/// Returns true if `results` is null, or a struct whose fields all have their default values.
+bool is_default_value(capnp::AnyPointer::Reader results);
+
+/// Appends the frame that carries a stream's headers after its initial response.
+void append_headers_frame(std::vector<std::byte>& output, attempt_id attempt, const metadata_list& headers);
+/// Decodes such a frame, which is an item with an extension. Returns `invalid_argument` if it is malformed.
+result<metadata_list> read_headers_frame(const message& source);
 
 }  // namespace troupe::wire

@@ -20,6 +20,8 @@
 #include <troupe/options/network.hpp>
 #include <troupe/result.hpp>
 
+#include "base/nesting_limit.hpp"
+
 namespace troupe::wire {
 
 /// "TRP1". It forms the last four bytes of every frame header.
@@ -30,9 +32,8 @@ inline constexpr std::size_t header_bytes = 8;
 struct frame_limits {
   /// The maximum size in bytes, excluding the frame header. The range is 1 KiB to 4 GiB.
   std::size_t max_message_size = connection_options{}.max_message_size;
-  /// The maximum nesting depth of structs and lists. The default is the same as Cap'n
-  /// Proto's.
-  int max_nesting_depth = 64;
+  /// The maximum nesting depth of structs and lists.
+  int max_nesting_depth = nesting_limit;
 
   /// `max_message_size` in 8-byte words, rounded down.
   constexpr std::size_t max_message_words() const { return max_message_size / sizeof(capnp::word); }

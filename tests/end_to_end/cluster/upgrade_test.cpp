@@ -285,7 +285,7 @@ TEST_CASE("idl proto writes the exposed methods and reports what it leaves out")
   const auto generated = cli.run_ok("idl proto a.capnp --out proto --expose shop.Cart.get");
   CHECK(generated.out == "proto/shop/cart.proto\n");
   CHECK(contains(generated.err, "leaves out shop.Cart.get(any)"));
-  const auto text = idl_check::read_from_disk(cli.directory().path() / "proto/shop/cart.proto").value();
+  const auto text = idl::read_from_disk(cli.directory().path() / "proto/shop/cart.proto").value();
   CHECK(contains(text, "rpc Get("));
   CHECK_FALSE(contains(text, "rpc Put("));
   CHECK(cli.run("idl proto a.capnp --expose other").exit_code == 3);

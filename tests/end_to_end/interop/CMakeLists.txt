@@ -2,7 +2,10 @@
 # a message, if its client is not installed. `tools/test --all` installs all of them.
 troupe_add_tool(interop_probe_server SOURCES probe_server.cpp LINKS troupe::troupe)
 troupe_add_idl(interop_probe_server probe.capnp)
-troupe_skip_optimization(interop_probe_server)
+troupe_add_tool(interop_imported_server SOURCES imported_server.cpp LINKS troupe::troupe)
+troupe_add_idl(interop_imported_server existing.proto EXPOSE)
+troupe_skip_optimization(interop_probe_server interop_imported_server)
+add_dependencies(cluster_tests interop_imported_server)
 
 # Debian's Python packages work only with Debian's interpreter, which may not be the first one on the PATH.
 find_program(system_python python3 HINTS /usr/bin)
@@ -14,7 +17,7 @@ function(troupe_add_interop_test name script)
   set_tests_properties(interop_${name} PROPERTIES SKIP_RETURN_CODE 77)
 endfunction()
 
-foreach(name proto curl grpcurl grpcio nginx failover migration)
+foreach(name proto curl grpcurl grpcio nginx failover imported)
   troupe_add_interop_test(${name} ${name}_test.py)
 endforeach()
 set_tests_properties(interop_failover PROPERTIES RUN_SERIAL ON)

@@ -42,13 +42,14 @@ def require(programs=(), modules=()):
         sys.exit(SKIPPED)
 
 
-def generate_python_stubs(*files):
+def generate_python_stubs(*files, directory=SCRATCH):
     """Makes the messages and gRPC stubs of the .proto files importable."""
     require(programs=["protoc", "grpc_python_plugin"], modules=["grpc", "google.protobuf"])
+    directory.mkdir(exist_ok=True)
     for file in files:
-        subprocess.run(["protoc", f"-I{file.parent}", f"--python_out={SCRATCH}", f"--grpc_out={SCRATCH}",
+        subprocess.run(["protoc", f"-I{file.parent}", f"--python_out={directory}", f"--grpc_out={directory}",
                         f"--plugin=protoc-gen-grpc={shutil.which('grpc_python_plugin')}", file], check=True)
-    sys.path.insert(0, str(SCRATCH))
+    sys.path.insert(0, str(directory))
 
 
 def wait_until(condition, description):

@@ -11,7 +11,8 @@ interface Probe $Troupe.service("interop.Probe") $Troupe.expose(true) $Troupe.id
   echo @0 (text :Text, data :Data, number :Int64, delayMillis :UInt32)
       -> (text :Text, data :Data, number :Int64, attempt :UInt32) $Troupe.idempotency(idempotent);
   inspect @1 (key :Text) -> (value :Text, caller :Text, remainingMillis :Int64);
-  # Returns the metadata value of `key`, and the request's caller and deadline.
+  # Returns the metadata value of `key`, and the request's caller and deadline. Echoes all values in the response's
+  # metadata.
   fail @2 (code :UInt32, message :Text) -> (error :Troupe.Error(Problem));
   count @3 (id :Text, last :UInt64, after :UInt64 $Troupe.resumeAfter, pauseMillis :UInt32, failAtEnd :Bool)
       -> (ticks :Troupe.Stream(Tick), error :Troupe.Error(Problem));
@@ -23,8 +24,7 @@ interface Probe $Troupe.service("interop.Probe") $Troupe.expose(true) $Troupe.id
   # Ends only if it is cancelled.
   isRunning @7 (id :Text) -> (running :Bool);
   # Returns whether this replica is running a handler of `count` or `hold` for `id`.
-  mirror @8 (order :Order) -> (order :Order);
-  hidden @9 () -> () $Troupe.expose(false);
+  hidden @8 () -> () $Troupe.expose(false);
 }
 
 struct Tick {
@@ -34,18 +34,4 @@ struct Tick {
 
 struct Problem {
   reason @0 :Text;
-}
-
-struct Order {
-  id @0 :Text;
-  unused2 @1 :Void;
-  quantities @2 :List(Quantity);
-  created @3 :Timestamp;
-  union {
-    card @4 :Text;
-    voucher @5 :UInt64;
-  }
-
-  struct Quantity { key @0 :Text; value @1 :Int32; }
-  struct Timestamp { seconds @0 :Int64; nanos @1 :Int32; }
 }

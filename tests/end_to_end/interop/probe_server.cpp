@@ -39,6 +39,10 @@ class probe final : public interop::ProbeService {
   }
 
   troupe::task<InspectResults> inspect(troupe::context& ctx, std::string key) override {
+    for (const auto value : ctx.metadata_values(key)) {
+      ctx.add_header("echoed", value);
+      ctx.add_trailer("echoed-bin", value);
+    }
     co_return {.value = std::string(ctx.metadata(key)),
                .caller = ctx.caller(),
                .remaining_millis = std::chrono::duration_cast<milliseconds>(ctx.remaining()).count()};
@@ -82,8 +86,6 @@ class probe final : public interop::ProbeService {
   }
 
   troupe::task<bool> isRunning(troupe::context&, std::string id) override { co_return running_.contains(id); }
-
-  troupe::task<interop::Order> mirror(troupe::context&, interop::Order order) override { co_return order; }
 
   troupe::task<> hidden(troupe::context&) override { co_return; }
 

@@ -20,21 +20,9 @@
 
 namespace troupe::gateway::grpc_test {
 
+using raw_http::field;
+using raw_http::frame;
 using raw_http::http2_client;
-
-/// Encodes a length-delimited protobuf field.
-std::string field(int number, const std::string& value) {
-  std::string bytes(1, static_cast<char>(number << 3 | 2));
-  auto size = value.size();
-  for (; size >= 128; size >>= 7) bytes += static_cast<char>(size | 128);
-  return bytes + static_cast<char>(size) + value;
-}
-
-std::string frame(const std::string& message, char flags = 0) {
-  std::string bytes(1, flags);
-  for (int shift = 24; shift >= 0; shift -= 8) bytes += static_cast<char>(message.size() >> shift);
-  return bytes + message;
-}
 
 class echoing_store final : public store::StoreService {
   task<PutResults> put(context&, std::string name, source<byte_vector> parts) override {
@@ -158,7 +146,7 @@ TEST_CASE_FIXTURE(grpc_fixture, "a bidirectional stream responds to each message
   CHECK(client.run_until([&] { return talk.body.ends_with(frame(field(2, "ping"))); }));
   client.send(talk, frame(field(2, "fail")));
   CHECK(client.wait(talk).headers["grpc-status"] == "10");
-  CHECK(talk.headers["grpc-message"].starts_with("100%25 %C3%A9"));
+  CHECK(talk.headers["grpc-message"] == "100%25 %C3%A9");
 }
 
 TEST_CASE_FIXTURE(grpc_fixture, "a gRPC deadline ends a stream") {
@@ -317,12 +305,17 @@ TEST_CASE("gRPC trailers stay small enough for clients and proxies") {
   cause.code = code::aborted;
   cause.message = std::string(100'000, '\xff');
   for (const std::size_t detail_bytes : {2000u, 100'000u}) {
-    const auto trailers = grpc_trailers({cause, {{"a.B", std::string(detail_bytes, 'x'), ""}}});
+    const auto trailers = grpc_trailers({cause, {{"a.B", std::string(detail_bytes, 'x'), ""}}}, {});
     CHECK(trailers.get("grpc-status") == "10");
     CHECK(trailers.get("grpc-message").size() + trailers.get("grpc-status-details-bin").size() < 7000);
     CHECK(trailers.get("grpc-status-details-bin").empty() == (detail_bytes > 2000));
-    CHECK(trailers.get("grpc-message").ends_with("bytes)") == (detail_bytes > 2000));
+    CHECK(trailers.get("troupe-warning").empty() == (detail_bytes <= 2000));
   }
+  cause.message = std::string(8100, 'x');
+  cause.call_id = std::string(24, '0');
+  const auto full = grpc_trailers({cause, {}}, {});
+  CHECK(full.get("grpc-message") == cause.message);
+  CHECK(full.count("troupe-call-id") == 0);
 }
 
 }  // namespace troupe::gateway::grpc_test

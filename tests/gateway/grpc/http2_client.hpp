@@ -12,6 +12,21 @@
 
 namespace raw_http {
 
+/// Encodes a length-delimited protobuf field.
+inline std::string field(int number, const std::string& value) {
+  std::string bytes(1, static_cast<char>(number << 3 | 2));
+  auto size = value.size();
+  for (; size >= 128; size >>= 7) bytes += static_cast<char>(size | 128);
+  return bytes + static_cast<char>(size) + value;
+}
+
+/// Adds the length prefix of gRPC.
+inline std::string frame(const std::string& message, char flags = 0) {
+  std::string bytes(1, flags);
+  for (int shift = 24; shift >= 0; shift -= 8) bytes += static_cast<char>(message.size() >> shift);
+  return bytes + message;
+}
+
 class http2_client {
  public:
   using header_map = std::map<std::string, std::string>;
@@ -101,6 +116,10 @@ class http2_client {
         return false;
     }
     return true;
+  }
+  /// Returns how many bytes the server's flow control lets the client send.
+  std::int32_t send_window(const stream& target) const {
+    return nghttp2_session_get_stream_remote_window_size(session_, target.id);
   }
   stream& wait(stream& target) {
     run_until([&] { return target.is_closed; });

@@ -29,7 +29,7 @@ TEST_CASE("a call takes its timeout, trace and metadata from headers") {
       parse({{"connect-timeout-ms", "250"}, {"troupe-meta-tenant", "a"}, {"traceparent", traceparent}})
           .value();
   CHECK(parsed.timeout == 250ms);
-  CHECK(parsed.metadata == router::metadata{{"tenant", "a"}});
+  CHECK(parsed.metadata == metadata_list{{"tenant", "a"}});
   CHECK(parsed.trace.traceparent() == traceparent);
   CHECK(parse({{"traceparent", "nonsense"}}));
 }
@@ -50,12 +50,30 @@ TEST_CASE("gRPC metadata reaches a handler only if it is listed, and never inclu
       {"tenant", "a"},          {"role", "b"},         {"authorization", "c"}, {"cookie", "d"},
       {"x-forwarded-for", "e"}, {"grpc-encoding", "f"}};
   CHECK(parse(sent)->metadata.empty());
-  CHECK(parse(sent, plain_metadata::accepted)->metadata == router::metadata{{"tenant", "a"}});
+  CHECK(parse(sent, plain_metadata::accepted)->metadata == metadata_list{{"tenant", "a"}});
   CHECK(parse(sent, plain_metadata::accepted, "*")->metadata ==
-        router::metadata{{"tenant", "a"}, {"role", "b"}});
+        metadata_list{{"tenant", "a"}, {"role", "b"}});
   CHECK(parse({{"id-bin", "AP8"}}, plain_metadata::accepted, "*")->metadata.at(0).second ==
         std::string("\0\xff", 2));
   CHECK_FALSE(parse({{"troupe-meta-role", "b"}}, plain_metadata::accepted));
+}
+
+TEST_CASE("a credential becomes metadata only if it is named exactly, and then in every protocol") {
+  for (const auto plain : {plain_metadata::accepted, plain_metadata::ignored}) {
+    CHECK(parse({{"authorization", "a"}}, plain, "Authorization")->metadata ==
+          metadata_list{{"authorization", "a"}});
+    CHECK(parse({{"authorization", "a"}}, plain, "auth*")->metadata.empty());
+    CHECK_FALSE(parse({{"troupe-meta-authorization", "a"}}, plain, "*"));
+  }
+  CHECK(parse({{"baggage", "a=1"}}, plain_metadata::accepted, "baggage")->metadata.size() == 1);
+}
+
+TEST_CASE("repeated metadata keeps its order, and commas cannot multiply its size") {
+  const auto parse_all = [](const metadata_list& sent) { return parse(sent, plain_metadata::accepted, "*"); };
+  CHECK(parse_all({{"a", "1,2"}, {"b-bin", "YQ==, Yg"}, {"a", "3"}, {"b-bin", ""}})->metadata ==
+        metadata_list{{"a", "1,2"}, {"b-bin", "a"}, {"b-bin", "b"}, {"a", "3"}, {"b-bin", ""}});
+  CHECK_FALSE(parse_all({{"b-bin", "YQ,!"}}));
+  CHECK_FALSE(parse_all({{std::string(10'000, 'b') + "-bin", std::string(10'000, ',')}}));
 }
 
 TEST_CASE("only a path with a service and a method names a call") {

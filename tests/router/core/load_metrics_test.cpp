@@ -55,7 +55,7 @@ struct fleet {
 
   const rpc::load_report& report_of(std::size_t replica) {
     encoded.clear();
-    if (usage[replica]) rpc::append_load_metric(encoded, {"usage", static_cast<float>(*usage[replica])});
+    if (usage[replica]) rpc::append_load_metric(encoded, {name, static_cast<float>(*usage[replica])});
     return report = {.workers = 1, .metrics = encoded};
   }
 
@@ -63,7 +63,7 @@ struct fleet {
   std::vector<std::optional<double>> usage;
   time_point now{1000s};
   random_source random{1};
-  std::string encoded;
+  std::string name = "usage", encoded;
   rpc::load_report report;
 };
 
@@ -106,6 +106,16 @@ TEST_CASE("a replica whose metric stays high loses its calls, and gets them back
   world.usage[2] = 0;
   world.run(25s, 100);
   CHECK(world.run(5s, 100)[2] > .25);
+}
+
+TEST_CASE("utilization has a weight unless the policy lists metrics") {
+  fleet world(1, 3);
+  world.name = rpc::utilization_metric;
+  world.usage = {0, 0, 1};
+  CHECK(world.run(10s, 100)[2] > .25);
+  world.callers.front().set_traffic_policy({});
+  world.run(10s, 100);
+  CHECK(world.run(5s, 100)[2] < .01);
 }
 
 TEST_CASE("a missing or non-finite value neither attracts nor repels calls") {

@@ -38,6 +38,14 @@ TEST_CASE("a method with rules allows only the listed principals and a method wi
   CHECK(may_call("anonymous", "shop.Cart.get"));
 }
 
+TEST_CASE("a rule may spell a method as a .proto file does") {
+  const auto policy =
+      policy_of({.allow = {"my_shop.Cart.delete_all: client:ann", "my_shop.Cart.Get*: client:ann"}});
+  CHECK_FALSE(may_call("anonymous", "my_shop.Cart.deleteAll", "", policy));
+  CHECK_FALSE(may_call("anonymous", "my_shop.Cart.getItem", "", policy));
+  CHECK(may_call("anonymous", "my_shop.Cart.delete", "", policy));
+}
+
 TEST_CASE("an explanation names the rule and the location in its comment") {
   const auto policy = policy_of({.allow = {"shop.Report.*: client:bi  # cluster.toml:4"}});
   const auto report = policy.policy_for("shop.Report.read", "");

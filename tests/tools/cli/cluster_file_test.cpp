@@ -62,6 +62,23 @@ env = { DATABASE = "a-{n}" }
   CHECK(group.environment == std::vector<std::string>{"DATABASE=a-{n}"});
 }
 
+TEST_CASE("the arguments after a double dash are not options of the node") {
+  const scratch_directory scratch;
+  scratch.write("cluster.toml", R"([options]
+log_level = "warn"
+[[node]]
+name = 'a'
+run = '/bin/sh'
+zone = "eu/a"
+arguments = ["--", "server", "--name", "{name}", "--log-level=debug"]
+)");
+  const auto parsed = read_cluster_file(scratch.path());
+  REQUIRE_MESSAGE(parsed, parsed.error().message);
+  CHECK(parsed->groups[0].arguments == std::vector<std::string>{"--log_level=warn", "--zone", "eu/a", "--",
+                                                                "server", "--name", "{name}",
+                                                                "--log-level=debug"});
+}
+
 TEST_CASE("a group overrides the options of the cluster, but adds to its rules") {
   const scratch_directory scratch;
   scratch.write("cluster.toml", R"([options]

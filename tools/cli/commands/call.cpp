@@ -34,7 +34,7 @@ struct call_options {
 };
 
 reflection::interface_view load_interface_from_file(const call_options& options, const std::string& service) {
-  const idl_check::schema_source source{
+  const idl::schema_source source{
       .import_directories = {options.import_dirs.begin(), options.import_dirs.end()}};
   auto release = value_or_throw(idl_check::read_release({options.idl_file}, source), exit_usage);
   std::vector<std::string> names;

@@ -16,6 +16,7 @@
 #include "../parameters.hpp"
 #include "reflection/schema_text.hpp"
 #include "rpc/annotation_table.hpp"
+#include "wire/annotations.hpp"
 
 namespace troupe::command {
 
@@ -32,7 +33,7 @@ std::string to_upper_case(std::string_view text) {
 
 json params_json(const reflection::method_view& method) {
   json params = json::array();
-  for (const auto field : method.params.getFields()) {
+  for (const auto field : wire::visible_fields(method.params)) {
     const auto proto = field.getProto();
     params.push_back(
         json::object({{"name", proto.getName().cStr()},

@@ -12,6 +12,7 @@
 
 #include "../connection.hpp"
 #include "../fan_out.hpp"
+#include "../idl_import.hpp"
 #include "../idl_proto.hpp"
 #include "../output.hpp"
 #include "idl_check/changes.hpp"
@@ -55,7 +56,7 @@ std::vector<std::filesystem::path> schema_paths(const std::vector<std::string>& 
 
 std::vector<detected_change> compare_with_files(const idl_options& options, const idl_check::release& after) {
   constexpr std::string_view git_prefix = "git:";
-  const idl_check::schema_source source{schema_paths(options.import_dirs)};
+  const idl::schema_source source{schema_paths(options.import_dirs)};
   const auto before =
       value_or_throw(options.against.size() == 1 && options.against[0].starts_with(git_prefix)
                          ? idl_check::read_release_at(options.against[0].substr(git_prefix.size()),
@@ -206,15 +207,16 @@ void add_idl_command(command_line& cli) {
       "  troupe idl check cart.capnp --against old/cart.capnp\n"
       "  troupe idl check *.capnp --against git:origin/main --allow source,protobuf\n"
       "  troupe idl check cart.capnp --running\n";
-  auto* idl =
-      cli.app.add_subcommand("idl", "Check schema changes for compatibility, and generate .proto files");
+  auto* idl = cli.app.add_subcommand(
+      "idl", "Check schema changes for compatibility, and import or generate .proto files");
   idl->require_subcommand(1);
-  idl->footer("Examples:\n" + examples + "  troupe idl proto cart.capnp --out proto\n");
+  idl->footer("Examples:\n" + examples +
+              "  troupe idl import shop.proto\n  troupe idl proto cart.capnp --out proto\n");
   command_line idl_cli{*idl, cli.common, cli.action};
   auto* command = idl_cli.add_command(
       "check", "Compare schemas with an earlier version and exit with 1 on breaking changes", examples,
       [&common = cli.common, options] { check_idl(common, *options); });
-  command->add_option("FILE", options->files, "new schema files")->required();
+  command->add_option("FILE", options->files, "new schema files or .proto files")->required();
   command
       ->add_option("--against", options->against,
                    "old schema files, or a git revision that contains the same files")
@@ -232,6 +234,7 @@ void add_idl_command(command_line& cli) {
       ->type_name("KIND|LOCATION")
       ->delimiter(',')
       ->allow_extra_args(false);
+  add_idl_import_command(idl_cli);
   add_idl_proto_command(idl_cli);
 }
 

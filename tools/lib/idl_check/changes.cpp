@@ -13,6 +13,7 @@
 #include "type_changes.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
+#include "wire/layout.hpp"
 
 namespace troupe::idl_check {
 
@@ -113,6 +114,7 @@ class service_changes {
       compare_ordinals(old_method, *new_method);
       compare_annotations(old_method, *new_method);
       compare_error_ids(old_method, *new_method);
+      compare_layouts(old_method, *new_method);
       types_.compare_method(name_of(old_method), old_method, *new_method);
       mappings.compare_method(name_of(old_method), old_method, *new_method);
     }
@@ -157,6 +159,14 @@ class service_changes {
           describe_renumbering(old_method.info.ordinal, new_method.info.ordinal));
     else if (old_method.info.name != new_method.info.name)
       add(breaks::source, no_party, old_method, "renamed to " + new_method.info.name);
+  }
+
+  void compare_layouts(const method_view& old_method, const method_view& new_method) {
+    const auto &old_layout = old_method.info.layout, &new_layout = new_method.info.layout;
+    if (!old_layout.empty() && !new_layout.empty() && !wire::layouts_agree(old_layout, new_layout))
+      add(breaks::wire, all_callers, old_method,
+          "imported with another layout, so stored values would be misread; run troupe idl import on the old "
+          ".proto file, then on the new one, and keep the schema");
   }
 
   // Unlike other types, an error type is identified by its id on the wire.

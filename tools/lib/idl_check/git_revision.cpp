@@ -38,7 +38,8 @@ std::set<fs::path> find_deleted_schemas(const std::vector<fs::path>& files, cons
     std::istringstream names(
         run_git(fs::absolute(sibling).parent_path(), "ls-tree -z --name-only", commit).value_or(""));
     for (std::string name; std::getline(names, name, '\0');)
-      if (const auto file = sibling.parent_path() / name; name.ends_with(".capnp") && !fs::exists(file))
+      if (const auto file = sibling.parent_path() / name;
+          file.extension() == sibling.extension() && !fs::exists(file))
         deleted.insert(file);
   }
   return deleted;
@@ -47,7 +48,7 @@ std::set<fs::path> find_deleted_schemas(const std::vector<fs::path>& files, cons
 }  // namespace
 
 result<release> read_release_at(const std::string& revision, std::vector<fs::path> files,
-                                schema_source source) {
+                                idl::schema_source source) {
   const auto first_file = files.front();
   const auto directory = fs::absolute(first_file).parent_path();
   auto commit = run_git(directory, "rev-parse --verify --end-of-options", revision + "^{commit}");
@@ -67,9 +68,9 @@ result<release> read_release_at(const std::string& revision, std::vector<fs::pat
                                       "; if the file has moved, pass a copy of the old file to --against"};
   source.read_file = [read_committed](const fs::path& file) {
     const auto text = read_committed(file);
-    return text ? text : read_from_disk(file);
+    return text ? text : idl::read_from_disk(file);
   };
-  auto parsed = read_release(files, std::move(source));
+  auto parsed = read_release(files, source);
   if (!parsed) return error{parsed.error().code, revision + ":" + parsed.error().message};
   return parsed;
 }

@@ -20,6 +20,6 @@ namespace troupe::idl_check {
 /// `read_release`.
 /// REQUIRES: `files` is not empty.
 result<release> read_release_at(const std::string& revision, std::vector<std::filesystem::path> files,
-                                schema_source source);
+                                idl::schema_source source);
 
 }  // namespace troupe::idl_check

@@ -96,7 +96,7 @@ void protobuf_changes::compare_messages(const type_pair& messages) {
     const auto* new_field = find_same_field(old_field, *messages.before, *messages.after);
     if (new_field != nullptr && new_field->is_group == old_field.is_group)
       compare_fields(location, old_field, *new_field);
-    else
+    else if (!messages.before->is_imported)  // Protobuf allows a field to be deleted.
       report(location, "no longer field " + std::to_string(old_field.number) +
                            " of its message; do not move fields into or out of a group or a named union");
   }
@@ -108,8 +108,8 @@ void protobuf_changes::compare_fields(const std::string& location, const proto_f
     report(location,
            "field number " + describe_change(std::to_string(before.number), std::to_string(after.number)));
   if (before.json_name != after.json_name)
-    report(location,
-           "JSON name " + describe_change(before.json_name, after.json_name) + "; keep it with $Json.name");
+    report(location, "JSON name " + describe_change(before.json_name, after.json_name) + "; keep it with " +
+                         (after_->imported_descriptors ? "the option json_name" : "$Json.name"));
   if (!compare_types(before, after))
     report(location,
            describe_change(declared_type(before), declared_type(after)) + "; add a new field instead");

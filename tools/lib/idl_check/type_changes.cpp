@@ -55,7 +55,8 @@ std::optional<capnp::Type> upgradable_value_type(capnp::StructSchema element) {
 
 /// Returns what a struct is in C++ and in JSON.
 std::string struct_form(capnp::StructSchema type) {
-  return wire::wrapped_value(type)        ? "a wrapper"
+  return wire::is_proto_enum(type)        ? "an enum"
+         : wire::wrapped_value(type)      ? "a wrapper"
          : reflection::typed_map_of(type) ? "a map"
                                           : "a plain struct";
 }
@@ -95,7 +96,8 @@ result<void> check_by_capnp(capnp::Schema before, capnp::Schema after) {
 std::vector<capnp::StructSchema::Field> value_fields(capnp::StructSchema type) {
   std::vector<capnp::StructSchema::Field> fields;
   for (const auto field : type.getNonUnionFields())
-    if (!field.getType().isVoid() && !field.getType().isInterface()) fields.push_back(field);
+    if (!field.getType().isVoid() && !field.getType().isInterface() && !wire::is_hidden(field))
+      fields.push_back(field);
   std::ranges::sort(fields, {}, [](const auto& field) { return field.getProto().getCodeOrder(); });
   return fields;
 }
@@ -228,6 +230,10 @@ void type_changes::enqueue(struct_pair structs) {
 void type_changes::compare_pending() {
   for (; !pending_.empty(); pending_.pop_front()) {
     const auto& structs = pending_.front();
+    if (wire::is_proto_enum(structs.before) && wire::is_proto_enum(structs.after)) {
+      compare_proto_enums(structs);
+      continue;
+    }
     const auto previous_count = changes_.size();
     compare_structs(structs);
     if (changes_.size() > previous_count) continue;
@@ -297,6 +303,12 @@ void type_changes::compare_slots(const std::string& location, const slot& before
   };
   const auto old_slot = before.field.getProto().getSlot(), new_slot = after.field.getProto().getSlot();
   const auto old_type = before.field.getType(), new_type = after.field.getType();
+  if (wire::is_hidden(before.field) != wire::is_hidden(after.field))
+    return changes_.push_back(wire::is_hidden(after.field)
+                                  ? change{breaks::source, no_party, location,
+                                           "removed from the .proto file; its ordinal stays reserved"}
+                                  : change{breaks::nothing, no_party, location,
+                                           "added to the .proto file again, as " + after.name});
   if (before.name != after.name)
     changes_.push_back({breaks::source, no_party, location, "renamed to " + after.name});
   if (old_type.which() == new_type.which() && !reflection::may_be_shown(before.field) &&
@@ -409,6 +421,22 @@ void type_changes::compare_enums(capnp::EnumSchema before, capnp::EnumSchema aft
     if (is_new(i))
       changes_.push_back({breaks::nothing, no_party, prefix + new_names[i],
                           "added; set it only after all readers are upgraded"});
+}
+
+void type_changes::compare_proto_enums(const struct_pair& enums) {
+  for (const auto old_value : enums.before.getFields()) {
+    const auto name = old_value.getProto().getName();
+    const auto location = enums.location_of(name.cStr());
+    const auto old_number = wire::proto_number(old_value).value_or(0);
+    KJ_IF_MAYBE (new_value, enums.after.findFieldByName(name)) {
+      if (const auto new_number = wire::proto_number(*new_value).value_or(0); new_number != old_number)
+        changes_.push_back(
+            {breaks::wire, enums.direction.either(), location,
+             "number " + describe_change(std::to_string(old_number), std::to_string(new_number))});
+    } else {
+      changes_.push_back({breaks::source, no_party, location, "removed or renamed"});
+    }
+  }
 }
 
 void type_changes::compare_parameter_lists(const std::string& method, capnp::StructSchema before,

@@ -67,6 +67,8 @@ class type_changes {
   /// one type cannot be read as the other.
   bool compare_types(const std::string& location, capnp::Type before, capnp::Type after, data_flow direction);
   void compare_enums(capnp::EnumSchema before, capnp::EnumSchema after, data_flow direction);
+  /// Compares two `$Proto.enum` structs, in which only the names and the numbers of the values matter.
+  void compare_proto_enums(const struct_pair& enums);
   /// These two report how longer lists change the signatures of the generated handler and stub, which take
   /// the parameters one by one, and return nothing, the only result or a struct.
   void compare_parameter_lists(const std::string& method, capnp::StructSchema before,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <optional>
+#include <span>
 #include <sstream>
 #include <string_view>
 
@@ -68,6 +69,9 @@ std::string option_set_by(std::string_view argument) {
   return argument.starts_with("--") ? normalize_option_name(argument.substr(2, argument.find('=') - 2)) : "";
 }
 
+/// Returns the position of "--". What follows is not for the node, but for a program that the node starts.
+auto end_of_options(const std::vector<std::string>& arguments) { return std::ranges::find(arguments, "--"); }
+
 /// Returns the flags in `shared` that `own` does not override, followed by `own`. Passing both would join the
 /// values of a list.
 std::vector<std::string> override_arguments(const std::vector<std::string>& shared,
@@ -76,7 +80,8 @@ std::vector<std::string> override_arguments(const std::vector<std::string>& shar
   bool is_kept = true;
   for (const auto& argument : shared) {
     if (const auto option = option_set_by(argument); !option.empty())
-      is_kept = is_rule_option(option) || std::ranges::count(own, option, option_set_by) == 0;
+      is_kept = is_rule_option(option) ||
+                std::ranges::count(own.begin(), end_of_options(own), option, option_set_by) == 0;
     if (is_kept) arguments.push_back(argument);
   }
   arguments.insert(arguments.end(), own.begin(), own.end());
@@ -225,7 +230,7 @@ class reader {
 
   result<void> read_arguments(const toml::node& node, std::vector<std::string>& arguments) const {
     if (auto status = read_strings(node, "arguments", "\"--zone\", \"a\"", arguments); !status) return status;
-    for (const auto& argument : arguments)
+    for (const auto& argument : std::span(arguments.cbegin(), end_of_options(arguments)))
       for (const std::string_view reserved : {"--name", "--cluster", "--listen"})
         if (argument.substr(0, argument.find('=')) == reserved)
           return make_error(node.source(), reserved_option_message(reserved));
@@ -366,13 +371,14 @@ class reader {
     const auto directory = read_string(table, "working_directory", "\"data/{name}\"");
     for (const auto* setting : {&zone, &version, &config, &directory})
       if (!*setting) return setting->error();
-    if (!zone->empty()) group.arguments.insert(group.arguments.end(), {"--zone", *zone});
-    if (!version->empty()) group.arguments.insert(group.arguments.end(), {"--version-label", *version});
+    if (!zone->empty()) group.arguments.insert(end_of_options(group.arguments), {"--zone", *zone});
+    if (!version->empty())
+      group.arguments.insert(end_of_options(group.arguments), {"--version-label", *version});
     if (!config->empty()) {
       if (!fs::exists(resolve_path(*config)))
         return make_error(table.get("config")->source(),
                           "cannot find the options file " + resolve_path(*config).string());
-      group.arguments.insert(group.arguments.end(), {"--config", resolve_path(*config).string()});
+      group.arguments.insert(end_of_options(group.arguments), {"--config", resolve_path(*config).string()});
     }
     if (!directory->empty()) group.working_directory = resolve_path(*directory);
     if (const auto* port = table.get("port")) {

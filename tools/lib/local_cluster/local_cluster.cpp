@@ -11,7 +11,6 @@
 #include "base/name_validation.hpp"
 #include "config/options_file.hpp"
 #include "free_ports.hpp"
-#include "node/keyring_loader.hpp"
 #include "secrets.hpp"
 
 namespace troupe::local {
@@ -31,13 +30,6 @@ std::int64_t wall_micros() {
   return std::chrono::duration_cast<std::chrono::microseconds>(
              std::chrono::system_clock::now().time_since_epoch())
       .count();
-}
-
-std::string replace_all(std::string text, std::string_view pattern, const std::string& replacement) {
-  for (auto pos = text.find(pattern); pos != std::string::npos;
-       pos = text.find(pattern, pos + replacement.size()))
-    text.replace(pos, pattern.size(), replacement);
-  return text;
 }
 
 bool has_exited(const node_record& node) {
@@ -110,7 +102,7 @@ bool sets_option(const node_group& group, std::string_view option) {
   const auto matches_option = [normalized = normalize_option_name(option)](std::string_view name) {
     return normalize_option_name(name) == normalized;
   };
-  for (std::size_t i = 0; i < group.arguments.size(); ++i) {
+  for (std::size_t i = 0; i < group.arguments.size() && group.arguments[i] != "--"; ++i) {
     const std::string_view argument = group.arguments[i];
     if (argument.starts_with("--") && matches_option(argument.substr(2, argument.find('=') - 2))) return true;
     const bool has_value = argument.starts_with("--config=");
@@ -397,10 +389,8 @@ result<void> local_cluster::start(const cluster_state& state, node_record& node)
   };
   for (const auto& argument : group->arguments) spec.arguments.push_back(expand_placeholders(argument));
   for (const auto& variable : group->environment) spec.environment.push_back(expand_placeholders(variable));
-  // Clear the credential variables, so that nodes do not inherit the user's credentials for another cluster.
-  for (const auto* secret : {keyring_variable, cluster_key_variable, certificate_variable,
-                             certificate_key_variable, certificate_authority_variable})
-    spec.environment.push_back(std::string(secret) + "=");
+  // Nodes must not inherit the user's credentials for another cluster.
+  spec.environment = without_credentials(std::move(spec.environment));
   spec.working_directory = expand_placeholders(group->working_directory.string());
   node.started_micros = wall_micros();
   node.exit_reason.clear();

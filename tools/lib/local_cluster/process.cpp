@@ -14,6 +14,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "config/environment.hpp"
+
 namespace troupe::local {
 
 namespace {
@@ -59,7 +61,7 @@ std::string describe_errno(int error_number) { return std::strerror(error_number
 
 /// The data that the child needs between fork and exec.
 struct child_context {
-  int log;
+  int log;  // If negative, the output is inherited.
   int null_device;
   int start_pipe;  // A pipe on which the parent sends one byte to allow exec. EOF means abort.
   int error_pipe;  // A pipe on which the child reports errno if chdir or exec fails.
@@ -82,8 +84,8 @@ struct child_context {
   for (const int signal_number : {SIGPIPE, SIGINT, SIGQUIT}) ::signal(signal_number, SIG_DFL);
   ::signal(SIGHUP, SIG_IGN);
   ::dup2(context.null_device, STDIN_FILENO);
-  ::dup2(context.log, STDOUT_FILENO);
-  ::dup2(context.log, STDERR_FILENO);
+  if (context.log >= 0)
+    for (const int output : {STDOUT_FILENO, STDERR_FILENO}) ::dup2(context.log, output);
   ::close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
   if (context.child_lifetime == lifetime::bound) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -138,6 +140,20 @@ std::optional<pipe_ends> make_pipe() {
 
 }  // namespace
 
+std::string replace_all(std::string text, std::string_view pattern, const std::string& replacement) {
+  for (auto pos = text.find(pattern); pos != std::string::npos;
+       pos = text.find(pattern, pos + replacement.size()))
+    text.replace(pos, pattern.size(), replacement);
+  return text;
+}
+
+std::vector<std::string> without_credentials(std::vector<std::string> environment) {
+  for (const auto* secret : {keyring_variable, cluster_key_variable, certificate_variable,
+                             certificate_key_variable, certificate_authority_variable})
+    environment.push_back(std::string(secret) + "=");
+  return environment;
+}
+
 std::string_view to_string(process_state value) {
   switch (value) {
     case process_state::running:
@@ -156,7 +172,7 @@ result<process_id> start_process(const process_spec& spec, const fork_callback& 
                  "cannot start " + spec.program.string() + ": " + step + ": " + describe_errno(reason)};
   };
   unique_fd log(::open(spec.log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
-  if (log.number < 0) return start_failure(spec.log.string(), errno);
+  if (log.number < 0 && !spec.log.empty()) return start_failure(spec.log.string(), errno);
   unique_fd null_device(::open("/dev/null", O_RDONLY | O_CLOEXEC));
   if (null_device.number < 0) return start_failure("/dev/null", errno);
   auto start_pipe = make_pipe();

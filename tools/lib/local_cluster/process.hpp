@@ -39,11 +39,17 @@ enum class lifetime : bool { independent, bound };
 struct process_spec {
   std::filesystem::path program;
   std::vector<std::string> arguments;       // Excludes the program name.
-  std::filesystem::path log;                // Both stdout and stderr are appended to this file.
+  std::filesystem::path log;                // Receives stdout and stderr. If empty, they are inherited.
   std::vector<std::string> environment;     // "NAME=value" entries that extend the inherited environment.
   std::filesystem::path working_directory;  // Created if missing. If empty, it is inherited.
   local::lifetime lifetime = local::lifetime::independent;
 };
+
+/// Expands a placeholder, such as "{name}", in an argument.
+std::string replace_all(std::string text, std::string_view pattern, const std::string& replacement);
+/// Returns `environment` with entries that clear the variables from which a node reads its keys and
+/// certificates.
+std::vector<std::string> without_credentials(std::vector<std::string> environment);
 
 /// A callback that the parent runs after fork, while the child waits to exec. If the callback fails, or the
 /// parent dies during it, the child exits without running the program.

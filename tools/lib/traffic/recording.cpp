@@ -13,6 +13,7 @@
 #include <kj/io.h>
 
 #include "base/name_validation.hpp"
+#include "base/nesting_limit.hpp"
 #include "reflection/redaction.hpp"
 #include "reflection/schema_nodes.hpp"
 #include "wire/kj_errors.hpp"
@@ -109,7 +110,7 @@ namespace {
 capnp::ReaderOptions limits_for(const std::string& path) {
   std::error_code ignored;  // If the size is unknown (a pipe), `file_size` returns the maximum value.
   const auto words = std::filesystem::file_size(path, ignored) / sizeof(capnp::word);
-  capnp::ReaderOptions limits;
+  capnp::ReaderOptions limits{.nestingLimit = nesting_limit};
   if (words < limits.traversalLimitInWords / 32) limits.traversalLimitInWords /= 4;
   return limits;
 }

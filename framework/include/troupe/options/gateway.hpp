@@ -72,7 +72,8 @@ struct gateway_options {
   /// credentials even on loopback. It does not see the requests that `tokens` or `jwt` apply to.
   std::shared_ptr<troupe::authenticator> authenticator;
   /// The metadata keys that clients may set with Troupe-Meta-KEY headers or as gRPC metadata, in lowercase.
-  /// `*` matches any characters. A request with any other Troupe-Meta-KEY header is rejected.
+  /// `*` matches any characters, but no credential or protocol header. To pass on one of those, such as
+  /// "authorization", list its exact name. A request with any other Troupe-Meta-KEY header is rejected.
   std::vector<std::string> allowed_metadata;
   /// Lets clients without credentials call every exposed method that no authorization rule restricts. A
   /// method marked `$Troupe.allow("anonymous")` needs no credentials even without this option.
@@ -111,8 +112,9 @@ struct gateway_options {
   std::size_t max_calls = 1'200;
   /// The limit on open streams. One client may use 90% of what the others leave.
   std::size_t max_streams = 1'200;
-  /// The limit on requests in flight on one HTTP/2 connection.
-  std::uint32_t max_concurrent_streams = 256;
+  /// The limit on requests in flight on one HTTP/2 connection. If it is below `max_streams`, long-lived
+  /// streams can make a client's other calls wait.
+  std::uint32_t max_concurrent_streams = 1'200;
   /// A connection is closed after it has had no request in flight for this long. Keep it above the idle
   /// timeout of any load balancer in front of the gateway.
   duration idle_timeout = std::chrono::seconds(75);

@@ -33,7 +33,8 @@ struct method_info {
   std::uint64_t interface_id = 0;
   std::uint16_t ordinal = 0;
   rpc::method_traits traits;
-  std::string policy;  // the load-balancing policy that the interface declares, if any
+  std::string policy;    // the load-balancing policy that the interface declares, if any
+  std::string layout{};  // see `method_descriptor::layout`
 };
 
 /// A client for methods that are known only at run time. Get one from `node::dynamic_client`. Like the
@@ -46,6 +47,9 @@ class dynamic_client {
   /// Returns a copy whose calls are authorized as `principal` instead of as this node. Intended for gateways.
   /// REQUIRES: `principal` is not empty.
   dynamic_client on_behalf_of(std::string principal) const;
+  /// Makes later calls report `deadline` to their handlers as `context::client_deadline`. Intended for
+  /// gateways, which must enforce it themselves.
+  void set_client_deadline(time_point deadline) { client_deadline_ = deadline; }
 
   /// Creates a unary call with a copy of `params`. The method's annotations and affinity key apply, as with a
   /// generated stub.
@@ -85,6 +89,7 @@ class dynamic_client {
 
   detail::channel_ptr channel_;
   std::string principal_;  // if empty, calls are authorized as this node
+  time_point client_deadline_ = never;
 };
 
 }  // namespace troupe::reflection

@@ -44,6 +44,11 @@ struct method_view {
   std::optional<bool> expose;
   /// True if the `$Troupe.allow` annotation of the method, or else of its interface, lists "anonymous".
   bool allows_anonymous = false;
+  /// If the service was imported from a .proto file, the method's name in that file, and the serialized
+  /// `google.protobuf.FileDescriptorSet` of the service. Both are empty otherwise, and for an inherited
+  /// method.
+  std::string_view proto_name;
+  std::string_view proto_descriptors;
 
   /// Returns the signature in IDL syntax: "get (user :Text) -> (items :List(Item))".
   std::string signature() const;
@@ -78,7 +83,8 @@ class interface_view {
   template <class Nodes>
   static result<interface_view> load_all(const std::string& service, std::uint64_t interface_id,
                                          const Nodes& nodes);
-  void add_methods(capnp::InterfaceSchema interface, std::vector<std::uint64_t>& seen);
+  void add_methods(capnp::InterfaceSchema interface, std::vector<std::uint64_t>& seen,
+                   std::size_t& layout_bytes);
 
   std::string service_;
   std::string policy_;

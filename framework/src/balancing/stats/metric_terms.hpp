@@ -48,8 +48,9 @@ class metric_terms {
 
   /// Returns the sum of the replica's terms, each times its weight.
   double weighted_sum(replica_index replica, double now_seconds) const {
-    return weights_->empty() ? 0 : compute_sum(replica, now_seconds);
+    return has_weights() ? compute_sum(replica, now_seconds) : 0;
   }
+  bool has_weights() const { return !weights().empty(); }
   /// Returns the terms of the metrics that have a weight, and then of the others that any replica reports, up
   /// to `rpc::max_load_metrics` of those. Each value is the average over many picks. The result is indexed by
   /// replica.
@@ -66,13 +67,17 @@ class metric_terms {
     double fraction = 0;  // of the picks for which it counts
   };
 
+  const std::vector<rpc::metric_weight>& weights() const {
+    return configured_->empty() ? defaults_ : *configured_;
+  }
   void store_report(replica_index replica, std::string_view encoded, double now_seconds);
   double compute_sum(replica_index replica, double now_seconds) const;
   static rpc::load_metric_reader current_values(const replica_state& state, double now_seconds);
   std::optional<double> level_of(const replica_state& state, std::size_t metric, double now_seconds) const;
   excess excess_of(const replica_state& state, std::size_t metric, double now_seconds) const;
 
-  const std::vector<rpc::metric_weight>* weights_;
+  const std::vector<rpc::metric_weight>* configured_;
+  std::vector<rpc::metric_weight> defaults_;  // empty until a replica reports `rpc::utilization_metric`
   std::vector<replica_state> replicas_;
   std::array<double, rpc::max_load_metrics> mean_levels_{};
   bool has_reports_ = false;

@@ -2,8 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <utility>
+#include <vector>
 
+#include "base/escape.hpp"
+#include "base/json_writer.hpp"
 #include "base/utf8.hpp"
 #include "gateway/http/base64.hpp"
 #include "protobuf/grpc_messages.hpp"
@@ -13,8 +17,9 @@ namespace troupe::gateway {
 namespace {
 
 constexpr unsigned char connect_end_flag = 0x02, grpc_web_trailers_flag = 0x80;
-constexpr std::size_t max_status_message_bytes = 768;   // percent-encoding can triple this
-constexpr std::size_t max_status_details_bytes = 3072;  // base64 adds a third
+/// The size of the headers, and of the trailers, that gRPC clients and proxies accept by default.
+constexpr std::size_t default_metadata_limit = 8u << 10;
+constexpr std::size_t truncated_message_bytes = 768;  // percent-encoding can triple this
 
 enum class dialect : std::uint8_t { grpc, grpc_web, grpc_web_text, connect };
 
@@ -36,32 +41,45 @@ constexpr std::array<framed_content_type, 10> framed_content_types = {{
     {"application/connect+json", dialect::connect, protobuf::encoding::json},
 }};
 
-std::string percent_encode(std::string_view text) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  std::string encoded;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const auto byte = static_cast<unsigned char>(text[i]);
-    // HTTP/2 forbids a header value that starts or ends with a space.
-    const bool is_outer_space = byte == ' ' && (i == 0 || i + 1 == text.size());
-    if (byte >= ' ' && byte <= '~' && byte != '%' && !is_outer_space)
-      encoded += text[i];
-    else
-      encoded.append({'%', digits[byte >> 4], digits[byte & 15]});
-  }
-  return encoded;
-}
-
-/// Returns `text` as valid UTF-8 of at most `max_status_message_bytes`, plus "..." if it was longer.
-std::string to_status_message(std::string_view text) {
+/// Returns `text` as valid UTF-8 of at most `max_bytes`, plus "..." if it was longer.
+std::string to_valid_utf8(std::string_view text, std::size_t max_bytes) {
   std::string message;
   while (!text.empty()) {
     const auto sequence = first_utf8_sequence(text);
     const auto character = sequence.is_valid ? text.substr(0, sequence.size) : replacement_character;
-    if (message.size() + character.size() > max_status_message_bytes) return message + "...";
+    if (message.size() + character.size() > max_bytes) return message + "...";
     message += character;
     text.remove_prefix(sequence.size);
   }
   return message;
+}
+
+/// Truncates only a message that is too long for any client with the default limit.
+std::string to_status_message(std::string_view text) {
+  const auto message = to_valid_utf8(text, default_metadata_limit);
+  const bool fits = percent_encode(message).size() <= default_metadata_limit;
+  return fits ? message : to_valid_utf8(text, truncated_message_bytes);
+}
+
+/// Returns true if `headers` stay within the default limit if `extra_bytes` are added.
+bool has_room(const http::header_list& headers, std::size_t extra_bytes) {
+  for (const auto& [name, value] : headers) extra_bytes += rpc::entry_bytes(name, value);
+  return extra_bytes <= default_metadata_limit;
+}
+
+bool add_if_room(http::header_list& headers, std::string name, std::string value) {
+  if (!has_room(headers, rpc::entry_bytes(name, value))) return false;
+  headers.add(std::move(name), std::move(value));
+  return true;
+}
+
+/// Returns Connect's form of `trailers`: an object that maps each key to an array of its values.
+std::string to_json(const http::header_list& trailers) {
+  std::map<std::string_view, std::vector<std::string>> values;
+  for (const auto& [name, value] : trailers) values[name].push_back(json_string(value));
+  json_object object;
+  for (const auto& [name, list] : values) object.add_json(name, json_array(list));
+  return object.text();
 }
 
 class framed_protocol final : public call_protocol {
@@ -114,11 +132,15 @@ class framed_protocol final : public call_protocol {
     write(std::move(message));
     finish();
   }
-  void start_stream() override { request_.start_stream(response_headers({})); }
+  void start_stream() override {
+    if (!request_.has_response_started()) request_.start_stream(response_headers({}));
+  }
+  void send_early_headers() override { start_stream(); }
   void finish() override {
-    if (type_.kind == dialect::connect) return finish_connect("{}");
+    if (type_.kind == dialect::connect) return finish_connect({});
     http::header_list trailers;
     trailers.add("grpc-status", "0");
+    add_metadata(trailers, metadata.trailers);
     finish_grpc(std::move(trailers));
   }
 
@@ -159,6 +181,7 @@ class framed_protocol final : public call_protocol {
     if (framing().uses_gzip) headers.add(compression_header(), "gzip");
     if (type_.kind != dialect::grpc)
       headers.add("x-accel-buffering", "no");  // see `json_protocol::start_stream`
+    add_metadata(headers, metadata.headers);
     return headers;
   }
 
@@ -170,22 +193,34 @@ class framed_protocol final : public call_protocol {
     request_.finish();
   }
 
-  void finish_connect(std::string json) {
-    request_.write(framing().frame(connect_end_flag, std::move(json)));
+  void finish_connect(json_object end) {
+    http::header_list trailers;
+    add_metadata(trailers, metadata.trailers);
+    if (!trailers.empty()) end.add_json("metadata", to_json(trailers));
+    request_.write(framing().frame(connect_end_flag, end.text()));
     request_.finish();
   }
 
   void send_failure(const request_failure& failure) override {
-    if (type_.kind == dialect::grpc && !request_.has_response_started()) {
-      if (request_.head().version != http::version::http_2) return request_.send(error_reply(failure));
-      // A "trailers-only" response, so that the client's retry policy may apply.
-      request_.start_stream(response_headers(grpc_trailers(failure)));
-      return request_.finish();
+    if (type_.kind == dialect::connect) {
+      start_stream();
+      if (!failure.cause.call_id.empty())
+        metadata.trailers.emplace_back("troupe-call-id", failure.cause.call_id);
+      return finish_connect(json_object().add_json("error", make_json_error(failure).body));
     }
-    if (!request_.has_response_started()) start_stream();
-    if (type_.kind == dialect::connect)
-      return finish_connect("{\"error\":" + error_reply(failure).body + "}");
-    finish_grpc(grpc_trailers(failure));
+    const bool is_unstarted_grpc = type_.kind == dialect::grpc && !request_.has_response_started();
+    if (is_unstarted_grpc && request_.head().version != http::version::http_2)
+      return request_.send(error_reply(failure));
+    auto trailers = grpc_trailers(failure, metadata.trailers);
+    // A "trailers-only" response lets the client's retry policy apply. It has no place for headers.
+    if (is_unstarted_grpc && metadata.headers.empty())
+      if (auto combined = response_headers(trailers);
+          has_room(combined, rpc::entry_bytes(":status", "200"))) {
+        request_.start_stream(std::move(combined));
+        return request_.finish();
+      }
+    start_stream();
+    finish_grpc(std::move(trailers));
   }
 
   const framed_content_type& type_;
@@ -201,23 +236,23 @@ std::unique_ptr<call_protocol> make_framed_protocol(client_request& request, std
   return std::make_unique<framed_protocol>(request, *type, config);
 }
 
-http::header_list grpc_trailers(const request_failure& failure) {
+http::header_list grpc_trailers(const request_failure& failure, const metadata_list& handler_trailers) {
   const auto& cause = failure.cause;
   // A failure must never look like a success, and clients know only the standard codes.
   const auto status =
       cause.code == code::ok ? code::unknown : code_from_wire(static_cast<std::uint16_t>(cause.code));
-  auto message = to_status_message(cause.message);
-  auto details = failure.details.empty() ? "" : protobuf::encode_status(status, message, failure.details);
-  if (details.size() > max_status_details_bytes) {
-    message += " (the error's details were left out, because they exceed " +
-               std::to_string(max_status_details_bytes) + " bytes)";
-    details.clear();
-  }
+  const auto message = to_status_message(cause.message);
   http::header_list trailers;
   trailers.add("grpc-status", std::to_string(static_cast<unsigned>(status)));
   trailers.add("grpc-message", percent_encode(message));
-  if (!details.empty()) trailers.add("grpc-status-details-bin", encode_unpadded_base64(details));
-  if (!cause.call_id.empty()) trailers.add("troupe-call-id", cause.call_id);
+  add_metadata(trailers, handler_trailers);
+  if (!failure.details.empty() && trailers.count(status_details_trailer) == 0) {
+    const auto details = protobuf::encode_status(status, message, failure.details);
+    if (!add_if_room(trailers, status_details_trailer, encode_unpadded_base64(details)))
+      add_if_room(trailers, "troupe-warning",
+                  "the error's details were left out, because trailers are limited to 8 KiB");
+  }
+  if (!cause.call_id.empty()) add_if_room(trailers, "troupe-call-id", cause.call_id);
   return trailers;
 }
 

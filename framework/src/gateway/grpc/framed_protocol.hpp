@@ -21,8 +21,9 @@ namespace troupe::gateway {
 std::unique_ptr<call_protocol> make_framed_protocol(client_request& request, std::string_view media_type,
                                                     const options& config);
 
-/// Returns the trailers in which gRPC reports `failure`. They stay well below the 8 KiB that clients and
-/// proxies accept by default: a long message is truncated, and details that are too large are left out.
-http::header_list grpc_trailers(const request_failure& failure);
+/// Returns the trailers in which gRPC reports `failure`, with all of `handler_trailers`. Clients and proxies
+/// accept 8 KiB by default. A message that exceeds this by itself is truncated, and the typed details and the
+/// call ID are added only if they fit.
+http::header_list grpc_trailers(const request_failure& failure, const metadata_list& handler_trailers);
 
 }  // namespace troupe::gateway

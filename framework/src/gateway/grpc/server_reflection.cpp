@@ -1,9 +1,11 @@
 #include "gateway/grpc/server_reflection.hpp"
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "protobuf/grpc_messages.hpp"
+#include "protobuf/published_files.hpp"
 
 namespace troupe::gateway {
 
@@ -13,37 +15,25 @@ using reflection_query = protobuf::reflection_request::query;
 
 constexpr std::size_t max_reflection_request_bytes = 4096;
 
-/// Returns the descriptor of the file that `query` asks for, or null.
-const std::string* find_descriptor(const protobuf::reflection_request& query,
-                                   const std::vector<service_ptr>& services) {
-  const bool is_by_name = query.kind == reflection_query::file_by_name;
-  for (const auto& file : protobuf::standard_files())
-    if (is_by_name ? query.argument == file.name : query.argument.starts_with(file.symbol_prefix))
-      return &file.descriptor;
-  for (const auto& service : services)
-    if (const auto& mapping = service->protobuf_mapping())
-      if (is_by_name ? (*mapping)->file_name() == query.argument : (*mapping)->defines(query.argument))
-        return &(*mapping)->file_descriptor();
-  return nullptr;
-}
-
 std::string answer_query(const protobuf::reflection_request& query,
                          const std::vector<service_ptr>& services) {
-  if (query.kind == reflection_query::services) {
-    std::vector<std::string> names{std::string(protobuf::health_service_name)};
-    for (const auto& service : services)
-      if (service->protobuf_mapping()) names.push_back(service->service());
-    return protobuf::encode_services_response(query, names);
-  }
   if (query.kind == reflection_query::file_by_extension)
-    return protobuf::encode_reflection_error(query, {code::not_found, "no message has extensions"});
-  const auto* const descriptor = find_descriptor(query, services);
-  if (descriptor == nullptr)
+    return protobuf::encode_reflection_error(query,
+                                             {code::not_found, "this gateway does not list extensions"});
+  std::vector<const protobuf::service_mapping*> mappings;
+  for (const auto& service : services)
+    if (const auto& mapping = service->protobuf_mapping()) mappings.push_back(mapping->get());
+  const protobuf::published_files files(mappings);
+  if (query.kind == reflection_query::services)
+    return protobuf::encode_services_response(query, files.services());
+  const auto descriptors = files.descriptors_of(
+      query.kind == reflection_query::file_by_name ? query.argument : files.file_defining(query.argument));
+  if (descriptors.empty())
     return protobuf::encode_reflection_error(
         query, {code::not_found, "no exposed service defines '" + query.argument + "'"});
   if (query.kind == reflection_query::extension_numbers)
     return protobuf::encode_no_extensions_response(query);
-  return protobuf::encode_file_response(query, *descriptor);
+  return protobuf::encode_file_response(query, descriptors);
 }
 
 }  // namespace
@@ -63,10 +53,13 @@ task<> serve_server_reflection(client_request& request, call_protocol& protocol,
   while (true) {
     const auto message = co_await protocol.read_item();
     if (!message) co_return protocol.finish();
-    const auto query = value_or_fail(protobuf::decode_reflection_request(*message));
-    const auto services = co_await schemas.find_all();
-    co_await request.yield_if_busy();
-    auto answer = answer_query(query, services);
+    auto query = value_or_fail(protobuf::decode_reflection_request(*message));
+    auto services = co_await schemas.find_all();
+    auto work = [query = std::move(query), services = std::move(services)] {
+      return answer_query(query, services);
+    };
+    auto answering = request.run_on_pool(std::move(work));
+    auto answer = co_await std::move(answering);
     succeed_or_fail(reserve(*request.memory(), answer.size(), stream_cancelled));
     protocol.write(protocol.framing().apply(std::move(answer)));
     co_await request.wait_for_output();

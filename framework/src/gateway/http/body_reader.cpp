@@ -41,7 +41,7 @@ std::string_view body_reader::peek() {
   if (decoded_offset_ == decoded_.size()) {
     const auto text = exchange.peek_body();
     undecoded_ += text;
-    exchange.consume(text.size());
+    consume_received(text.size());
     decoded_ = take_base64_groups(undecoded_);
     decoded_offset_ = 0;
     if (!undecoded_.empty() && exchange.is_body_complete()) throw invalid_base64();
@@ -53,7 +53,16 @@ void body_reader::consume(std::size_t size) {
   if (is_base64_)
     decoded_offset_ += size;
   else
-    request_.exchange().consume(size);
+    consume_received(size);
+}
+
+void body_reader::consume_received(std::size_t size) {
+  auto& exchange = request_.exchange();
+  exchange.consume(size);
+  if (has_one_message_ || request_.head().version != http::version::http_2) return;
+  const auto now = runtime::now();
+  if (!window_) window_.emplace(request_.account().memory, now);
+  if (window_->on_consumed(size, now)) exchange.widen_window(window_->size());
 }
 
 time_point body_reader::next_deadline() const { return runtime::now() + config_.body_timeout; }

@@ -13,6 +13,7 @@
 
 #include "config/gateway_options.hpp"
 #include "gateway/http/client_request.hpp"
+#include "gateway/http/upload_window.hpp"
 
 namespace troupe::gateway {
 
@@ -63,6 +64,8 @@ class body_reader {
  private:
   std::string_view peek();
   void consume(std::size_t size);
+  /// Consumes bytes as they were received, and lets the receive window grow.
+  void consume_received(std::size_t size);
   /// Appends to `buffer` until it has `size` bytes or the body ends. Sets `deadline` if it is empty and the
   /// function must wait.
   task<> fill(std::string& buffer, std::size_t size, std::optional<time_point>& deadline);
@@ -78,6 +81,7 @@ class body_reader {
   const options& config_;
   std::size_t max_message_bytes_;
   std::function<task<>()> large_message_check_;
+  std::optional<upload_window> window_;  // set for a request stream over HTTP/2
   bool has_one_message_ = false;
   bool is_base64_ = false;
   bool is_compressed_ = false;  // true once a message has been decompressed

@@ -19,6 +19,7 @@
 #include "gateway/http/message_codec.hpp"
 #include "gateway/http/message_framing.hpp"
 #include "gateway/http/reply.hpp"
+#include "rpc/metadata.hpp"
 
 namespace troupe::gateway {
 
@@ -42,11 +43,16 @@ class call_protocol {
   virtual task<message_ptr> read_item() = 0;
   body_reader& body() { return body_; }
 
+  /// The handler's headers and trailers. Set each list before the part of the response that carries it.
+  rpc::response_metadata metadata;
+
   /// Returns how to prepare a message for `respond` or `write`.
   virtual message_framing framing() const = 0;
   /// Sends the only response message, and ends the call successfully.
   virtual void respond(response_message message) = 0;
   virtual void start_stream() = 0;
+  /// Sends the headers ahead of `respond`, if the protocol's HTTP status does not depend on the outcome.
+  virtual void send_early_headers() {}
   void write(response_message message) { request_.write(std::move(message.bytes)); }
   /// Writes something that clients ignore, if the protocol has such a thing, so that proxies keep an idle
   /// stream open.
@@ -61,12 +67,17 @@ class call_protocol {
   call_protocol(client_request& request, const options& config) : request_(request), body_(request, config) {}
 
   virtual void send_failure(const request_failure& failure) = 0;
+  /// Returns `failure` as JSON. Moves the error details, if there are any, from the trailers into it.
+  reply make_json_error(request_failure failure);
   /// Returns true if the header `name` declares gzip. Throws `request_failure` for another compression.
   bool is_gzip_declared(std::string_view name) const;
 
   client_request& request_;
   body_reader body_;
 };
+
+/// Appends `entries` to `headers`, with `prefix` before each key and with binary values in base64.
+void add_metadata(http::header_list& headers, const metadata_list& entries, const std::string& prefix = "");
 
 /// Returns the protocol that a request for `path` uses. For a request that is not a call, that is the JSON
 /// API, so that its errors are JSON.

@@ -103,10 +103,11 @@ void client_request::allow_origin(std::string_view origin, bool allows_cookies) 
 
 void client_request::add_cors_headers(http::header_list& headers) const {
   if (allowed_origin_.empty()) return;
+  std::string exposed = "Retry-After, Troupe-Call-Id, Grpc-Encoding, Connect-Content-Encoding";
+  for (const auto& entry : headers) exposed += ", " + entry.name;  // includes the handler's metadata
   headers.add("access-control-allow-origin", allowed_origin_);
   if (allows_cookies_) headers.add("access-control-allow-credentials", "true");
-  headers.add("access-control-expose-headers",
-              "Retry-After, Troupe-Call-Id, Grpc-Encoding, Connect-Content-Encoding");
+  headers.add("access-control-expose-headers", std::move(exposed));
   headers.add("vary", "Origin");
 }
 
@@ -124,9 +125,9 @@ void client_request::send(reply content, http::header_list headers) {
               "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
   headers.add("x-content-type-options", "nosniff");
   // A response may depend on the client's credentials, which a cache in front of the gateway does not
-  // compare.
-  headers.add("cache-control", "no-store");
-  if (content.status == 401) headers.add("www-authenticate", "Bearer");
+  // compare. Only a handler can know better.
+  headers.add_default("cache-control", "no-store");
+  if (content.status == 401) headers.add_default("www-authenticate", "Bearer");
   if (content.retry_after > duration::zero())
     headers.add("retry-after",
                 std::to_string(std::chrono::ceil<std::chrono::seconds>(content.retry_after).count()));

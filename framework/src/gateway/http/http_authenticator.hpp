@@ -26,8 +26,8 @@ namespace troupe::gateway {
 struct http_caller {
   std::string principal;  // "user:SUBJECT", "client:NAME", "operator:NAME" or "anonymous"
   std::optional<end_user> user = {};
-  router::metadata metadata = {};  // overrides the client's metadata
-  time_point expires_at = never;   // the time at which the caller's streams end
+  metadata_list metadata = {};    // overrides the client's metadata
+  time_point expires_at = never;  // the time at which the caller's streams end
 };
 
 /// Thread-safe. Its tasks may run on any `executor`.

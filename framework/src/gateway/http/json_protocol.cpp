@@ -140,8 +140,15 @@ message_framing json_protocol::framing() const {
               !request_.has_response_started() && http::accepts_gzip(request_.header("accept-encoding"))};
 }
 
-void json_protocol::respond(response_message message) {
+http::header_list json_protocol::unary_headers() const {
   http::header_list headers;
+  add_metadata(headers, metadata.headers);
+  add_metadata(headers, metadata.trailers, "trailer-");
+  return headers;
+}
+
+void json_protocol::respond(response_message message) {
+  auto headers = unary_headers();
   if (message.is_compressed) headers.add("content-encoding", "gzip");
   request_.send({200, std::move(message.bytes),
                  protobuf_encoding() == protobuf::encoding::binary ? proto_type : json_type},
@@ -150,9 +157,10 @@ void json_protocol::respond(response_message message) {
 
 void json_protocol::start_stream() {
   http::header_list headers;
+  add_metadata(headers, metadata.headers);
   headers.add("content-type",
               accepted_stream_format(request_) == stream_format::sse ? "text/event-stream" : ndjson_type);
-  headers.add("cache-control", "no-store");
+  headers.add_default("cache-control", "no-store");
   headers.add("x-accel-buffering", "no");  // nginx would otherwise hold items back until its buffer is full
   request_.start_stream(std::move(headers));
 }
@@ -167,14 +175,14 @@ void json_protocol::finish() {
 }
 
 void json_protocol::send_failure(const request_failure& failure) {
-  auto content = error_reply(failure);
+  auto content = make_json_error(failure);
   if (request_.has_response_started()) {
     request_.write(accepted_stream_format(request_) == stream_format::sse
                        ? "event: error\ndata: " + content.body + "\n\n"
                        : "{\"error\":" + content.body + "}\n");
     return request_.abort();
   }
-  http::header_list headers;
+  auto headers = unary_headers();
   if (!failure.cause.call_id.empty()) headers.add("troupe-call-id", failure.cause.call_id);
   request_.send(std::move(content), std::move(headers));
 }
@@ -189,6 +197,17 @@ connect_unary_protocol::connect_unary_protocol(client_request& request, std::str
         query && std::ranges::count(*query, http::query_parameters::value_type("encoding", "proto")) > 0;
   }
   if (is_binary) encoding_ = protobuf::encoding::binary;
+}
+
+void connect_unary_protocol::send_failure(const request_failure& failure) {
+  // Connect prescribes these HTTP statuses, and the codes that its clients derive from them.
+  auto adapted = failure;
+  const auto status = failure.http_status;
+  if (status == 405 || (status == 415 && failure.cause.code != code::unimplemented))
+    adapted.cause.code = code::unknown;
+  if (status == 501 && failure.cause.call_id.empty())
+    adapted.http_status = 404;  // the gateway has no such method
+  json_protocol::send_failure(adapted);
 }
 
 codec_ptr connect_unary_protocol::select_codec(const service_ptr& service,

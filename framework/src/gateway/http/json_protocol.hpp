@@ -19,7 +19,8 @@ namespace troupe::gateway {
 ///
 /// A response stream is newline-delimited JSON (NDJSON) or server-sent events. If it ends early, it gets an
 /// error entry and is then aborted, so that HTTP clients report an incomplete response. A request stream is
-/// NDJSON or raw bytes, with the other parameters in the URL. Bidirectional streams are not supported.
+/// NDJSON or raw bytes, with the other parameters in the URL. Bidirectional streams are not supported, and a
+/// response stream has no trailers.
 class json_protocol : public call_protocol {
  public:
   json_protocol(client_request& request, std::string media_type, const options& config)
@@ -47,6 +48,8 @@ class json_protocol : public call_protocol {
  private:
   /// Returns the decoded query parameter `message`.
   task<message_ptr> read_query_message();
+  /// Returns the HTTP headers that carry the headers and the trailers of a unary response.
+  http::header_list unary_headers() const;
 };
 
 /// Connect's unary calls, with protobuf messages in binary or JSON.
@@ -59,6 +62,8 @@ class connect_unary_protocol final : public json_protocol {
   bool supports_streams() const override { return false; }
 
  private:
+  void send_failure(const request_failure& failure) override;
+
   protobuf::encoding encoding_ = protobuf::encoding::json;
 };
 

@@ -1,12 +1,10 @@
 #include "gateway/http/message_codec.hpp"
 
-#include <cctype>
 #include <utility>
 
 #include <troupe/reflection/json.hpp>
 
 #include "protobuf/grpc_messages.hpp"
-#include "protobuf/names.hpp"
 #include "reflection/stream_position.hpp"
 
 namespace troupe::gateway {
@@ -25,7 +23,7 @@ class json_codec final : public message_codec {
     return reflection::fill_params(method_, message, params);
   }
 
-  result<bool> decode_item(std::string_view message, capnp::AnyPointer::Builder item) const override {
+  result<bool> decode_item(std::string_view message, bool, capnp::AnyPointer::Builder item) const override {
     if (method_.param_item_type->isData()) {
       item.setAs<capnp::Data>(kj::arrayPtr(message.data(), message.size()).asBytes());
       return true;
@@ -79,19 +77,18 @@ class protobuf_codec final : public message_codec {
 
   const reflection::method_view& method() const override { return mapping_.method(); }
   result<void> decode_params(std::string_view message, capnp::DynamicStruct::Builder params) const override {
-    if (message.empty()) return {};
-    return mapping_.decode_params(message, format_, params);
+    return mapping_.decode_params(message, format_of(message), params);
   }
-  result<bool> decode_item(std::string_view message, capnp::AnyPointer::Builder item) const override {
-    if (message.empty()) return false;
-    return mapping_.decode_item(message, format_, item);
+  result<bool> decode_item(std::string_view message, bool is_first,
+                           capnp::AnyPointer::Builder item) const override {
+    return mapping_.decode_request_item(message, format_of(message), is_first, item);
   }
   result<std::string> encode_results(capnp::AnyPointer::Reader results,
                                      std::size_t max_bytes) const override {
     return mapping_.encode_results(results, format_, max_bytes);
   }
   result<std::string> encode_item(capnp::AnyPointer::Reader item, std::size_t max_bytes) const override {
-    return mapping_.encode_item(item, format_, max_bytes);
+    return mapping_.encode_response_item(item, format_, max_bytes);
   }
   std::vector<protobuf::error_message> encode_details(const call_error& failure) const override {
     std::vector<protobuf::error_message> details;
@@ -102,6 +99,11 @@ class protobuf_codec final : public message_codec {
   }
 
  private:
+  /// A message without any bytes is a default message, even if the client uses JSON.
+  protobuf::encoding format_of(std::string_view message) const {
+    return message.empty() ? protobuf::encoding::binary : format_;
+  }
+
   const service_ptr owner_;
   const protobuf::method_mapping& mapping_;
   const protobuf::encoding format_;
@@ -118,14 +120,12 @@ result<codec_ptr> make_protobuf_codec(const service_ptr& service, const reflecti
                                       protobuf::encoding format) {
   const auto& mapping = service->protobuf_mapping();
   if (!mapping) return error{code::unimplemented, mapping.error().message};
-  const auto* const found = (*mapping)->find(grpc_method_name(method.info.name));
+  const auto* const found = (*mapping)->find(protobuf::grpc_method_name(method));
   if (found == nullptr)
     return error{code::unimplemented,
                  service->service() + "." + method.info.name +
                      " has no Protocol Buffers mapping; 'troupe idl proto' reports the reason"};
   return codec_ptr(std::make_shared<protobuf_codec>(service, *found, format));
 }
-
-std::string grpc_method_name(std::string name) { return protobuf::capitalize(std::move(name)); }
 
 }  // namespace troupe::gateway

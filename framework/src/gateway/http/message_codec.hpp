@@ -31,8 +31,9 @@ class message_codec {
   virtual const reflection::method_view& method() const = 0;
   virtual result<void> decode_params(std::string_view message,
                                      capnp::DynamicStruct::Builder params) const = 0;
-  /// Returns false if `message` holds no item.
-  virtual result<bool> decode_item(std::string_view message, capnp::AnyPointer::Builder item) const = 0;
+  /// Returns false if `message` holds no item. `is_first` is true for the first message of the stream.
+  virtual result<bool> decode_item(std::string_view message, bool is_first,
+                                   capnp::AnyPointer::Builder item) const = 0;
   virtual result<std::string> encode_results(capnp::AnyPointer::Reader results,
                                              std::size_t max_bytes) const = 0;
   virtual result<std::string> encode_item(capnp::AnyPointer::Reader item, std::size_t max_bytes) const = 0;
@@ -52,8 +53,5 @@ codec_ptr make_json_codec(std::shared_ptr<const void> owner, const reflection::m
 /// Returns the codec of gRPC, gRPC-Web and Connect, or `unimplemented` if `method` has no protobuf mapping.
 result<codec_ptr> make_protobuf_codec(const service_ptr& service, const reflection::method_view& method,
                                       protobuf::encoding format);
-
-/// Returns the name of a method in gRPC, which has its first letter in uppercase.
-std::string grpc_method_name(std::string name);
 
 }  // namespace troupe::gateway

@@ -88,11 +88,11 @@ json_schema base64_schema() {
           {"pattern", "^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$"}};
 }
 
-json_schema enum_schema(capnp::EnumSchema type) {
+/// `type` is an enum or a `$Proto.enum` struct.
+json_schema enum_schema(capnp::Type type) {
   json_schema named = {{"type", "string"}, {"enum", json_schema::array()}};
-  for (const auto enumerant : type.getEnumerants())
-    named["enum"].push_back(std::string(reflection::json_name(enumerant.getProto())));
-  auto numbered = integer_schema<std::uint16_t>();
+  for (const auto name : reflection::enum_json_names(type)) named["enum"].push_back(std::string(name));
+  auto numbered = type.isEnum() ? integer_schema<std::uint16_t>() : integer_schema<std::int32_t>();
   numbered["description"] =
       "The number of a value, which responses use if the value has no name in the schema";
   return {{"anyOf", json_schema::array({std::move(named), std::move(numbered)})}};
@@ -103,6 +103,7 @@ json_schema enum_schema(capnp::EnumSchema type) {
 json_schema union_alternatives(capnp::StructSchema type) {
   auto alternatives = json_schema::array();
   for (const auto member : type.getUnionFields()) {
+    if (wire::is_hidden(member)) continue;
     const std::string name(reflection::json_name(member.getProto()));
     alternatives.push_back({{"required", json_schema::array({name})}});
   }
@@ -220,6 +221,7 @@ json_schema openapi_schemas::schema_of(capnp::Type type) {
     case capnp_type::ENUM:
       return component_reference(find_or_add_component(type.asEnum()));
     case capnp_type::STRUCT:
+      if (wire::is_proto_enum(type)) return component_reference(find_or_add_component(type.asStruct()));
       if (const auto wrapped = wire::wrapped_value(type)) return schema_of(wrapped->getType());
       if (const auto map = reflection::typed_map_of(type))
         return map_schema(map->key.getType(), map->value.getType());
@@ -242,7 +244,9 @@ json_schema openapi_schemas::add_builtin(const std::string& name, json schema) {
 json_schema openapi_schemas::build_components() && {
   for (; !pending_.empty(); pending_.pop_front()) {
     const auto type = pending_.front();
-    auto schema = type.getProto().isEnum() ? enum_schema(type.asEnum()) : object_schema(type.asStruct());
+    auto schema = type.getProto().isEnum()               ? enum_schema(type.asEnum())
+                  : wire::is_proto_enum(type.asStruct()) ? enum_schema(type.asStruct())
+                                                         : object_schema(type.asStruct());
     components_[names_.at(type)] = std::move(schema);
   }
   return std::move(components_);
@@ -264,7 +268,7 @@ std::string openapi_schemas::find_or_add_component(capnp::Schema type) {
 
 json_schema openapi_schemas::object_schema(capnp::StructSchema type) {
   auto properties = json::object();
-  for (const auto field : type.getFields())
+  for (const auto field : wire::visible_fields(type))
     if (!reflection::is_opaque(field.getType()) || reflection::is_union_member(field.getProto()))
       properties[std::string(reflection::json_name(field.getProto()))] = field_schema(field);
   json schema = {{"type", "object"}, {"properties", std::move(properties)}, {"additionalProperties", false}};

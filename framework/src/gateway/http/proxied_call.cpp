@@ -55,7 +55,9 @@ proxied_call::proxied_call(client_request& request, call_protocol& protocol, cal
       spec_(std::move(spec)),
       method_(spec_.codec->method()),
       config_(config),
-      draining_(draining) {}
+      draining_(draining) {
+  spec_.cluster_client.set_client_deadline(client_deadline());
+}
 
 // --- All call types ------------------------------------------------------------------------------------
 
@@ -92,14 +94,18 @@ duration proxied_call::remaining_timeout() const {
             "the timeout expired before the gateway had read the request; the call was not executed"});
 }
 
+time_point proxied_call::client_deadline() const {
+  return spec_.options.timeout && protocol_.protobuf_encoding()
+             ? request_.arrived_at() + *spec_.options.timeout
+             : never;
+}
+
 template <class Call>
 Call proxied_call::apply_options(Call unsent_call) const {
   if (spec_.node) unsent_call = std::move(unsent_call).to_node(spec_.node);
   if (spec_.options.trace) unsent_call = std::move(unsent_call).parent_trace(spec_.options.trace);
   if (spec_.user) unsent_call = std::move(unsent_call).as_user(*spec_.user);
-  for (const auto& [key, value] : spec_.options.metadata)
-    unsent_call = std::move(unsent_call).metadata(key, value);
-  return unsent_call;
+  return std::move(unsent_call).metadata(spec_.options.metadata);
 }
 
 request_failure proxied_call::to_failure(const call_error& cause) const {
@@ -126,6 +132,7 @@ task<response_message> proxied_call::encode_message(std::size_t message_bytes, e
 }
 
 task<> proxied_call::respond(raw_response outcome) {
+  copy_metadata(outcome);
   if (!outcome) co_return protocol_.fail(to_failure(outcome.error()));
   auto encoding =
       encode_message(outcome.message_bytes(),
@@ -171,10 +178,9 @@ std::vector<task<>> proxied_call::watch_stream() {
   if (spec_.credentials_expire_at != never)
     watchers.push_back(fail_at(spec_.credentials_expire_at, code::unauthenticated,
                                "the credentials have expired; resume the stream with new ones"));
-  // In gRPC and Connect, a deadline applies to the whole stream. In Troupe, it applies only until the head.
-  if (spec_.options.timeout && protocol_.protobuf_encoding())
-    watchers.push_back(fail_at(request_.arrived_at() + *spec_.options.timeout, code::deadline_exceeded,
-                               "the call timed out"));
+  // The router's timeout applies only until the stream opens.
+  if (client_deadline() != never)
+    watchers.push_back(fail_at(client_deadline(), code::deadline_exceeded, "the call timed out"));
   return watchers;
 }
 
@@ -200,11 +206,7 @@ task<> proxied_call::open_and_forward_streams() {
   auto forwarding = !method_.result_item_type  ? run_upload(std::move(params))
                     : !method_.param_item_type ? run_server_stream(std::move(params))
                                                : run_bidi(std::move(params));
-  try {
-    co_await std::move(forwarding);
-  } catch (const call_failed& failed) {
-    throw to_failure(failed.error());
-  }
+  co_await std::move(forwarding);
 }
 
 task<> proxied_call::run_upload(decoded_ptr params) {
@@ -220,8 +222,8 @@ task<> proxied_call::run_upload(decoded_ptr params) {
           .limit_memory(admit));
   params = nullptr;
   auto stream = co_await opening;
-  if (!stream) throw call_failed(stream.error());
-  auto first_to_end = when_any(stream.receive_response(), forward_request_items(stream));
+  auto first_to_end =
+      when_any(stream.receive_response(), forward_early_headers(stream), forward_request_items(stream));
   auto outcome = co_await std::move(first_to_end);
   response_memory->resize(0);
   request_.renew_memory();
@@ -239,7 +241,7 @@ task<> proxied_call::run_server_stream(decoded_ptr params) {
                                .limit_memory(memory->partial_admission()));
   params = nullptr;
   auto stream = co_await opening;
-  auto forwarding = forward_response_items(stream, memory);
+  auto forwarding = forward_response(stream, memory);
   co_await std::move(forwarding);
 }
 
@@ -251,7 +253,7 @@ task<> proxied_call::run_bidi(decoded_ptr params) {
           .limit_memory(memory->partial_admission()));
   params = nullptr;
   auto stream = co_await opening;
-  auto first_to_end = when_any(forward_response_items(stream, memory), forward_request_items(stream));
+  auto first_to_end = when_any(forward_response(stream, memory), forward_request_items(stream));
   (void)co_await std::move(first_to_end);
 }
 
@@ -259,16 +261,16 @@ template <class Stream>
 task<> proxied_call::forward_request_items(Stream& stream) {
   permit memory(request_.account().memory);
   std::size_t sent_bytes = 0;
-  for (bool is_open = true; is_open;) {
+  for (bool is_open = true, is_first = true; is_open; is_first = false) {
     const auto message = co_await protocol_.read_item();
     if (!message) break;
     co_await request_.yield_if_busy();
     const auto item = std::make_shared<decoded_message>();
-    auto decoding =
-        request_.convert(protocol_.body().decoding_cost(*message),
-                         [codec = spec_.codec, message, item, reserved = request_.memory()] {
-                           return codec->decode_item(*message, item->builder.getRoot<capnp::AnyPointer>());
-                         });
+    auto decoding = request_.convert(
+        protocol_.body().decoding_cost(*message),
+        [codec = spec_.codec, message, is_first, item, reserved = request_.memory()] {
+          return codec->decode_item(*message, is_first, item->builder.getRoot<capnp::AnyPointer>());
+        });
     auto has_item = co_await std::move(decoding);
     if (!value_or_fail(std::move(has_item))) continue;
     // The router keeps the items, for a retry, until they fill the first window.
@@ -285,10 +287,37 @@ task<> proxied_call::forward_request_items(Stream& stream) {
   co_await std::suspend_always();
 }
 
+task<> proxied_call::forward_early_headers(upload<capnp::AnyPointer, capnp::AnyPointer>& stream) {
+  auto waiting = stream.wait_for_headers();
+  const bool has_headers = co_await waiting;
+  protocol_.metadata.headers = stream.headers();
+  if (has_headers) protocol_.send_early_headers();
+  co_await std::suspend_always();
+}
+
+task<> proxied_call::forward_response(item_stream& stream, std::shared_ptr<stream_memory> memory) {
+  std::optional<request_failure> failure;
+  try {
+    auto forwarding = forward_response_items(stream, std::move(memory));
+    co_await std::move(forwarding);
+  } catch (const call_failed& failed) {
+    failure = to_failure(failed.error());
+  }
+  copy_metadata(stream);
+  failure ? protocol_.fail(*failure) : protocol_.finish();
+}
+
 task<> proxied_call::forward_response_items(item_stream& stream, std::shared_ptr<stream_memory> memory) {
   if (!stream) throw call_failed(stream.error());
   const auto head_bytes = stream.message_bytes();
   memory->add_head(head_bytes);
+  auto waiting = stream.wait_for_headers();
+  const bool has_headers = co_await waiting;
+  if (!has_headers) {
+    auto end = stream.next();  // throws if the stream has failed, before the response has started
+    (void)co_await end;
+  }
+  protocol_.metadata.headers = stream.headers();
   protocol_.start_stream();
   request_.exchange().allow_stalls(true);
   if (method_.has_result_values()) {
@@ -313,7 +342,6 @@ task<> proxied_call::forward_response_items(item_stream& stream, std::shared_ptr
     co_await std::move(writing);
     memory->release_item(bytes);
   }
-  protocol_.finish();
 }
 
 task<> proxied_call::write_message(stream_memory& memory, std::size_t retained_bytes,

@@ -67,6 +67,10 @@ class proxied_call {
   /// Forwards the request stream. It never returns, because only the response can end the call.
   template <class Stream>
   task<> forward_request_items(Stream& stream);
+  /// Forwards the headers of an upload if they arrive before its response. It never returns either.
+  task<> forward_early_headers(upload<capnp::AnyPointer, capnp::AnyPointer>& stream);
+  /// Forwards the headers, the messages and the trailers of a response stream.
+  task<> forward_response(item_stream& stream, std::shared_ptr<stream_memory> memory);
   task<> forward_response_items(item_stream& stream, std::shared_ptr<stream_memory> memory);
   /// Encodes and writes one message of a response stream. `retained_bytes` stay in memory until the stream
   /// ends.
@@ -82,13 +86,18 @@ class proxied_call {
   template <class Call>
   Call apply_options(Call unsent_call) const;
   request_failure to_failure(const call_error& cause) const;
+  /// Returns the deadline of a gRPC or Connect client, which applies to a whole stream, or `never`.
+  time_point client_deadline() const;
+  void copy_metadata(const detail::finished_call& call) {
+    protocol_.metadata = {call.headers(), call.trailers()};
+  }
   /// Returns tasks that each throw when the stream must end early.
   std::vector<task<>> watch_stream();
   task<> send_keepalives();
 
   client_request& request_;
   call_protocol& protocol_;
-  const call_spec spec_;
+  call_spec spec_;
   const reflection::method_view& method_;
   const options& config_;
   const async_event& draining_;

@@ -16,7 +16,8 @@ namespace {
 std::string detail_json(const protobuf::error_message& detail) {
   json_object entry;
   entry.add("type", detail.type_name).add("value", encode_unpadded_base64(detail.binary));
-  return entry.add_json("debug", detail.json).text();
+  if (!detail.json.empty()) entry.add_json("debug", detail.json);
+  return entry.text();
 }
 
 std::string attempts_detail_json(const call_error& failure) {
@@ -80,11 +81,10 @@ unsigned http_status_of(code error_code) {
 reply error_reply(const request_failure& failure) {
   json_object body;
   body.add("code", connect_code_name(failure.cause.code)).add("message", failure.cause.message);
-  if (failure.is_from_call) {
-    std::vector<std::string> details{attempts_detail_json(failure.cause)};
-    for (const auto& detail : failure.details) details.push_back(detail_json(detail));
-    body.add_json("details", json_array(details));
-  }
+  std::vector<std::string> details;
+  if (failure.lists_attempts) details.push_back(attempts_detail_json(failure.cause));
+  for (const auto& detail : failure.details) details.push_back(detail_json(detail));
+  if (!details.empty()) body.add_json("details", json_array(details));
   return {.status = failure.http_status, .body = body.text(), .retry_after = failure.cause.retry_after};
 }
 

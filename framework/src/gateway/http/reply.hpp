@@ -43,12 +43,12 @@ struct request_failure {
   request_failure(call_error reason, std::vector<protobuf::error_message> typed_errors)
       : http_status(http_status_of(reason.code)),
         cause(std::move(reason)),
-        is_from_call(true),
+        lists_attempts(true),
         details(std::move(typed_errors)) {}
 
   unsigned http_status;
   call_error cause;
-  bool is_from_call = false;
+  bool lists_attempts = false;  // in the details of a JSON error
   std::vector<protobuf::error_message> details;
 };
 
@@ -62,8 +62,8 @@ inline void succeed_or_fail(const result<void>& outcome) {
   if (!outcome) throw request_failure(outcome.error());
 }
 
-/// Returns an error response with a body such as {"code": "not_found", "message": "..."}. For a failed call,
-/// its details have the call ID and each attempt.
+/// Returns an error response with a body such as {"code": "not_found", "message": "..."}. With
+/// `lists_attempts`, its first detail has the call ID and each attempt.
 reply error_reply(const request_failure& failure);
 /// Returns the error response for a failed call of the JSON API.
 reply error_reply(const call_error& failure, const std::optional<reflection::json_details>& typed_error);

@@ -11,6 +11,7 @@
 #include "gateway/http/base64.hpp"
 #include "gateway/jwt/jwt_verifier.hpp"
 #include "http/codec/syntax.hpp"
+#include "rpc/metadata.hpp"
 
 namespace troupe::gateway {
 
@@ -20,14 +21,16 @@ constexpr std::string_view metadata_prefix = "troupe-meta-";
 constexpr std::size_t max_baggage_bytes = 8192;  // the limit in the W3C Baggage specification
 constexpr duration max_client_timeout = std::chrono::hours(24 * 365);
 
-/// Headers that carry credentials or belong to a protocol. They never become metadata as they stand, so that
-/// a pattern such as "*" does not pass them on to handlers.
-constexpr std::array<std::string_view, 19> reserved_headers = {
-    "accept*",    "authorization", "baggage",         "connect*",
-    "content-*",  "cookie",        "expect",          "forwarded",
-    "grpc-*",     "host",          "idempotency-key", "proxy-*",
-    "te",         "traceparent",   "tracestate",      "transfer-encoding",
-    "user-agent", "x-forwarded-*", "x-grpc-web"};
+/// Headers that carry credentials or belong to a protocol. They become metadata only if the operator names
+/// them exactly, so that a pattern such as "*" does not pass them on to handlers.
+constexpr std::array<std::string_view, 20> reserved_headers = {
+    "accept*", "authorization",  "connect*",      "content-*",
+    "cookie",  "expect",         "forwarded",     "grpc-*",
+    "host",    "http2-settings", "keep-alive",    "proxy-*",
+    "te",      "traceparent",    "trailer",       "transfer-encoding",
+    "upgrade", "user-agent",     "x-forwarded-*", "x-grpc-web"};
+/// `parse_call_options` turns these headers into metadata for every gateway.
+constexpr std::array<std::string_view, 3> standard_metadata = {"baggage", "idempotency-key", "tracestate"};
 
 /// Returns `digits` times `unit`, or nullopt unless `digits` consists of 1 to `max_digits` digits.
 std::optional<duration> parse_timeout_value(std::string_view digits, std::size_t max_digits, duration unit) {
@@ -55,24 +58,40 @@ result<std::optional<duration>> parse_timeout(const http::header_list& headers) 
                    "'; it must be a positive whole number of milliseconds with at most 10 digits"};
 }
 
+bool is_reserved(std::string_view key) {
+  return std::ranges::any_of(reserved_headers, [key](auto pattern) { return glob_matches(pattern, key); });
+}
+
 bool is_allowed_metadata(std::string_view key, const options& config) {
-  return std::ranges::any_of(config.allowed_metadata, [key](const std::string& pattern) {
-    return glob_matches(http::to_lower(pattern), key);
+  if (config.is_outbound) return !rpc::is_protocol_header(key);
+  return std::ranges::any_of(config.allowed_metadata, [key](const std::string& listed) {
+    const auto pattern = http::to_lower(listed);
+    return pattern == key || (glob_matches(pattern, key) && !is_reserved(key));
   });
 }
 
-bool is_plain_metadata(std::string_view name, const options& config) {
-  return is_allowed_metadata(name, config) &&
-         std::ranges::none_of(reserved_headers,
-                              [name](std::string_view pattern) { return glob_matches(pattern, name); });
+bool is_plain_metadata(std::string_view name, const options& config, plain_metadata plain) {
+  return is_allowed_metadata(name, config) && std::ranges::count(standard_metadata, name) == 0 &&
+         (plain == plain_metadata::accepted || is_reserved(name));
+}
+
+/// gRPC sends binary values in base64, and a proxy may join several of them with commas.
+result<void> add_binary_values(const std::string& key, std::string_view values, metadata_list& metadata) {
+  do {
+    auto value = decode_base64(std::string(http::trim_blanks(http::take_until(values, ','))));
+    if (!value) return {code::invalid_argument, "the binary metadata '" + key + "' is not valid base64"};
+    metadata.emplace_back(key, *std::move(value));
+  } while (!values.empty());
+  return {};
 }
 
 result<void> add_client_metadata(const http::header_list& headers, const options& config,
-                                 plain_metadata plain, router::metadata& metadata) {
+                                 plain_metadata plain, metadata_list& metadata) {
+  std::size_t split_bytes = 0;
   for (const auto& entry : headers) {
     const bool has_prefix =
         entry.name.starts_with(metadata_prefix) && entry.name.size() > metadata_prefix.size();
-    if (!has_prefix && (plain == plain_metadata::ignored || !is_plain_metadata(entry.name, config))) continue;
+    if (!has_prefix && !is_plain_metadata(entry.name, config, plain)) continue;
     auto key = entry.name.substr(has_prefix ? metadata_prefix.size() : 0);
     const auto problem = "clients may not set the metadata '" + key + "'";
     if (is_set_from_claim(key, config.jwt))
@@ -81,10 +100,15 @@ result<void> add_client_metadata(const http::header_list& headers, const options
     if (!is_allowed_metadata(key, config))
       return {code::invalid_argument,
               problem + "; remove the header " + entry.name + ", or add the key to gateway.allowed_metadata"};
-    // gRPC sends binary metadata in base64, under a key that ends in "-bin".
-    auto value = !has_prefix && key.ends_with("-bin") ? decode_base64(entry.value) : entry.value;
-    if (!value) return {code::invalid_argument, "the binary metadata '" + key + "' is not valid base64"};
-    metadata.emplace_back(std::move(key), *std::move(value));
+    if (has_prefix || !rpc::is_binary_key(key)) {
+      metadata.emplace_back(std::move(key), entry.value);
+      continue;
+    }
+    // Each comma makes another copy of the key.
+    split_bytes += static_cast<std::size_t>(std::ranges::count(entry.value, ',')) * rpc::entry_bytes(key, "");
+    if (split_bytes > config.max_header_bytes)
+      return {code::resource_exhausted, "the binary metadata '" + key + "' has too many values; send fewer"};
+    if (auto added = add_binary_values(key, entry.value, metadata); !added) return added;
   }
   return {};
 }
@@ -140,7 +164,7 @@ result<call_options> parse_call_options(const http::header_list& headers, const 
 bool is_metadata_header(std::string_view name, const options& config) {
   if (name.starts_with(metadata_prefix))
     return is_allowed_metadata(name.substr(metadata_prefix.size()), config);
-  return is_plain_metadata(name, config);
+  return is_plain_metadata(name, config, plain_metadata::accepted);
 }
 
 bool is_allowed_host(std::string_view host, const std::vector<std::string>& allowed_hosts) {

@@ -11,13 +11,14 @@
 #include <vector>
 
 #include <troupe/endpoint.hpp>
+#include <troupe/metadata.hpp>
+#include <troupe/result.hpp>
 #include <troupe/time.hpp>
 #include <troupe/trace_context.hpp>
 
 #include "base/ip_range.hpp"
 #include "config/gateway_options.hpp"
 #include "http/codec/message.hpp"
-#include "router/outgoing_call.hpp"
 
 namespace troupe::gateway {
 
@@ -37,13 +38,13 @@ std::string media_type_of(const http::header_list& headers);
 /// What a client can set for a call with headers.
 struct call_options {
   std::optional<duration> timeout;  // grpc-timeout or Connect-Timeout-Ms; at most a year
-  router::metadata metadata;        // of several entries with the same key, the last one counts
+  metadata_list metadata;           // a key may occur several times
   rpc::trace_context trace;         // traceparent
   std::string last_event_id;        // the position after which a resumable stream continues
 };
 
 /// Whether a header that `gateway.allowed_metadata` lists is metadata without the prefix Troupe-Meta-.
-/// The form Troupe-Meta-KEY is always accepted.
+/// The form Troupe-Meta-KEY is always accepted, and so is a listed standard header such as Authorization.
 enum class plain_metadata : bool { ignored, accepted };
 
 /// Returns `invalid_argument` if a header is malformed, or sets metadata that clients may not set.

@@ -10,10 +10,12 @@
 
 #include "base/did_you_mean.hpp"
 #include "base/escape.hpp"
+#include "base/method_names.hpp"
 #include "gateway/awaitables.hpp"
 #include "gateway/grpc/server_reflection.hpp"
 #include "gateway/http/openapi.hpp"
 #include "gateway/http/proxied_call.hpp"
+#include "rpc/metadata.hpp"
 
 namespace troupe::gateway {
 
@@ -33,10 +35,9 @@ constexpr duration access_check_timeout = 100ms;
 /// handlers.
 code unknown_method_code(bool is_protobuf) { return is_protobuf ? code::unimplemented : code::not_found; }
 
-/// Returns the name of a method in its schema. Its name in gRPC starts with a capital letter instead.
-std::string schema_name_of(std::string_view method, bool is_grpc_name) {
-  return is_grpc_name ? http::to_lower(method.substr(0, 1)) + std::string(method.substr(1))
-                      : std::string(method);
+const reflection::method_view* find_exposed(const exposed_service& service, std::string_view name,
+                                            bool is_grpc_name) {
+  return is_grpc_name ? service.find_by_grpc_name(name) : service.find(name);
 }
 
 task<> send_redirect(client_request& request, std::string location) {
@@ -63,7 +64,7 @@ call_routes::call_routes(const options& config, const node_interface& node, port
 
 task<> call_routes::serve(client_request& request, call_protocol& protocol, std::string_view path) {
   if (const auto origin = request.header("origin"); is_allowed_origin(origin))
-    request.allow_origin(origin, authenticator_.reads_cookies());
+    request.allow_origin(origin, uses_cookies());
   check_host(request);
   if (request.head().method == "OPTIONS") return send_preflight(request);
   if (health_endpoints::is_health_check(path)) return health_.serve_health_check(request, protocol, path);
@@ -93,13 +94,17 @@ bool call_routes::is_allowed_origin(std::string_view origin) const {
   return std::ranges::find(config_.cors_origins, origin) != config_.cors_origins.end();
 }
 
+bool call_routes::uses_cookies() const {
+  return authenticator_.reads_cookies() || is_metadata_header("cookie", config_);
+}
+
 void call_routes::check_origin(const client_request& request) const {
   // A browser presents its client certificate and its cookies even if another site's page sent the request.
   // Checking the origin prevents cross-site request forgery.
   const auto origin = request.header("origin");
   if (origin.empty() || is_allowed_origin(origin)) return;
-  const bool may_use_cookie = authenticator_.reads_cookies() && !request.header("cookie").empty();
-  if (request.connection().certificate_principal.empty() && !may_use_cookie) return;
+  const bool may_use_cookie = uses_cookies() && !request.header("cookie").empty();
+  if (request.connection().certificate_principal.empty() && !may_use_cookie && !config_.is_outbound) return;
   // A gateway without a certificate may be behind a proxy that serves HTTPS.
   const auto& host = request.head().authority;
   if (origin == "https://" + host || (config_.certificate.empty() && origin == "http://" + host)) return;
@@ -131,8 +136,10 @@ task<> call_routes::serve_protected(client_request& request, call_protocol& prot
                               request.connection().certificate_principal};
   // An authenticator sees one path for each method, so that a rule for that path applies in all protocols.
   std::string schema_path(path);
-  if (const auto target = parse_method_path(path); target && !is_server_reflection(path))
-    schema_path.replace(path.size() - target->method.size(), 1, http::to_lower(target->method.substr(0, 1)));
+  if (const auto target = parse_method_path(path);
+      target && protocol.protobuf_encoding() && !is_server_reflection(path))
+    schema_path.replace(path.size() - target->method.size(), target->method.size(),
+                        schema_method_name(target->method));
   const auto caller = co_await authenticator_.authenticate(request, schema_path, presented);
   if (!caller && caller.error().code == code::unauthenticated)
     co_return co_await serve_unauthenticated(request, protocol, path, caller.error());
@@ -160,8 +167,7 @@ task<> call_routes::serve_unauthenticated(client_request& request, call_protocol
   auto service = value_or_fail(co_await std::move(lookup));
   looking_up->resize(0);
   const auto* const method =
-      service ? service->find(schema_name_of(target->method, protocol.protobuf_encoding().has_value()))
-              : nullptr;
+      service ? find_exposed(*service, target->method, protocol.protobuf_encoding().has_value()) : nullptr;
   if (method == nullptr || !method->allows_anonymous) co_return protocol.fail(denial);
   if (config_.access_log) request.outcome().principal = caller.principal;
   auto serving = serve_call(request, protocol, path, caller, service);
@@ -226,10 +232,10 @@ task<> call_routes::serve_call(client_request& request, call_protocol& protocol,
             "; to call a method, POST its parameters as JSON to /SERVICE/METHOD, such as /shop.Cart/get"});
   auto settings = value_or_fail(parse_call_options(
       request.head().headers, config_, is_protobuf ? plain_metadata::accepted : plain_metadata::ignored));
-  // The last entry with a key wins, so these override the client's metadata.
-  settings.metadata.insert(settings.metadata.end(), caller.metadata.begin(), caller.metadata.end());
+  rpc::override_metadata(settings.metadata, caller.metadata);
   if (!config_.client_address_metadata.empty())
-    settings.metadata.emplace_back(config_.client_address_metadata, format_ip_address(request.client()));
+    rpc::override_metadata(settings.metadata,
+                           {{config_.client_address_metadata, format_ip_address(request.client())}});
 
   if (request.connection().rejects_calls) co_return protocol.fail(shutting_down_error());
   if (const auto admitted = request.admit(slot::call); !admitted) co_return protocol.fail(admitted.error());
@@ -247,13 +253,15 @@ task<> call_routes::serve_call(client_request& request, call_protocol& protocol,
     service = value_or_fail(std::move(found));
   }
   const auto& method = find_method(*service, target->method, is_protobuf);
-  protocol.body().check_before_large_message([&] { return check_access(*service, method, caller); });
-  call_spec spec{protocol.select_codec(service, method),
-                 node_.cluster_client.on_behalf_of(caller.principal),
-                 errors,
-                 std::move(settings),
-                 caller.user,
-                 caller.expires_at};
+  if (!config_.is_outbound)
+    protocol.body().check_before_large_message([&] { return check_access(*service, method, caller); });
+  call_spec spec{
+      protocol.select_codec(service, method),
+      config_.is_outbound ? node_.cluster_client : node_.cluster_client.on_behalf_of(caller.principal),
+      errors,
+      std::move(settings),
+      caller.user,
+      caller.expires_at};
   proxied_call forwarded(request, protocol, std::move(spec), config_, draining_);
   co_await forwarded.run();
 }
@@ -278,13 +286,20 @@ task<> call_routes::check_access(const exposed_service& service, const reflectio
 
 const reflection::method_view& call_routes::find_method(const exposed_service& service, std::string_view name,
                                                         bool is_grpc_name) {
-  const auto schema_name = schema_name_of(name, is_grpc_name);
-  const auto* const method = service.find(schema_name);
-  if (method != nullptr && (!is_grpc_name || schema_name != name)) return *method;
-  if (method == nullptr) schemas_.log_hidden(service.full_schema().find(schema_name));
+  const auto* const method = find_exposed(service, name, is_grpc_name);
+  if (method != nullptr && (!is_grpc_name || config_.authenticator == nullptr)) return *method;
+  const auto schema_name = is_grpc_name ? schema_method_name(name) : std::string(name);
+  if (method != nullptr && method->info.name == schema_name) return *method;
+  // The authenticator has seen the path of the other method.
+  if (method != nullptr)
+    throw request_failure(error{code::unimplemented,
+                                "the gateway's authenticator cannot tell " + std::string(name) +
+                                    " from a method of " + service.service() +
+                                    " whose name differs only in case or underscores; rename one of them"});
+  if (service.find(schema_name) == nullptr) schemas_.log_hidden(service.full_schema().find(schema_name));
   std::vector<std::string> names;
   for (const auto& exposed : service.methods())
-    names.push_back(is_grpc_name ? grpc_method_name(exposed.info.name) : exposed.info.name);
+    names.push_back(is_grpc_name ? protobuf::grpc_method_name(exposed) : exposed.info.name);
   throw request_failure(
       error{unknown_method_code(is_grpc_name), service.service() + " has no method '" + std::string(name) +
                                                    "'" + did_you_mean(name, {names.begin(), names.end()})});

@@ -35,6 +35,8 @@ class call_routes final : public http_routes {
   /// Throws if the Host header is not allowed. This prevents DNS rebinding attacks.
   void check_host(const client_request& request) const;
   bool is_allowed_origin(std::string_view origin) const;
+  /// Returns true if the gateway or its services may authenticate a request by its cookies.
+  bool uses_cookies() const;
   /// Throws if a page of another site sent the request with the user's credentials.
   void check_origin(const client_request& request) const;
   task<> send_preflight(client_request& request) const;

@@ -2,9 +2,9 @@
 // callbacks only record what happened. Handlers run later, in `dispatch`, so a request that is cancelled in
 // the same input in which it arrived never reaches the application.
 //
-// Each stream has the protocol's default receive window of 64 KiB, which reopens as the handler consumes the
-// body. The connection's window reopens as soon as data arrives. A stream whose handler does not consume its
-// body therefore never blocks the others.
+// Each stream starts with the protocol's default receive window of 64 KiB, which reopens as the handler
+// consumes the body. The connection's window reopens as soon as data arrives. A stream whose handler does not
+// consume its body therefore never blocks the others.
 #include <algorithm>
 #include <array>
 #include <limits>

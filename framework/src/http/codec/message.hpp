@@ -26,6 +26,10 @@ class header_list {
  public:
   /// REQUIRES: `name` is a lowercase token.
   void add(std::string name, std::string value) { entries_.push_back({std::move(name), std::move(value)}); }
+  /// Like `add`, but does nothing if the list already has a header with this name.
+  void add_default(std::string name, std::string value) {
+    if (count(name) == 0) add(std::move(name), std::move(value));
+  }
   /// Returns the value of the first header with this lowercase name, or an empty string if there is none.
   std::string_view get(std::string_view name) const;
   /// Returns the values of all headers with this lowercase name, separated by ", ".

@@ -27,7 +27,9 @@ void record_attempt(recorded_attempt& entry, const call_state& call, std::size_t
   if (state.terms)
     for (std::size_t i = 0; i < balancing::score_term_count; ++i) {
       const auto term = static_cast<balancing::score_term>(i);
-      if (term == balancing::score_term::metrics && service.balancing.metrics.empty()) continue;
+      if (term == balancing::score_term::metrics && service.balancing.metrics.empty() &&
+          (*state.terms)[i] == 0)
+        continue;
       entry.terms.push_back(
           {std::string(to_string(term)), (*state.terms)[i], weight_of(service.balancing.weight, term)});
     }

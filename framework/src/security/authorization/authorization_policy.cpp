@@ -6,6 +6,7 @@
 #include <troupe/principal.hpp>
 
 #include "base/glob.hpp"
+#include "base/method_names.hpp"
 #include "base/name_validation.hpp"
 
 namespace troupe::security {
@@ -74,9 +75,13 @@ bool is_admin_method(std::string_view method) {
 }
 
 /// Returns true if the rule pattern `subject` matches `method`, which has the form "SERVICE.METHOD". Admin
-/// methods match only patterns that begin with "troupe.".
+/// methods match only patterns that begin with "troupe.". The pattern may spell a method as its .proto file
+/// does, because a rule that matched nothing would leave the method open.
 bool subject_matches(std::string_view subject, std::string_view method) {
-  return glob_matches(subject, method) && (!is_admin_method(method) || subject.starts_with("troupe."));
+  const auto last = subject.rfind('.') + 1;
+  const auto respelled = std::string(subject.substr(0, last)) + schema_method_name(subject.substr(last));
+  return (glob_matches(subject, method) || glob_matches(respelled, method)) &&
+         (!is_admin_method(method) || subject.starts_with("troupe."));
 }
 
 /// Returns true if the rule pattern `subject` matches `service`. The pattern "shop.Cart.*", which is the form
@@ -131,7 +136,9 @@ std::string validate_rule(std::string_view option, std::string_view subject,
                           const std::vector<std::string>& patterns) {
   const auto is_anonymous = [](const std::string& pattern) { return pattern == principal_kind::anonymous; };
   if (option.starts_with("allow") && !is_method_pattern(subject))
-    return "the text before the colon cannot match a method; begin the rule with SERVICE.* or SERVICE.METHOD";
+    return "the text before the colon cannot match a method; begin the rule with SERVICE.* or "
+           "SERVICE.METHOD, "
+           "where METHOD starts with a lowercase letter";
   if (option == "impersonate" &&
       (!is_node_pattern(subject) || std::any_of(patterns.begin(), patterns.end(), is_node_pattern) ||
        std::any_of(patterns.begin(), patterns.end(), is_anonymous) ||

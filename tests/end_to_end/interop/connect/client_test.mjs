@@ -78,6 +78,16 @@ function testContext(connect, { name }) {
     assert.ok(reply.remainingMillis > 3_500_000n && reply.remainingMillis <= 3_600_000n);
   });
 
+  it("receives headers and trailers", async () => {
+    const received = {};
+    await probe.inspect({ key: "tenant" }, {
+      headers: { ...headers, tenant: "acme" },
+      onHeader: (metadata) => (received.header = metadata.get("echoed")),
+      onTrailer: (metadata) => (received.trailer = metadata.get("echoed-bin")),
+    });
+    assert.deepEqual(received, { header: "acme", trailer: "YWNtZQ" });
+  });
+
   it("cancels the handler", async () => {
     const waitForHandler = async (running) => {
       while (Boolean((await probe.isRunning({ id: name }, { headers })).running) !== running) await sleep(10);
@@ -98,7 +108,7 @@ function testErrors(connect) {
     const message = "100% naïve";
     await assert.rejects(probe.fail({ code: Code.NotFound, message }, { headers }), isProblem(Code.NotFound, message));
     await assert.rejects(collect(probe.count({ last: 2n, failAtEnd: true }, { headers })),
-      isProblem(Code.Aborted, "no more ticks (after 2 items)"));
+      isProblem(Code.Aborted, "no more ticks"));
   });
 
   it("needs a token", async () => {

@@ -72,6 +72,12 @@ class finished_call {
   /// Returns the reason for the failure. Throws `bad_result_access` if the call succeeded.
   const call_error& error() const&;
   call_error error() const&& { return error(); }
+  /// Return the metadata that the handler has added to its response or error. A list is empty if no handler
+  /// has responded, or while that part of a stream has not arrived. It is valid as long as this object.
+  const metadata_list& headers() const&;
+  const metadata_list& trailers() const&;
+  metadata_list headers() const&& { return headers(); }
+  metadata_list trailers() const&& { return trailers(); }
 
  protected:
   node_id replica() const;
@@ -117,6 +123,7 @@ struct unsent_call {
   void set_criticality(rpc::criticality value);
   void set_cost(double amount, double typical);
   void set_metadata(std::string key, std::string value);
+  void set_metadata(metadata_list entries);
   void set_user(const end_user& user);
   void set_parent(const trace_context& trace, std::uint64_t local_span);
   void set_memory_limit(std::function<result<void>(std::size_t)> admit);

@@ -67,6 +67,22 @@ void block_until_ready(caller_output& stream);
 /// loop.
 void post_when_ready(caller_input& stream, std::function<void()> callback);
 
+/// Waits until the headers of a caller's stream have arrived, or the stream has ended.
+class [[nodiscard("use co_await or wait() to receive the headers")]] headers_awaiter : public lazy_resumable {
+ public:
+  explicit headers_awaiter(std::shared_ptr<caller_input> stream) : stream_(std::move(stream)) {}
+
+  bool await_ready() const;
+  void await_suspend(awaiting_coroutine handler);
+  bool await_resume();
+  /// Blocks instead. Throws `call_failed` if it would have to block in a handler or on the event loop.
+  bool wait()&&;
+
+ private:
+  std::shared_ptr<caller_input> stream_;
+  exclusive_wait wait_;
+};
+
 /// The stream from which a caller reads. Destroying it cancels the call.
 class input_owner {
  public:
@@ -110,7 +126,8 @@ class upload_awaiter : public input_awaiter<caller_input> {
 /// Starts the handler's side of a server stream.
 std::shared_ptr<handler_stream> open_output(context& ctx);
 
-/// Waits until a handler's stream has capacity for another item. Throws if the stream has ended.
+/// Sends the headers of a handler's stream, and waits until it has capacity for another item. Throws if the
+/// stream has ended.
 class sink_awaiter {
  public:
   explicit sink_awaiter(std::shared_ptr<handler_stream> stream) : stream_(std::move(stream)) {}

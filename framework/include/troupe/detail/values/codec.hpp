@@ -84,7 +84,8 @@ T from_bits(std::uint64_t bits) {
 
 /// The element type of the Cap'n Proto list that holds a `std::vector<T>`.
 template <scalar T>
-using list_element = std::conditional_t<std::is_enum_v<T>, std::uint16_t, T>;
+using list_element =
+    typename std::conditional_t<std::is_enum_v<T>, std::underlying_type<T>, std::type_identity<T>>::type;
 
 // --- Reading -------------------------------------------------------------------------------------------
 

@@ -3,6 +3,7 @@
 //   Item{name: "pen", color: blue, tags: ["new"], password: <secret>}
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <iosfwd>
 #include <limits>
@@ -69,10 +70,15 @@ class value_printer {
   }
   template <class Enum>
   void print_enum(Enum value) {
-    const auto number = static_cast<std::uint16_t>(value);
-    if constexpr (generated_type<Enum>)
-      if (number < value_traits<Enum>::enumerants.size())
-        return append(value_traits<Enum>::enumerants[number]);
+    const auto number = static_cast<std::underlying_type_t<Enum>>(value);
+    if constexpr (generated_type<Enum>) {
+      using traits = value_traits<Enum>;
+      auto index = static_cast<std::size_t>(number);
+      if constexpr (requires { traits::numbers; })
+        index =
+            static_cast<std::size_t>(std::ranges::find(traits::numbers, number) - traits::numbers.begin());
+      if (index < traits::enumerants.size()) return append(traits::enumerants[index]);
+    }
     print(number);
   }
   void print_leaf(bool value);

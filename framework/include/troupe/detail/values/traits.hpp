@@ -11,7 +11,8 @@
 //   };
 //
 // A visitor also has `group(field, value)` and `choice(field, variant)`. The traits of a group or of a union
-// member have no `layout`, because their fields are in the enclosing struct. An enum has `enumerants`.
+// member have no `layout`, because their fields are in the enclosing struct. An enum has `enumerants`, and
+// also their `numbers` if it was imported from a .proto file.
 #pragma once
 
 #include <concepts>

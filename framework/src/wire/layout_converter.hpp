@@ -1,0 +1,46 @@
+// Converts the messages of a call between two versions of an imported schema.
+//
+// It writes a message in protobuf's wire format with one layout, and reads it with the other. Caller and
+// replica therefore see what two gRPC programs with those versions would see, including unknown fields.
+// Unlike the module `protobuf`, it needs neither the other side's schema nor libprotobuf, so every service
+// has it.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string_view>
+
+#include <capnp/any.h>
+
+#include "wire/layout.hpp"
+#include "wire/message.hpp"
+
+namespace troupe::wire {
+
+/// Immutable, and therefore thread-safe. The conversions accept untrusted messages. They throw
+/// `kj::Exception` if a message is malformed, has more than 100 levels, or would grow by more than 64 MiB.
+class layout_converter {
+ public:
+  /// Returns null if one of the encoded layouts is malformed, or if that of the caller is far larger than
+  /// another version of the schema could be.
+  static std::shared_ptr<const layout_converter> create(std::string_view replica, std::string_view caller);
+
+  /// Returns an estimate of the memory that this object uses.
+  std::size_t bytes() const { return bytes_; }
+  bool takes_stream() const { return replica_.takes_stream; }
+  bool returns_stream() const { return replica_.returns_stream; }
+
+  /// Converts the caller's parameters or stream item, and returns an item frame that holds the result.
+  message_ptr convert_request(capnp::AnyPointer::Reader request) const;
+  /// Converts the replica's results or stream item. `output` is called after `response` has been read, so it
+  /// may free that.
+  void convert_response(capnp::AnyPointer::Reader response,
+                        const std::function<capnp::AnyPointer::Builder()>& output) const;
+
+ private:
+  layout replica_, caller_;  // without removed fields, and with the others sorted by number
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace troupe::wire

@@ -1,0 +1,213 @@
+#include "import.hpp"
+
+#include <algorithm>
+#include <fstream>
+#include <iterator>
+#include <map>
+#include <set>
+#include <utility>
+
+#include <google/protobuf/descriptor.pb.h>
+
+#include "base/escape.hpp"
+#include "base/utf8.hpp"
+#include "previous_schema.hpp"
+#include "schema_writer.hpp"
+#include "struct_plan.hpp"
+#include "wire/annotations.hpp"
+#include "wire/kj_errors.hpp"
+#include "wire/layout.hpp"
+
+namespace troupe::idl {
+
+namespace {
+
+namespace pb = google::protobuf;
+using file_list = std::vector<const pb::FileDescriptor*>;
+using std::filesystem::path;
+
+template <class T>
+T value_or_refuse(result<T> outcome) {
+  if (!outcome) throw refused_import{outcome.error().message};
+  return *std::move(outcome);
+}
+
+/// The name becomes a path, a string literal and a part of a comment.
+void check_file_name(const std::string& name) {
+  const path file(name);
+  if (!file.has_stem() || file.is_absolute() || file.lexically_normal().string() != name ||
+      *file.begin() == ".." || name.find_first_of("\"\\") != std::string::npos ||
+      to_printable_utf8(name, name.size()) != name)
+    throw refused_import{"the file name '" + name + "' is not a plain relative path; rename the file"};
+}
+
+file_list files_to_import(const proto_set& protos) {
+  file_list files;
+  const auto add = [&](const file_list& others) {
+    for (const auto* other : others)
+      if (std::ranges::count(files, other) == 0) files.push_back(other);
+  };
+  add(protos.files);
+  add(protos.further_files);
+  for (std::size_t i = 0; i < files.size(); ++i) {  // NOLINT(modernize-loop-convert): the list grows
+    check_file_name(files[i]->name());
+    add(used_files(*files[i]));
+  }
+  return files;
+}
+
+/// Appends `file` after its imports. The descriptors have no comments, so they do not depend on where they
+/// came from.
+void append_descriptors(const pb::FileDescriptor& file, std::set<std::string>& seen,
+                        pb::FileDescriptorSet& output) {
+  if (file.is_placeholder() || !seen.insert(file.name()).second) return;
+  for (int i = 0; i < file.dependency_count(); ++i) append_descriptors(*file.dependency(i), seen, output);
+  auto* descriptor = output.add_file();
+  file.CopyTo(descriptor);
+  file.CopyJsonNameTo(descriptor);
+}
+
+std::string descriptors_of(const pb::FileDescriptor& file) {
+  std::set<std::string> seen;
+  pb::FileDescriptorSet set;
+  append_descriptors(file, seen, set);
+  return set.SerializeAsString();
+}
+
+class importer {
+ public:
+  importer(const proto_set& protos, const previous_sources& sources)
+      : protos_(protos), files_(files_to_import(protos)) {
+    auto directories = sources.directories;
+    std::ranges::copy(protos.source.import_directories, std::back_inserter(directories));
+    for (const auto& file : sources.files)
+      if (!add_previous_file(file))
+        throw refused_import{file.string() +
+                             " is not a schema that `troupe idl import` has written; pass such a file"};
+    for (const auto* file : files_) {
+      const auto found = std::ranges::find_if(directories, [&](const path& directory) {
+        return add_previous_file(directory / with_extension(file->name(), ".capnp"));
+      });
+      if (found != directories.end()) previous_directories_[file] = *found;
+    }
+    for (const auto service : sources.services)
+      previous_.add_service(service, sources.keeps_service_annotations);
+  }
+
+  imported_schemas run(const import_options& options) {
+    imported_schemas output;
+    std::set<std::string> matched_patterns;
+    for (const auto* file : files_) {
+      const bool is_requested = std::ranges::count(protos_.files, file) > 0;
+      const auto add = [&](const char* extension, std::string content) {
+        output.files.push_back({with_extension(file->name(), extension), std::move(content), file->name(),
+                                previous_directories_[file]});
+      };
+      add(".capnp",
+          write_schema(*file, previous_, is_requested ? options : import_options(), matched_patterns));
+      if (file->service_count() > 0) add(descriptors_extension, descriptors_of(*file));
+    }
+    for (const auto& pattern : options.idempotent)
+      if (options.requires_matches && !matched_patterns.contains(pattern))
+        throw refused_import{
+            "no method matches '" + pattern +
+            "'; check its spelling. A pattern has the form PACKAGE.SERVICE.METHOD, where * matches any text"};
+    compile(output);
+    return output;
+  }
+
+ private:
+  /// Returns false if there is no imported schema at `file`.
+  bool add_previous_file(const path& file) {
+    const auto& read_file = protos_.source.read_file;
+    if (!read_file(file).value_or("").starts_with(imported_banner)) return false;
+    // Each file gets a parser of its own, because two directories may hold copies of a file with the same id.
+    schema_parser parser({protos_.source.import_directories, [&](const path& needed) {
+                            return needed.extension() == descriptors_extension
+                                       ? std::optional<std::string>("")
+                                       : read_file(needed);
+                          }});
+    previous_.add_file(value_or_refuse(parser.parse(file)));
+    return true;
+  }
+
+  void compile(imported_schemas& output) const {
+    std::map<path, std::string> contents;
+    for (const auto& file : output.files) contents[file.path] = file.content;
+    output.parser = std::make_shared<schema_parser>(
+        schema_source{.read_file = [contents = std::move(contents)](const path& file) {
+          const auto found = contents.find(file);
+          return found != contents.end() ? std::optional(found->second) : std::nullopt;
+        }});
+    for (const auto* file : files_) {
+      const auto schema = value_or_refuse(output.parser->parse(with_extension(file->name(), ".capnp")));
+      if (std::ranges::count(protos_.files, file) > 0) output.schemas.push_back(schema);
+      for (const auto nested : schema.getAllNested())
+        if (nested.getProto().isInterface()) check_layouts(nested.asInterface());
+    }
+  }
+
+  /// A message keeps its layout under its name, so this finds a field or a method that has switched to
+  /// another message.
+  void check_layouts(capnp::InterfaceSchema service) const {
+    const std::string name(
+        *wire::text_annotation(service.getProto().getAnnotations(), wire::service_annotation.id));
+    for (capnp::uint ordinal = 0; const auto& earlier : previous_.find_service(name).methods)
+      if (!wire::layouts_agree(earlier.layout, wire::layout_of(service.getMethods()[ordinal++])))
+        throw refused_import{name + "." + earlier.name +
+                             " now uses a message whose fields are laid out differently; if you have "
+                             "renamed a message, change its $Proto.name in the previous schema too" +
+                             or_start_afresh()};
+  }
+
+  const proto_set& protos_;
+  file_list files_;
+  previous_schema previous_;
+  std::map<const pb::FileDescriptor*, std::optional<path>> previous_directories_;
+};
+
+std::string without_white_space(std::string text) {
+  std::erase_if(
+      text, [](char letter) { return letter == ' ' || letter == '\t' || letter == '\r' || letter == '\n'; });
+  return text;
+}
+
+}  // namespace
+
+result<imported_schemas> import_protos(const proto_set& protos, const import_options& options,
+                                       const previous_sources& previous) {
+  try {
+    return importer(protos, previous).run(options);
+  } catch (const refused_import& refusal) {
+    return error{code::invalid_argument, escape_control_characters(refusal.reason)};
+  } catch (const kj::Exception& failure) {
+    return wire::error_of("cannot import the .proto files", failure);
+  }
+}
+
+bool is_up_to_date(const output_file& file, const path& directory) {
+  const auto existing = read_from_disk(directory / file.path);
+  if (!existing || file.path.extension() == descriptors_extension) return existing == file.content;
+  return without_white_space(*existing) == without_white_space(file.content);
+}
+
+result<void> write_file(const output_file& file, const path& directory) {
+  const auto target = (directory / file.path).lexically_normal();
+  const auto schema = path(target).replace_extension(".capnp");
+  if (const auto existing = read_from_disk(schema); existing && !existing->starts_with(imported_banner))
+    return error{code::already_exists,
+                 "refusing to overwrite " + schema.string() +
+                     ", which was not imported; move it, or choose another directory with --out"};
+  // The schema is the only record of its ordinals, so a failed write must not truncate it.
+  const auto temporary = target.string() + ".tmp";
+  std::error_code failure;
+  std::filesystem::create_directories(target.parent_path(), failure);  // If this fails, so does the write.
+  const bool is_written = !(std::ofstream(temporary, std::ios::binary) << file.content).flush().fail();
+  if (is_written) std::filesystem::rename(temporary, target, failure);
+  if (is_written && !failure) return {};
+  std::filesystem::remove(temporary, failure);
+  return error{code::unavailable,
+               "cannot write " + target.string() + "; choose another directory with --out"};
+}
+
+}  // namespace troupe::idl
