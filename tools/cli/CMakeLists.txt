@@ -8,7 +8,7 @@ set(commands
   "Calling services" call describe gateway wait
   "Inspection" members rtt services stats top graph explain calls trace tap
   "Virtual actors" actors locate inspect actor store
-  "Cluster management" join leave drain policy canary
+  "Cluster management" attach join leave drain policy canary
   "Fault injection" kill pause resume fault chaos
   "Load testing" bench record replay
   "Security" keyring certs can-i

@@ -47,6 +47,10 @@ troupe_add_package(development libtroupe-dev libdevel
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS "troupe, g++, cmake, make, libcaf-dev")
 troupe_add_package(command troupe net
   "Command-line tool to run, inspect and call clusters, with an HTTP gateway." "")
+if(TARGET troupe_attach)
+  troupe_add_package(attach troupe-attach net
+    "Makes a gRPC server in any language a replica of a Troupe cluster." "")
+endif()
 troupe_add_package(examples troupe-examples devel
   "Ready-to-run example clusters and their source code." "${library}, troupe (= ${PROJECT_VERSION})")
 troupe_add_package(documentation troupe-doc doc

@@ -52,6 +52,7 @@ nav:
       - guides/http-gateway.md
       - guides/grpc.md
       - guides/migrating-from-grpc.md
+      - guides/attach.md
       - guides/public-api.md
       - guides/ingress.md
       - guides/load-testing.md
@@ -86,6 +87,7 @@ nav:
       - reference/http.md
       - reference/json-mapping.md
       - reference/protobuf-mapping.md
+      - reference/protobuf-import.md
       - reference/benchmarks.md
       - reference/comparison.md
       - reference/glossary.md

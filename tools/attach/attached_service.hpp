@@ -1,0 +1,48 @@
+// The Troupe service that stands for one service of the gRPC server. It follows the server's status, and
+// decides whether and when a request is forwarded.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include <troupe/service.hpp>
+#include <troupe/synchronization.hpp>
+
+#include "core/adaptive_limit.hpp"
+#include "core/server_status.hpp"
+#include "forwarded_call.hpp"
+#include "service_schema.hpp"
+
+namespace troupe::attach {
+
+using current_schema = std::atomic<const service_schema*>;
+
+class attached_service final : public service {
+ public:
+  /// The arguments, and each schema, must outlive this object.
+  attached_service(const current_schema& schema, grpc_channel& channel, shared_status& status)
+      : schema_(schema), channel_(channel), status_(status) {}
+
+  task<> on_start(context& ctx) override;
+  const interface_descriptor& interface() const override { return schema_.load()->descriptor(); }
+  task<> dispatch(context& ctx, std::uint64_t interface_id, std::uint16_t ordinal,
+                  capnp::AnyPointer::Reader params, capnp::AnyPointer::Builder results) override;
+
+ private:
+  /// Applies each change of the server's status, until the service stops.
+  task<> follow_status(context& ctx);
+  /// Runs `call`, and lets its latency adapt the service's concurrency limit.
+  task<> run_and_measure(context& ctx, forwarded_call& call);
+
+  const current_schema& schema_;
+  grpc_channel& channel_;
+  shared_status& status_;
+  std::string problem_;  // why the service is not ready, if it is not
+  async_event is_checked_, is_unresponsive_, is_lost_;
+  adaptive_limit limit_;
+  std::optional<runtime::rate_limited_logger> log_dropped_metadata_;  // set by `on_start`
+};
+
+}  // namespace troupe::attach

@@ -1,0 +1,30 @@
+// The options of `troupe attach` beyond those of every node. main.cpp describes each of them.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include <troupe/time.hpp>
+
+#include "idl_import/import_options.hpp"
+
+namespace troupe::attach {
+
+struct options {
+  std::string address;  // "HOST:PORT" or "unix:PATH"
+  bool server_tls = false;
+  std::string server_ca, server_name, client_certificate, client_key;
+
+  std::vector<std::string> protos, import_paths, schemas;
+  std::string descriptor_set;
+  std::vector<std::string> services;
+  idl::import_options annotations;
+
+  std::uint32_t concurrency = 0;
+  duration unresponsive_after = 2s;
+  bool orca_trailers = false;
+  std::string outbound;
+};
+
+}  // namespace troupe::attach

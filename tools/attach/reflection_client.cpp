@@ -1,0 +1,68 @@
+#include "reflection_client.hpp"
+
+#include <set>
+#include <utility>
+
+#include "core/wire_fields.hpp"
+#include "protobuf/grpc_messages.hpp"
+#include "runtime/clock.hpp"
+
+namespace troupe::attach {
+
+namespace {
+
+using query = protobuf::reflection_request::query;
+
+// The field numbers in a response, and in a `FileDescriptorProto`.
+constexpr int files_field = 4, services_field = 6, file_name_field = 1, dependency_field = 3;
+
+/// Sends one request, and returns the response. Each request gets a stream of its own, so that a server never
+/// omits a file because it has sent it before.
+task<result<std::string>> query_server(grpc_channel& channel, const char* version, query kind,
+                                       std::string argument) {
+  grpc_call call(channel,
+                 std::string("/grpc.reflection.") + version + ".ServerReflection/ServerReflectionInfo",
+                 runtime::now() + 10s);
+  auto exchange = call.exchange(message_with_string(static_cast<int>(kind), argument));
+  (void)co_await std::move(exchange);
+  if (call.status().code != code::ok) co_return call.status();
+  co_return std::string(call.message_text());
+}
+
+}  // namespace
+
+task<result<reflected_files>> fetch_by_reflection(grpc_channel& channel, const options& config) {
+  result<std::string> listed = std::string();
+  const char* version = "v1";
+  for (;; version = "v1alpha") {
+    auto listing = query_server(channel, version, query::services, "*");
+    listed = co_await std::move(listing);
+    if (listed) break;
+    if (listed.error().code != code::unimplemented || version != std::string_view("v1"))
+      co_return listed.error();
+  }
+  reflected_files found;
+  std::vector<std::pair<query, std::string>> pending;
+  for (const auto& service : wire_fields(wire_fields(*listed).string(services_field)).strings(1))
+    if (auto name = wire_fields(service).string(1); is_selected(name, config))
+      pending.emplace_back(query::file_by_symbol, found.services.emplace_back(std::move(name)));
+  std::set<std::string> received, requested;
+  for (std::size_t i = 0; i < pending.size(); ++i) {
+    if (pending[i].first == query::file_by_name && received.contains(pending[i].second)) continue;
+    auto fetching = query_server(channel, version, pending[i].first, pending[i].second);
+    const auto response = co_await std::move(fetching);
+    if (!response) co_return response.error();
+    // A file that the server lacks may define only options. The importer reports it if it is needed.
+    for (auto& descriptor : wire_fields(wire_fields(*response).string(files_field)).strings(1)) {
+      const wire_fields file(descriptor);
+      if (!received.insert(file.string(file_name_field)).second) continue;
+      for (auto& dependency : file.strings(dependency_field))
+        if (requested.insert(dependency).second)
+          pending.emplace_back(query::file_by_name, std::move(dependency));
+      found.descriptors.push_back(std::move(descriptor));
+    }
+  }
+  co_return found;
+}
+
+}  // namespace troupe::attach
