@@ -22,7 +22,7 @@ namespace {
 constexpr duration check_interval = 1s;
 /// How long a server may be unresponsive before its non-idempotent calls fail too.
 constexpr duration lost_after = 30s;
-/// How long a new node waits for its seeds, to learn the layout that the other replicas use.
+/// How long a new node waits for its seeds, to give its methods the ordinals that other replicas use.
 constexpr duration join_timeout = 3s;
 constexpr std::size_t max_replicas_asked = 8;
 constexpr const char* health_check_path = "/grpc.health.v1.Health/Check";

@@ -18,7 +18,7 @@ class server_process {
   /// Sends SIGTERM, and SIGKILL after 5 s.
   ~server_process();
 
-  /// Returns a text such as "exited with code 1", or an empty string while the server runs.
+  /// Returns a phrase such as "exited with code 1", or an empty string while the server runs.
   std::string exit_reason();
 
  private:

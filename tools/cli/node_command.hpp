@@ -17,7 +17,7 @@ void add_node_command(command_line& cli, const std::string& name, const std::str
                       void (*run)(const common_options& common, std::vector<std::string> args));
 
 bool has_option(const std::vector<std::string>& args, const std::string& option);
-/// Returns true unless `args` say which cluster to join, or ask for help.
+/// Returns true unless `args` name a cluster to join, or ask for help.
 bool uses_local_cluster(const std::vector<std::string>& args);
 
 /// Returns the value of --address, which may precede or follow the command's name, or an empty string. Leaves

@@ -55,7 +55,7 @@ struct proto_field {
   bool is_stream = false;
   /// Set for a `map<K, V>`. As in protobuf's descriptors, that is a repeated field of this message type.
   proto_type* map_entry = nullptr;
-  /// In a structure, tells the encoder that it can skip the field.
+  /// In a structure, lets the encoder skip the field.
   unset_check omission{};
 
   // The other members differ from their defaults only in an imported message.

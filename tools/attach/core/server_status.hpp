@@ -40,7 +40,7 @@ enum class liveness : std::uint8_t {
 };
 
 struct server_status {
-  /// `reason` says why the server cannot be used until the next `on_response`.
+  /// `reason` explains why the server cannot be used until the next `on_response`.
   void on_outage(std::string reason);
   /// Records a sign of life on a connection that works.
   void on_response();

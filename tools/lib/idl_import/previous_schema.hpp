@@ -14,7 +14,7 @@
 
 namespace troupe::idl {
 
-/// Thrown within the importer for something that it refuses. The reason names the declaration and the remedy.
+/// Thrown within the importer for something that it rejects. The reason names the declaration and the remedy.
 struct refused_import {
   std::string reason;
 };

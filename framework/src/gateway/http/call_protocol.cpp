@@ -13,8 +13,8 @@ namespace troupe::gateway {
 
 namespace {
 
-/// Tells a unary Connect call from one of the JSON API. The name usually decides, because a name in a schema
-/// starts in lowercase and has no underscores. A method in a .proto file may have such a name too.
+/// Distinguishes a unary Connect call from a JSON API call. The name usually decides, because a name in a
+/// schema starts in lowercase and has no underscores. A method in a .proto file may have such a name too.
 bool is_connect_call(const client_request& request, std::string_view method, std::string_view media_type) {
   if (method[0] < 'a' || method[0] > 'z' || method.find('_') != std::string_view::npos) return true;
   if (!request.is_read())
