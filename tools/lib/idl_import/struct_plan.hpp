@@ -38,7 +38,7 @@ inline bool is_optional(const google::protobuf::FieldDescriptor& field) {
 
 /// Returns the end of the error message for a change that Cap'n Proto cannot follow.
 inline std::string or_start_afresh() {
-  return ", or import without the previous schema and upgrade all programs at once";
+  return ", or import without the previous schema if you store no values of its types";
 }
 
 }  // namespace troupe::idl
