@@ -25,7 +25,7 @@ void wait_until(Condition condition) {
 /// The connection of another program, such as an operator's psql.
 class sql_session {
  public:
-  explicit sql_session(const std::string& uri) : connection_(PQconnectdb(uri.c_str()), PQfinish) {}
+  explicit sql_session(const std::string& uri) : uri_(uri), connection_(PQconnectdb(uri.c_str()), PQfinish) {}
 
   /// Returns the first field of the last statement's result.
   std::string query(const std::string& sql) const {
@@ -39,7 +39,9 @@ class sql_session {
   void configure(const std::string& name, const std::string& value) const {
     query("ALTER SYSTEM SET " + name + " = '" + value + "'");
     query("SELECT pg_reload_conf()");
-    wait_until([&] { return query("SHOW " + name) == value; });
+    // The server signals its processes one by one, so this session may see the value before the others do.
+    // It accepts a new connection only after it has signalled them all.
+    wait_until([&] { return sql_session(uri_).query("SHOW " + name) == value; });
   }
 
   /// Returns the process IDs of the stores' connections.
@@ -49,6 +51,7 @@ class sql_session {
   }
 
  private:
+  std::string uri_;
   std::unique_ptr<PGconn, void (*)(PGconn*)> connection_;
 };
 
