@@ -24,7 +24,8 @@ packages=(
   cmake ninja-build g++ pkg-config ccache python3 git iproute2
   libcaf-dev capnproto libcapnp-dev libspdlog-dev doctest-dev
   libcli11-dev libtomlplusplus-dev nlohmann-json3-dev robin-map-dev libxxhash-dev libssl-dev openssl
-  prometheus-cpp-dev libcjose-dev libsqlite3-dev libpq-dev libnghttp2-dev libprotobuf-dev zlib1g-dev libjs-chart.js
+  prometheus-cpp-dev libcjose-dev libsqlite3-dev libpq-dev libnghttp2-dev zlib1g-dev libjs-chart.js
+  libprotobuf-dev libprotoc-dev
 )
 
 say() { printf 'troupe: %s\n' "$*" >&2; }
