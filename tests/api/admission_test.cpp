@@ -146,3 +146,22 @@ TEST_CASE("a request that is cancelled while it is queued is not executed") {
   REQUIRE(nodes.bench.put({}).wait());
   CHECK(nodes.state->executed == 0);
 }
+
+TEST_CASE("cancelled requests in the queue do not cause other requests to be shed") {
+  auto options = lab::options_of("server");
+  tune(options).hosting.max_queue_size = 4;
+  const node_pair nodes({.runs_on = placement::thread}, options);
+  std::atomic<int> succeeded{0};
+  const auto on_complete = [&](const auto& reply) { succeeded += static_cast<bool>(reply); };
+  nodes.bench.block(lab::bench::until_released).then(on_complete);
+  REQUIRE(eventually([&] { return nodes.state->running == 1; }));
+  for (unsigned queued = 1; queued <= 20; ++queued) {
+    const auto cancelled_at_end_of_scope = nodes.bench.major("").start([](const auto&) {});
+    REQUIRE(eventually([&] { return counts_of(nodes.server).in_flight == 1 + queued; }));
+  }
+  for (int i = 0; i < 4; ++i) nodes.bench.minor("").then(on_complete);
+  REQUIRE(eventually([&] { return counts_of(nodes.server).in_flight == 25; }));
+  nodes.state->release = true;
+  CHECK(eventually([&] { return succeeded == 5; }));
+  CHECK(counts_of(nodes.server).rejected == 0);
+}

@@ -278,6 +278,7 @@ void request_queue::push(const queued_request& request, time_point now) {
 }
 
 bool request_queue::needs_check(time_point now) {
+  if (heap_.empty()) return false;
   if (state_ != state::normal) return now >= next_check_;
   if (now <= congested_until_ || heap_.size() > capacity() || has_late_request(now)) return true;
   const bool is_standing = is_fair_ || now - heap_.front().arrived >= standing_delay;
@@ -285,7 +286,7 @@ bool request_queue::needs_check(time_point now) {
 }
 
 void request_queue::shed(time_point now, std::vector<rejected_request>& rejected) {
-  if (!heap_.empty() && needs_check(now)) check(now, rejected);
+  if (needs_check(now)) check(now, rejected);
 }
 
 const request_queue::entry* request_queue::find_first(std::uint8_t min_depth) {

@@ -103,6 +103,9 @@ class request_queue {
 
   /// Adds a request in O(log n), even if the queue is full. The next `pop` rejects any excess requests.
   void push(const queued_request& request, time_point now);
+  /// Returns true if `shed` would now examine all requests. The owner should then remove the cancelled ones,
+  /// or the queue would count their work and shed others to make time for them.
+  bool needs_check(time_point now);
   /// Sheds the requests that cannot start in time, and appends them to `rejected`. Takes O(1), plus a
   /// periodic O(n log n) check while requests wait for long.
   void shed(time_point now, std::vector<rejected_request>& rejected);
@@ -208,7 +211,6 @@ class request_queue {
   void set_order(entry& request) const;
   /// Returns the first request with at least this depth, or null.
   const entry* find_first(std::uint8_t min_depth);
-  bool needs_check(time_point now);
   bool has_late_request(time_point now);
   void update_congestion(time_point now);
   void update_fairness(time_point now);

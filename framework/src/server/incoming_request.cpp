@@ -138,14 +138,19 @@ void incoming_request::cancel() {
   if (auto* const listener = listener_.load()) listener->on_cancelled(*this);
 }
 
+bool incoming_request::fail_if_cancelled(time_point now) {
+  if (!cancelled()) return false;
+  if (has_caller_timed_out(now))
+    expire();
+  else
+    fail(code::cancelled, "the caller cancelled the request before it started",
+         rpc::attempt_outcome::rejected);
+  return true;
+}
+
 bool incoming_request::try_start(queue_consumer consumer, time_point now) {
   if (now >= deadline()) return expire(), false;
-  if (cancelled()) {
-    if (has_caller_timed_out(now)) return expire(), false;
-    return fail(code::cancelled, "the caller cancelled the request before it started",
-                rpc::attempt_outcome::rejected),
-           false;
-  }
+  if (fail_if_cancelled(now)) return false;
   if (budget() != nullptr && budget()->is_backlogged()) {
     outcome_ = outcome::deferred;
     return false;

@@ -242,6 +242,9 @@ class incoming_request final : public runtime::queued_request, public detail::po
   /// false if the handler must not run because the request has expired, was cancelled, or must wait (see
   /// `is_deferred`). The consumer's queue, if it is not null, is notified when the handler finishes.
   bool try_start(queue_consumer consumer, time_point now);
+  /// Sets the error response and returns true if the request has been cancelled. REQUIRES: it has not
+  /// started.
+  bool fail_if_cancelled(time_point now);
   const queue_consumer& started_by() const { return consumer_; }
   /// Returns true if `try_start` postponed the request because its caller has too many unread responses. The
   /// server actor then keeps the request and delivers it to the service again later.

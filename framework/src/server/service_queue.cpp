@@ -115,6 +115,12 @@ service_queue::next_request service_queue::pop(std::size_t instance, time_point 
 request_ptr service_queue::start_next(std::size_t instance, time_point now,
                                       std::vector<request_ptr>& dropped) {
   for (;;) {
+    if (queue_.needs_check(now))
+      queue_.remove_if([&](std::uint32_t id) {
+        if (!requests_[id]->fail_if_cancelled(now)) return false;
+        dropped.push_back(requests_.take(id));
+        return true;
+      });
     const auto next = queue_.pop(now, rejected_, limit_.min_depth());
     if (now <= queue_.congested_until())
       shared_state_.congested_until.store(queue_.congested_until(), std::memory_order_relaxed);

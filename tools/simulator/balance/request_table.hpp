@@ -47,6 +47,7 @@ struct request {
   std::uint32_t client_handle = 0;  // returned by `client::start_request`
   rpc::criticality criticality = rpc::criticality::normal;
   bool is_long_poll = false;
+  bool is_plain_fifo = false;  // see `scripted_request`
   bool is_live = false;
 };
 

@@ -117,6 +117,9 @@ struct scripted_request {
   /// For closed-loop workloads, the index in `arrival_model::follow_ups` of the request to send after this
   /// one finishes.
   std::optional<std::uint32_t> follow_up{};
+  /// If true, servers treat the request as if they had no overload control. They ignore its deadline, its
+  /// cancellation and its flow.
+  bool is_plain_fifo = false;
 };
 
 struct arrival_model {

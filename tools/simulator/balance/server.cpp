@@ -71,15 +71,16 @@ admission::admission_decision server::admit(std::uint32_t slot, time_point now) 
 admission::queued_request server::as_queued(std::uint32_t slot) const {
   const attempt& entry = requests_->attempt(slot);
   const request& call = requests_->request_of(entry);
+  const auto flow =
+      call.is_plain_fifo ? 0 : mix(mix(call.method) ^ (call.router / model_->routers_per_caller));
   return {.id = slot,
           .method = call.method,
           .criticality = call.criticality,
-          .flow = static_cast<admission::flow_id>(
-              mix(mix(call.method) ^ (call.router / model_->routers_per_caller))),
+          .flow = static_cast<admission::flow_id>(flow),
           .shedding_priority = static_cast<float>(call.shedding_priority),
           .arrived = entry.arrived,
           .chain_age = entry.sent_at - call.arrived,
-          .deadline = drops_expired() ? entry.deadline : never,
+          .deadline = drops_expired(entry) ? entry.deadline : never,
           .max_queue_delay = model_->admission.max_queue_delay};
 }
 
@@ -90,6 +91,12 @@ void server::dispatch(time_point now) {
     produce_item(stream_index, now);
   }
   while (!frozen_ && busy_workers_ < workers_ && !queue_.empty()) {
+    if (queue_.needs_check(now))
+      queue_.remove_if([&](std::uint32_t slot) {
+        const attempt& entry = requests_->attempt(slot);
+        if (entry.client != attempt::client_state::cancelled || !should_drop(entry, now)) return false;
+        return drop(slot), true;
+      });
     const auto next = queue_.pop(now, rejected_);
     for (const auto& rejected : rejected_) {
       release(rejected.id, admission::request_outcome::rejected);
@@ -99,8 +106,7 @@ void server::dispatch(time_point now) {
     rejected_.clear();
     if (!next) return;
     if (should_drop(requests_->attempt(next->id), now)) {
-      release(next->id, admission::request_outcome::expired);
-      requests_->close_attempt(next->id);
+      drop(next->id);
     } else {
       requests_->attempt(next->id).start = *next;
       start(next->id, now);
@@ -108,8 +114,18 @@ void server::dispatch(time_point now) {
   }
 }
 
+bool server::drops_expired(const attempt& entry) const {
+  return model_->expired == server_model::expired_handling::dropped &&
+         !requests_->request_of(entry).is_plain_fifo;
+}
+
 bool server::should_drop(const attempt& entry, time_point now) const {
-  return drops_expired() && (entry.deadline <= now || entry.client == attempt::client_state::cancelled);
+  return drops_expired(entry) && (entry.deadline <= now || entry.client == attempt::client_state::cancelled);
+}
+
+void server::drop(std::uint32_t slot) {
+  release(slot, admission::request_outcome::expired);
+  requests_->close_attempt(slot);
 }
 
 void server::start(std::uint32_t slot, time_point now) {
@@ -207,10 +223,7 @@ void server::release(std::uint32_t slot, admission::request_outcome outcome) {
 
 void server::start_sharing(std::uint32_t slot, time_point now) {
   attempt& entry = requests_->attempt(slot);
-  if (should_drop(entry, now)) {
-    release(slot, admission::request_outcome::expired);
-    return requests_->close_attempt(slot);
-  }
+  if (should_drop(entry, now)) return drop(slot);
   advance(now);
   entry.started = now;
   request& call = requests_->request_of(entry);
@@ -277,8 +290,7 @@ void server::collect_finished(std::uint32_t generation, time_point now, std::vec
 
 void server::cancel(std::uint32_t slot, time_point now) {
   attempt& entry = requests_->attempt(slot);
-  if (model_->expired == server_model::expired_handling::served || !entry.is_in_flight || entry.is_suspended)
-    return;
+  if (!drops_expired(entry) || !entry.is_in_flight || entry.is_suspended) return;
   if (model_->discipline == discipline::fifo) return;  // `dispatch` drops the attempt when it is dequeued
   advance(now);
   release(slot, admission::request_outcome::expired);

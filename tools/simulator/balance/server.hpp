@@ -112,8 +112,9 @@ class server {
   void release(std::uint32_t slot, admission::request_outcome outcome);
   void open_stream(const item_model& items, time_point now);
   void produce_item(std::uint32_t stream_index, time_point now);
-  bool drops_expired() const { return model_->expired == server_model::expired_handling::dropped; }
+  bool drops_expired(const attempt& entry) const;
   bool should_drop(const attempt& entry, time_point now) const;
+  void drop(std::uint32_t slot);
   double service_rate() const;
   void advance(time_point now);
   void schedule_completion(time_point now);

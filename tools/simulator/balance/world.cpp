@@ -567,6 +567,7 @@ void world::begin_request(const scripted_request* scripted) {
     call.await_time = scripted->await_time;
     call.criticality = scripted->criticality;
     call.follow_up = scripted->follow_up;
+    call.is_plain_fifo = scripted->is_plain_fifo;
     if (scripted->timeout > duration{0}) call.deadline = now_ + scripted->timeout;
   }
   call.is_live = true;
