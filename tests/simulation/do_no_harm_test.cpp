@@ -1,6 +1,7 @@
 // Checks that overload control does not fail calls that plain FIFO servers would complete well within their
 // timeouts.
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 
 #include <doctest/doctest.h>
@@ -15,15 +16,16 @@ namespace {
 /// Returns true if FIFO servers without overload control, behind the same router, complete every call within
 /// 80% of its timeout.
 bool fits_fifo_servers(scenario workload, std::uint64_t seed) {
-  // Make the servers ignore deadlines, so that they reject no request.
-  workload.servers.expired = server_model::expired_handling::served;
-  workload.servers.admission.fair_queuing = false;
-  // Remove the overload phase that precedes some workloads, because FIFO servers would still be working
-  // through its backlog when the measurement starts.
+  const auto make_reference_call = [](scripted_request& call) {
+    call.is_plain_fifo = true;
+    call.timeout = call.timeout * 4 / 5;
+  };
+  // The overload phase that precedes some workloads stays as it is, so that the routers start from the same
+  // state and make the same random choices as in the run that is judged.
   const auto start = workload.find_window("judged")->from;
-  std::erase_if(workload.arrivals.scripted, [&](const auto& call) { return call.arrival_time < start; });
-  for (auto* calls : {&workload.arrivals.scripted, &workload.arrivals.follow_ups})
-    for (auto& call : *calls) call.timeout = call.timeout * 4 / 5;
+  for (auto& call : workload.arrivals.scripted)
+    if (call.arrival_time >= start) make_reference_call(call);
+  for (auto& call : workload.arrivals.follow_ups) make_reference_call(call);
   return test::simulate(workload, {"troupe"}, seed).metrics.at("failed@judged") == 0;
 }
 
@@ -56,4 +58,25 @@ TEST_CASE("at most 0.1% of calls fail in workloads that FIFO servers complete wi
   // cannot match one exact round robin as closely; decision 35 has the figures.
   MESSAGE(seed, " workloads, ", worse_than_round_robin, " of them worse than round robin");
   CHECK(worse_than_round_robin * (loops == 1 ? 300 : 100) <= seed);
+}
+
+TEST_CASE("two seconds after an overload, workloads lose calls no more often than without that overload") {
+  const auto loops = test::each_loop_count();
+  int harmed = 0, helped = 0;
+  for (std::uint64_t seed = 1; seed <= 5000; ++seed) {
+    const auto after_overload = test::with_event_loops(test::make_random_workload(seed).scenario, loops);
+    auto alone = after_overload;
+    const auto start = alone.find_window("judged")->from;
+    if (std::erase_if(alone.arrivals.scripted, [&](const auto& call) { return call.arrival_time < start; }) ==
+        0)
+      continue;
+    const auto failures_alone = test::simulate(alone, {"troupe"}, seed).metrics.at("failed@judged");
+    const auto failures = test::simulate(after_overload, {"troupe"}, seed).metrics.at("failed@judged");
+    harmed += failures > failures_alone;
+    helped += failures < failures_alone;
+  }
+  // The routers' random choices differ between the two runs, so either may lose a call. This is a sign test
+  // at two standard deviations.
+  MESSAGE(harmed, " workloads lose more calls after an overload, and ", helped, " lose fewer");
+  CHECK(harmed - helped <= 2 * std::sqrt(harmed + helped));
 }
