@@ -1,4 +1,4 @@
-"""A small pod network with DNS, for tests that run real nodes. Call `enter` first.
+"""A small pod network with DNS, for tests and benchmarks that run real nodes. Call `enter` first.
 
 Each pod is a network namespace that a veth pair connects to a bridge. The test's own process is on that bridge too, and
 is the DNS server. As in tests/end_to_end/partition, classic BPF programs on the bridge's ports drop packets.
@@ -101,7 +101,7 @@ class Pod:
 
     def __init__(self, name, address=None):
         number = next(_pod_numbers)
-        self.name, self.address = name, address or f"10.77.1.{number}"
+        self.name, self.address = name, address or f"10.77.{1 + number // 250}.{1 + number % 250}"
         self.process = None
         self._link, self._log = f"pod{number}", SCRATCH / f"{number}.log"
         # This process keeps the namespace alive. It prints a line once the namespace exists.
@@ -118,7 +118,7 @@ class Pod:
                    self.nsenter)
 
     def start(self, command, env=None):
-        with self._log.open("w") as log:
+        with self._log.open("a") as log:
             self.process = subprocess.Popen([*self.nsenter, *command], env=env, stdout=log, stderr=log)
 
     def log(self):
@@ -154,11 +154,13 @@ class Pod:
             self.process.kill()
             self.process.wait()
 
-    def _remove(self):
+    def remove(self):
+        """Kills the process, and deletes the pod and its log."""
+        _pods.remove(self)
         if self.process:
             self.process.kill()
             self.process.wait()
-            print(f"--- the log of {self.name} at {self.address}\n{self.log()}", flush=True)
+            self._log.unlink()
         run_script(f"ip link delete {self._link}")
         self._holder.kill()
         self._holder.wait()
@@ -166,8 +168,10 @@ class Pod:
 
 def reset():
     """Removes all pods and DNS records, and prints the pods' logs."""
-    while _pods:
-        _pods.pop(0)._remove()
+    for pod in list(_pods):
+        if pod.process:
+            print(f"--- the log of {pod.name} at {pod.address}\n{pod.log()}", flush=True)
+        pod.remove()
     dns.addresses = []
     dns.responding.set()
 
