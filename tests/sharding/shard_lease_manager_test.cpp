@@ -328,6 +328,17 @@ TEST_CASE("a replica with a different store serves no shards and reports the rea
         "replica n1 is missing from this node's store; all replicas must use the same store");
 }
 
+TEST_CASE("a replica that returns after its eviction is not suspected of using a different store") {
+  lease_fixture cluster(3);
+  cluster.members.at(3).is_frozen = true;
+  cluster.set_member_state({1, 2}, {3}, member_state::dead);
+  cluster.advance(10s);
+  REQUIRE(cluster.served_count({1, 2}) == 64);
+  cluster.set_member_state({1, 2}, {3}, member_state::alive);
+  cluster.advance(10s);
+  CHECK(cluster.members.at(1).manager.health_problem() == "");
+}
+
 TEST_CASE("a replica that cannot write is evicted only by one whose own writes have kept succeeding") {
   lease_fixture cluster(2);
   auto& survivor = cluster.members.at(1);

@@ -40,6 +40,10 @@ shard_lease_manager::shard_lease_manager(node_id self, std::uint64_t generation,
 void shard_lease_manager::update_membership(membership_snapshot snapshot, time_point now) {
   watch_.record_losses(membership_, snapshot, now);
   membership_ = std::move(snapshot);
+  std::erase_if(once_enrolled_, [&](const identity& id) {
+    const auto* const member = membership_.find(id.node);
+    return member == nullptr || member->epoch != id.epoch;
+  });
   const auto previous = std::exchange(unready_since_, {});
   for (const auto& [node, member] : membership_.members)
     if (member.readiness == ready_state::not_ready)
@@ -57,6 +61,7 @@ std::vector<shard> shard_lease_manager::update_directory(directory stored, time_
   if (announces_rollback(stored)) must_announce_rollback_ = false;
   last_rollback_ = std::max(last_rollback_.value_or(0), stored.last_rollback);
   directory_ = std::move(stored);
+  for (const auto& listed : directory_.replicas) once_enrolled_.insert(listed.id);
   if (placement_changed)
     target_owners_ =
         place_shards(directory_.eligible_nodes(), static_cast<std::uint32_t>(shard_states_.size()));
@@ -242,7 +247,8 @@ bool shard_lease_manager::has_stopped(const watched_replica& watched) const {
 const peer* shard_lease_manager::find_unenrolled_replica() const {
   for (const auto& [node, member] : membership_.members)
     if (node != self_ && member.weight > 0 && member.state <= member_state::suspect &&
-        member.readiness == ready_state::ready && directory_.find(node) == nullptr)
+        member.readiness == ready_state::ready && directory_.find(node) == nullptr &&
+        !once_enrolled_.contains({node, member.epoch}))
       return &member;
   return nullptr;
 }
