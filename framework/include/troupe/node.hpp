@@ -13,6 +13,7 @@
 //   auto reply = node.client<shop::Cart>().get("ann").wait();
 #pragma once
 
+#include <concepts>
 #include <functional>
 #include <memory>
 #include <stdexcept>
@@ -119,8 +120,9 @@ class node {
                     Arguments... arguments) {
     host_actors(Actor::descriptor(), config, store, actor_class::of<Actor>(std::move(arguments)...));
   }
-  template <class Actor, class... Arguments>
-  void host_virtual(const std::shared_ptr<storage::store>& store, Arguments... arguments) {
+  /// Uses the default `service_config`.
+  template <class Actor, std::convertible_to<std::shared_ptr<storage::store>> Store, class... Arguments>
+  void host_virtual(const Store& store, Arguments... arguments) {
     host_virtual<Actor>(service_config{}, store, std::move(arguments)...);
   }
 
