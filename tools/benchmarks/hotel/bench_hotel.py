@@ -1,0 +1,107 @@
+"""Compares the hotel application on Troupe and on gRPC C++; see README.md.
+
+The application and PostgreSQL share one core, and the load generator has another. Each measurement starts new
+processes, and the two systems take turns.
+"""
+import argparse
+import json
+import os
+import re
+import signal
+import statistics
+import threading
+import time
+
+import pod_network
+from hotel.deployment import HERE, GrpcDeployment, Load, LoadGenerator, TroupeDeployment, cpu_seconds
+
+SYSTEMS = {"Troupe": TroupeDeployment, "gRPC": GrpcDeployment}
+WARM_UP_SECONDS = 5
+SAMPLE_RESPONSES = set()  # from all runs
+# The format of each figure that `measure` returns.
+COLUMNS = {"Successes/s": ",.0f", "Failed requests": ",.0f", "p50 in ms": ",.1f", "p99 in ms": ",.1f",
+           "Services' CPU in µs": ",.0f", "Database CPU in µs": ",.0f"}
+
+
+def no_fault(deployment, end):
+    pass
+
+
+def slow_down_replica(deployment, end):
+    """Pauses one profile replica for 80 ms in every 100, as a CPU limit does to a busy container."""
+    process = deployment.pods["profile"][0].process
+    while time.monotonic() < end:
+        process.send_signal(signal.SIGSTOP)
+        time.sleep(.08)
+        process.send_signal(signal.SIGCONT)
+        time.sleep(.02)
+
+
+def kill_replica(deployment, end):
+    time.sleep(1)
+    deployment.pods["search"][0].process.kill()
+
+
+def measure(system, rate, fault, seconds, generator_core):
+    """Returns a figure for each of COLUMNS. Latency and CPU time are for each successful request."""
+    with system() as deployment:
+        deployment.start()
+        # Requests end at their timeout of one second, so this many connections let k6 start them all.
+        load = Load(deployment.entry_points(), rate, seconds, connections=rate * 11 // 10, warm_up=WARM_UP_SECONDS)
+        generator = LoadGenerator(load, deployment.directory, prefix=["taskset", "-c", str(generator_core)])
+        time.sleep(WARM_UP_SECONDS)
+        injector = threading.Thread(target=fault, args=[deployment, time.monotonic() + seconds])
+        injector.start()
+        read_cpu = lambda: (cpu_seconds(deployment.pids()), cpu_seconds(deployment.database.pids()))
+        cpu_before = read_cpu()
+        time.sleep(seconds)
+        cpu_used = [sum(total - before.get(pid, 0) for pid, total in after.items())
+                    for after, before in zip(read_cpu(), cpu_before)]
+        injector.join()
+        metrics, records = generator.finish()
+        SAMPLE_RESPONSES.add(json.dumps(generator.sample_responses(), sort_keys=True))
+    assert len(SAMPLE_RESPONSES) == 1, f"the systems give different responses: {SAMPLE_RESPONSES}"
+    if dropped := metrics.get("dropped_iterations"):
+        print(f"warning: at {rate}/s, k6 could not start {dropped['values']['count']} requests", flush=True)
+    latency = metrics["grpc_req_duration{phase:measured,status:0}"]["values"]
+    failures = sum(record["status"] != 0 and record["second"] >= WARM_UP_SECONDS for record in records)
+    return [latency["count"] / seconds, failures, latency["med"], latency["p(99)"],
+            *(1e6 * cpu / max(latency["count"], 1) for cpu in cpu_used)]
+
+
+def count_lines(*patterns):
+    """Counts the lines that are neither blank nor comments."""
+    lines = [line for pattern in patterns for path in HERE.glob(pattern) for line in path.read_text().splitlines()]
+    return sum(not re.match(r"\s*($|//|--|# )", line) for line in lines)
+
+
+def main():
+    parser = argparse.ArgumentParser(prog="tools/bench hotel", description=__doc__)
+    parser.add_argument("--rates", type=int, nargs="*", default=[100, 300, 600, 1200, 2400],
+                        help="requests per second in the runs without a fault")
+    parser.add_argument("--fault-rate", type=int, default=300, help="requests per second in the runs with a fault")
+    parser.add_argument("--faults", nargs="*", choices=["slow", "kill"], default=["slow", "kill"])
+    parser.add_argument("--systems", nargs="+", choices=SYSTEMS, default=list(SYSTEMS))
+    parser.add_argument("--seconds", type=int, default=15, help="the length of a measurement")
+    parser.add_argument("--rounds", type=int, default=3, help="the table shows the medians")
+    arguments = parser.parse_args()
+    pod_network.enter()
+    cores = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, {max(cores)})
+
+    faults = {"slow": ("One slow replica", slow_down_replica), "kill": ("One replica killed", kill_replica)}
+    scenarios = [(rate, "None", no_fault) for rate in arguments.rates]
+    scenarios += [(arguments.fault_rate, *faults[name]) for name in arguments.faults]
+    print("| Requests/s | Fault | System |", " | ".join(COLUMNS), "|\n|--:|---|---|" + "--:|" * len(COLUMNS))
+    for rate, description, fault in scenarios:
+        rounds = [[measure(SYSTEMS[name], rate, fault, arguments.seconds, min(cores)) for name in arguments.systems]
+                  for _ in range(arguments.rounds)]
+        for name, results in zip(arguments.systems, zip(*rounds)):
+            cells = map(format, map(statistics.median, zip(*results)), COLUMNS.values())
+            print(f"| {rate:,} | {description} | {name} |", " | ".join(cells), "|", flush=True)
+    print(f"\nLines of code: {count_lines('logic/*')} shared; {count_lines('troupe/*')} for Troupe; "
+          f"{count_lines('grpc/*.?pp', 'grpc/*.proto')} for gRPC")
+
+
+if __name__ == "__main__":
+    main()
