@@ -3,6 +3,7 @@
 #
 #   install_packages        installs the missing packages in $packages, if this system uses apt; never removes any
 #   unpack_package NAME     unpacks a package into build/unpacked/NAME, and leaves the system unchanged
+#   use_conda_program NAME  installs a program that Debian lacks into build/NAME, if micromamba is installed
 #   use_preset NAME         selects a CMake preset other than `release`, and its directory build/NAME
 #   configure [option]...   configures the build; with TROUPE_WERROR=ON in the environment, warnings become errors
 #   build [target]...       builds with all cores
@@ -122,6 +123,14 @@ unpack_package() {
     { apt-get download "$1" || { update_package_lists && apt-get download "$1"; }; } >&2 &&
       dpkg-deb --extract ./*.deb files && mv -T files "$directory"
   ) || [ -d "$directory" ] || fail_to_install "Could not download and unpack $1; the messages are above."
+}
+
+# Puts the program on the PATH. Does nothing if it cannot be installed, so the caller must check for it.
+use_conda_program() {
+  local prefix=$troupe_root/build/$1
+  command -v micromamba >/dev/null || return 0
+  [ -x "$prefix/bin/$1" ] || micromamba create -y -p "$prefix" -c conda-forge "$1" >&2 || return 0
+  PATH=$PATH:$prefix/bin
 }
 
 # The gateway needs the headers of Boost 1.81 or later, because the HTTP parser of older versions has known holes.
