@@ -9,7 +9,7 @@ foreach(directory
     node event_loops testing protobuf gateway/openapi dashboard/core virtual_actors/push virtual_actors/popular
     interceptors guides examples tools simulation layering checks setup budget end_to_end/exhaustion end_to_end/cluster
     end_to_end/partition end_to_end/pods end_to_end/package end_to_end/documentation end_to_end/page end_to_end/interop
-    attach reported)
+    attach compatibility reported)
   add_subdirectory(${directory})
 endforeach()
 

@@ -1,0 +1,219 @@
+// Tests that nodes of this version resume the work in the store that each version has recorded as an SQL
+// dump. The recording nodes are killed with work pending, and while they still own their shards.
+//
+// The databases are real, but the nodes run in a simulation. Its wall clock always starts at the same time,
+// so the reminder and the idempotency key in a fixture never grow old.
+#include <cstdint>
+#include <cstdlib>
+#include <future>
+#include <memory>
+#include <sstream>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <doctest/doctest.h>
+#include <sqlite3.h>
+
+#include <troupe/testing/simulation.hpp>
+#include <troupe/troupe.hpp>
+
+#include "account.troupe.hpp"
+#include "compatibility/fixtures.hpp"
+#include "scratch_directory.hpp"
+#include "storage/postgres_fixture.hpp"
+
+namespace compatibility {
+
+namespace {
+
+using namespace std::chrono_literals;
+namespace storage = troupe::storage;
+using troupe::test::postgres_fixture;
+using troupe::testing::simulation;
+
+const Payment salary{.payer = "acme", .cents = 500}, refund{.payer = "shop", .cents = 30},
+    interest{.payer = "bank", .cents = 2}, gift{.payer = "ann", .cents = 40};
+
+class account_actor final : public AccountService {
+ public:
+  using State = AccountState;
+
+  account_actor(const troupe::actor_key&, troupe::state<State> state)
+      : state_(state), history_(state, "history"), by_payer_(state, "by_payer") {}
+
+  troupe::task<std::int64_t> deposit(troupe::context&, std::string, Payment payment) override {
+    co_return add(payment);
+  }
+  troupe::task<> startWork(troupe::context& ctx, std::string, std::uint64_t topic_position) override {
+    state_.edit().topic_position = topic_position;
+    set_reminder("interest", {.delay = 2min}, interest);
+    send_message(ctx.client<Account>().deposit("bob", gift), 2min);
+    send_message(ctx.topic<Payment>("payments").publish(gift));
+    co_return;
+  }
+  troupe::task<ReadResults> read(troupe::context&, std::string) override {
+    ReadResults results;
+    results.state = *state_;
+    const auto history = co_await history_.read(history_.first());
+    for (const auto& item : history) results.history.push_back(item.value);
+    const decltype(by_payer_)::range all_payers;
+    const auto by_payer = co_await by_payer_.list(all_payers);
+    for (const auto& item : by_payer)
+      results.by_payer.push_back({.payer = item.key, .cents = item.value.cents});
+    co_return results;
+  }
+  troupe::task<> on_reminder(troupe::context&, const troupe::reminder& reminder) override {
+    add(reminder.payload_as<Payment>());
+    co_return;
+  }
+
+ private:
+  std::int64_t add(const Payment& payment) {
+    history_.append(payment);
+    by_payer_.put(payment.payer, payment);
+    return state_.edit().cents += payment.cents;
+  }
+
+  troupe::state<State> state_;
+  troupe::state_log<Payment> history_;
+  troupe::state_map<std::string, Payment> by_payer_;
+};
+
+/// Makes a real store usable in a simulation, by finishing each operation before virtual time advances.
+class blocking_store final : public storage::store {
+ public:
+  explicit blocking_store(const std::string& location) : inner_(storage::open(location).value()) {}
+
+  void load(storage::row query, storage::callback<storage::row> on_done) override {
+    run(&store::load, query, on_done);
+  }
+  void save(storage::row_update update, storage::callback<storage::save_result> on_done) override {
+    run(&store::save, update, on_done);
+  }
+  void read(storage::entry_query query, storage::callback<storage::entry_page> on_done) override {
+    run(&store::read, query, on_done);
+  }
+  void scan(storage::scan_range range, storage::callback<std::vector<storage::row>> on_done) override {
+    run(&store::scan, range, on_done);
+  }
+  void scan_due(storage::due_query query, storage::callback<storage::entry_page> on_done) override {
+    run(&store::scan_due, query, on_done);
+  }
+
+ private:
+  template <class Request, class Response>
+  void run(void (store::*operation)(Request, storage::callback<Response>), const Request& request,
+           const storage::callback<Response>& on_done) {
+    const auto response = std::make_shared<std::promise<troupe::result<Response>>>();
+    auto pending = response->get_future();
+    // The store's timeouts need the real clock, which the simulation's thread does not have.
+    std::thread([&] {
+      (*inner_.*operation)(request, [response](auto outcome) { response->set_value(std::move(outcome)); });
+    }).join();
+    on_done(pending.get());
+  }
+
+  std::shared_ptr<store> inner_;
+};
+
+void simulate_on(const std::string& location, void (*scenario)(simulation&)) {
+  const auto store = std::make_shared<blocking_store>(location);
+  const auto run = simulation::run_once({}, [&](simulation& sim) {
+    sim.store = store;
+    scenario(sim);
+  });
+  REQUIRE_MESSAGE(!run.failure, run.failure.value_or(""), "\n", run.log);
+}
+
+troupe::client<Account> start_nodes(simulation& sim, const std::string& group) {
+  sim.add(group + "-topics", 1, [store = sim.store](troupe::node& node) { node.host_topics(store); });
+  sim.add(group, 1, [store = sim.store](troupe::node& node) { node.host_virtual<account_actor>(store); });
+  return sim.client<Account>();
+}
+
+std::int64_t deposit_salary(const troupe::client<Account>& accounts) {
+  return accounts.deposit("ann", salary).metadata("idempotency-key", "march").wait().value();
+}
+
+void leave_work_pending(simulation& sim) {
+  const auto accounts = start_nodes(sim, "old");
+  CHECK(deposit_salary(accounts) == 500);
+  CHECK(accounts.deposit("ann", refund).wait().value() == 530);
+  // A subscription consists of the topic's log and a position, which the subscriber saves.
+  const auto topic = sim.topic<Payment>("payments");
+  const auto position = topic.publish(salary).wait().value();
+  CHECK(topic.publish(refund).wait());
+  sim.kill(0);  // The topic's next message stays in its inbox.
+  CHECK(accounts.startWork("ann", position).wait());
+  sim.kill(1);
+}
+
+void resume_work(simulation& sim) {
+  using payments = std::vector<Payment>;
+  sim.wait(30s);
+  const auto accounts = start_nodes(sim, "new");
+  CHECK(accounts.read("ann").wait().value().history == payments{salary, refund});
+  CHECK(accounts.read("bob").wait().value().history.empty());
+  CHECK(deposit_salary(accounts) == 500);  // the stored result
+
+  sim.wait(2min);  // The reminder and the delayed message become due.
+  const auto ann = accounts.read("ann").wait().value();
+  CHECK(ann.state.cents == 532);
+  CHECK(ann.history == payments{salary, refund, interest});
+  CHECK(ann.by_payer == payments{salary, interest, refund});
+  CHECK(accounts.read("bob").wait().value().history == payments{gift});
+
+  const auto topic = sim.topic<Payment>("payments");
+  CHECK(topic.publish(interest).wait());
+  auto subscription = topic.subscribe({.after = ann.state.topic_position}).wait();
+  for (const auto& payment : {refund, gift, interest})
+    CHECK(subscription.next().wait().value().value == payment);
+}
+
+TEST_CASE("record an SQLite store" * doctest::skip()) {
+  const scratch_directory scratch;
+  const std::string database = scratch.path() / "store.db", dump = current_fixtures() / "sqlite.sql";
+  simulate_on(database, leave_work_pending);
+  CHECK(std::system(("sqlite3 '" + database + "' .dump >'" + dump + "'").c_str()) == 0);
+}
+
+TEST_CASE("record a PostgreSQL store" * doctest::skip()) {
+  const postgres_fixture server;
+  simulate_on(server.uri(), leave_work_pending);
+  std::istringstream dump(server.run("pg_dump --no-owner --inserts '" + server.uri() + "'"));
+  std::ofstream file(current_fixtures() / "postgres.sql");
+  // Settings and psql commands differ between the versions of PostgreSQL.
+  for (std::string line; std::getline(dump, line);)
+    if (!line.empty() && !line.starts_with("--") && !line.starts_with("SET ") && !line.starts_with('\\'))
+      file << line << '\n';
+}
+
+TEST_CASE("nodes resume the work in a recorded SQLite store") {
+  for_each_version([](const std::filesystem::path& directory) {
+    const scratch_directory scratch;
+    const std::string database = scratch.path() / "store.db";
+    sqlite3* connection = nullptr;
+    REQUIRE(sqlite3_open(database.c_str(), &connection) == SQLITE_OK);
+    const auto status =
+        sqlite3_exec(connection, read_file(directory / "sqlite.sql").c_str(), nullptr, nullptr, nullptr);
+    sqlite3_close(connection);
+    REQUIRE(status == SQLITE_OK);
+    simulate_on(database + "?durability=relaxed", resume_work);
+  });
+}
+
+TEST_CASE("nodes resume the work in a recorded PostgreSQL store" *
+          doctest::skip(postgres_fixture::bin_directory().empty())) {
+  for_each_version([](const std::filesystem::path& directory) {
+    const postgres_fixture server;
+    server.run("psql -v ON_ERROR_STOP=1 '" + server.uri() + "' <'" + (directory / "postgres.sql").string() +
+               "'");
+    simulate_on(server.uri() + "&durability=relaxed", resume_work);
+  });
+}
+
+}  // namespace
+
+}  // namespace compatibility
