@@ -1,9 +1,7 @@
 # Sourced by tools/bench, for the benchmark `hotel` and for `soak`.
 
-# Debian does not package k6.
-k6_prefix=$troupe_root/build/k6
-PATH=$PATH:$k6_prefix/bin
-command -v k6 >/dev/null || micromamba create -y -p "$k6_prefix" -c conda-forge k6 >&2 ||
+use_conda_program k6  # Debian does not package it.
+command -v k6 >/dev/null ||
   { say "This needs the load generator k6. Install it, or install micromamba, which can fetch it."; exit 1; }
 
 packages+=(postgresql)
