@@ -49,6 +49,9 @@ constexpr std::uint64_t topic_type_id() {
 /// Passes the struct in `message` to `read`. Throws `call_failed` if it is malformed or has another type.
 void read_topic_message(const topics::Message& message, std::uint64_t type_id, read_function read);
 
+/// Returns the parameter `after` of a call to `troupe.Topic.subscribe`.
+std::uint64_t subscribed_after(call_record& call);
+
 }  // namespace detail
 
 /// An open subscription. It converts to false if it could not be opened, and `error` has the cause. If the
@@ -70,7 +73,8 @@ class [[nodiscard]] subscription : private stream_response<void, topics::Message
 
  public:
   /// For internal use.
-  using stream::stream;
+  subscription(const detail::call_ptr& call, detail::decoder<void> decode_result)
+      : stream(call, decode_result), position_(detail::subscribed_after(*call)) {}
 
   using stream::operator bool;
   using stream::error;
@@ -80,8 +84,8 @@ class [[nodiscard]] subscription : private stream_response<void, topics::Message
   /// If a message is not a valid `T`, it throws `call_failed` with DATA_LOSS, and the next call continues
   /// after that message.
   awaiter next() { return {*this}; }
-  /// Returns the value for `subscribe_options::after` with which a new subscription continues this one. It is
-  /// 0 until `next` has received something.
+  /// Returns the value for `subscribe_options::after` with which a new subscription continues this one. If
+  /// this one started without a position, the value is 0 until the first call of `next` has learned it.
   std::uint64_t position() const { return position_; }
 
  private:
@@ -102,7 +106,7 @@ class [[nodiscard]] subscription : private stream_response<void, topics::Message
     return message;
   }
 
-  std::uint64_t position_ = 0;
+  std::uint64_t position_;
 };
 
 /// A stub for one topic, from `context::topic` or `node::topic`. `T` is a generated struct, or `std::string`.

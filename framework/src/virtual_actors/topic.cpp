@@ -3,6 +3,7 @@
 
 #include <troupe/topic.hpp>
 
+#include "router/outgoing_call.hpp"
 #include "wire/kj_errors.hpp"
 
 namespace troupe::detail {
@@ -20,6 +21,10 @@ void read_topic_message(const topics::Message& message, std::uint64_t type_id, r
   failure.message = "cannot read the message at position " + std::to_string(message.position) + ": " +
                     decoded.error().message;
   throw call_failed(std::move(failure));
+}
+
+std::uint64_t subscribed_after(call_record& call) {
+  return call.params().asReader().getAs<topics::zero_copy::Topic::SubscribeParams>().getAfter();
 }
 
 }  // namespace troupe::detail

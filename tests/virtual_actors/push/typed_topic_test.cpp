@@ -65,6 +65,18 @@ TEST_CASE("a typed subscriber starts from now, from the oldest message or after 
   });
 }
 
+TEST_CASE("a subscription that has received nothing is continued from the position at which it started") {
+  simulate_with_node([](simulation& sim, const troupe::node& node) {
+    const auto lines = node.topic<std::string>("chat");
+    const auto first = lines.publish("first").wait().value();
+    const auto position = lines.subscribe({.after = first}).wait().position();
+    sim.check(position == first, "the subscription starts with its position");
+    sim.check(lines.publish("second").wait(), "the message is published");
+    auto continued = lines.subscribe({.after = position}).wait();
+    sim.check(next_value(continued) == "second", "no message is skipped");
+  });
+}
+
 TEST_CASE("a coroutine awaits the messages of a topic of strings") {
   simulate_with_node([](simulation& sim, const troupe::node& node) {
     const auto lines = node.topic<std::string>("chat");
