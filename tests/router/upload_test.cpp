@@ -39,9 +39,12 @@ class buffering_channel final : public channel {
 /// from the start.
 class upload_simulation {
  public:
-  explicit upload_simulation(std::uint64_t seed) : random_(seed) {
+  upload_simulation(std::uint64_t seed, rpc::idempotency idempotency, bool has_position) : random_(seed) {
     call_->init({.service = "store.Store"}, "put");
-    call_->spec.traits.idempotency = rpc::idempotency::idempotent;
+    call_->spec.traits.idempotency = idempotency;
+    incoming_stream::resume_function resume;
+    if (has_position) resume = [](capnp::AnyPointer::Builder, capnp::AnyPointer::Reader) {};
+    response_ = std::make_shared<incoming_stream>(channel_, resume, writer_);
     call_->response_stream = response_;
     accept_call(call_);
   }
@@ -70,6 +73,12 @@ class upload_simulation {
   bool has_failed() const { return writer_->is_closed(); }
   std::uint64_t written() const { return written_; }
   std::uint64_t read() const { return replicas_.rbegin()->second.read; }
+  std::uint64_t read_by_all_replicas() const {
+    std::uint64_t total = 0;
+    for (const auto& [number, reader] : replicas_) total += reader.read;
+    return total;
+  }
+  std::size_t replica_count() const { return replicas_.size(); }
   bool has_received_end() const { return replicas_.rbegin()->second.has_ended; }
 
  private:
@@ -133,8 +142,7 @@ class upload_simulation {
   time_point now_{};
   std::shared_ptr<buffering_channel> channel_ = std::make_shared<buffering_channel>();
   std::shared_ptr<client_stream_writer> writer_ = std::make_shared<client_stream_writer>(channel_);
-  std::shared_ptr<incoming_stream> response_ =
-      std::make_shared<incoming_stream>(channel_, incoming_stream::resume_function(), writer_);
+  std::shared_ptr<incoming_stream> response_;
   call_ptr call_ = std::make_shared<outgoing_call>();
   call_ptr pending_retry_;
   std::map<std::uint64_t, replica> replicas_;  // keyed by attempt ID
@@ -159,7 +167,7 @@ TEST_CASE(
   int completed = 0;
   for (std::uint64_t seed = 1; seed <= 3'000; ++seed) {
     CAPTURE(seed);
-    upload_simulation simulation(seed);
+    upload_simulation simulation(seed, rpc::idempotency::idempotent, /*has_position=*/false);
     for (int i = 0; i < 60; ++i) simulation.step();
     simulation.settle();
     if (simulation.has_failed()) continue;  // the stream had sent too much data to be replayed
@@ -168,4 +176,20 @@ TEST_CASE(
     REQUIRE(simulation.has_received_end());
   }
   CHECK(completed > 1'500);
+}
+
+TEST_CASE("a resumed stream of a non-idempotent method neither loses nor repeats the caller's items") {
+  int resumed = 0;
+  for (std::uint64_t seed = 1; seed <= 1'000; ++seed) {
+    CAPTURE(seed);
+    upload_simulation simulation(seed, rpc::idempotency::none, /*has_position=*/true);
+    for (int i = 0; i < 10; ++i) simulation.step();
+    simulation.settle();
+    REQUIRE(simulation.read_by_all_replicas() == simulation.read());
+    if (simulation.has_failed()) continue;  // a lost replica had received an item
+    resumed += simulation.replica_count() > 1;
+    REQUIRE(simulation.read() == simulation.written());
+    REQUIRE(simulation.has_received_end());
+  }
+  CHECK(resumed > 100);
 }

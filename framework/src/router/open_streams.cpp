@@ -38,11 +38,9 @@ void open_streams::open(const call_ptr& call, attempt_id attempt, node_id node, 
 
 result<void> open_streams::begin_sending(stream& entry, client_stream_writer& writer, attempt_id attempt,
                                          std::size_t credit) {
-  if (!entry.replay_buffer) {
-    entry.replay_buffer = std::make_unique<streaming::replay_buffer>();
-    if (entry.call->spec.traits.idempotency == rpc::idempotency::none)
-      entry.replay_buffer->discard_retained();
-  }
+  if (!entry.replay_buffer)
+    entry.replay_buffer = std::make_unique<streaming::replay_buffer>(entry.call->spec.traits.idempotency !=
+                                                                     rpc::idempotency::none);
   if (entry.replay_buffer->is_replayable()) {
     const auto sender = make_sender(entry, attempt);
     for (auto& frame : wire::readdress_items(entry.replay_buffer->take_for_replay(), attempt)) {

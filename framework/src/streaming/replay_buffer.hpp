@@ -17,6 +17,9 @@ class replay_buffer {
   /// sent about this many bytes. The limit equals the initial flow-control window.
   static constexpr std::size_t max_retained_bytes = stream_window::default_initial_size;
 
+  /// If `may_send_twice` is false, the buffer keeps only frames that have never been sent.
+  explicit replay_buffer(bool may_send_twice) : may_send_twice_(may_send_twice) {}
+
   /// Returns true if any frame has been added.
   bool has_frames() const { return has_frames_; }
   /// Returns true if all frames are still retained, so that the stream can be replayed.
@@ -26,7 +29,7 @@ class replay_buffer {
   /// `max_retained_bytes`. Calls `send(frames)` whenever a batch is full.
   template <class Send>
   void add(std::vector<std::byte> frame, Send&& send) {
-    if (retained_.size() >= max_retained_bytes) discard_retained();
+    if (!may_send_twice_ || retained_.size() >= max_retained_bytes) discard_retained();
     retain(frame);
     if (batch_.size() + frame.size() > max_batch_bytes) flush(send);
     if (batch_.empty())
@@ -44,12 +47,6 @@ class replay_buffer {
   void flush(Send&& send) {
     if (!batch_.empty()) send(std::exchange(batch_, {}));
   }
-  /// Drops the frames that were kept for replaying the stream to another replica, which makes a replay
-  /// impossible.
-  void discard_retained() {
-    is_replayable_ = false;
-    retained_ = {};
-  }
   /// Empties the buffer and returns the saved copy of the stream's frames. To replay the stream to another
   /// replica, the caller adds them to the buffer again.
   /// REQUIRES: `is_replayable()`.
@@ -61,6 +58,14 @@ class replay_buffer {
  private:
   static constexpr std::size_t max_batch_bytes = 16u << 10;
 
+  /// Drops the frames that were kept for replaying the stream to another replica, which makes a replay
+  /// impossible.
+  void discard_retained() {
+    is_replayable_ = false;
+    retained_ = {};
+  }
+
+  bool may_send_twice_;
   std::vector<std::byte> retained_;
   std::vector<std::byte> batch_;
   bool has_frames_ = false;
