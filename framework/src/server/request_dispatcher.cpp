@@ -253,16 +253,22 @@ void request_dispatcher::process_outbox() {
 void request_dispatcher::respond(std::unique_ptr<incoming_request> request) {
   if (request->is_deferred()) return defer(std::move(request));
   if (request->has_stream()) return end_stream(std::move(request));
-  // Do not count a request that was sent back unexecuted for the caller to resend to another replica.
-  const auto failure = request->failed() ? request->reply().failed() : std::nullopt;
-  if (request->dispatch.service != nullptr &&
-      (!failure || failure->outcome != rpc::attempt_outcome::redirected))
-    record_status(*request, failure ? failure->code : code::ok);
   record_completion(*request);
   auto* const session = request->dispatch.session;
-  if (session == nullptr) return orphans_.remove(*request);
+  if (session == nullptr) {
+    record_response(*request, request->reply().failed());
+    return orphans_.remove(*request);
+  }
   session->requests.remove(*request);
   send(std::move(request), *session);
+}
+
+void request_dispatcher::record_response(incoming_request& request,
+                                         const std::optional<wire::failure>& failure) {
+  // Do not count a request that was sent back unexecuted for the caller to resend to another replica.
+  if (request.dispatch.service != nullptr &&
+      (!failure || failure->outcome != rpc::attempt_outcome::redirected))
+    record_status(request, failure ? failure->code : code::ok);
 }
 
 void request_dispatcher::record_status(incoming_request& request, code status) {
@@ -356,8 +362,7 @@ void request_dispatcher::release_if_overdue(incoming_request& request, time_poin
         state.service->spec.name, format_duration(grace_period));
 }
 
-void request_dispatcher::send(std::unique_ptr<incoming_request> request,
-                              const client_session& session) const {
+void request_dispatcher::send(std::unique_ptr<incoming_request> request, const client_session& session) {
   const auto envelope = request->reply().message();
   const auto words = envelope.words();
   const auto oversize = check_size("the response size is", words, session);
@@ -371,8 +376,10 @@ void request_dispatcher::send(std::unique_ptr<incoming_request> request,
     // the caller may retry the call if it is idempotent.
     const auto outcome = oversize ? rpc::attempt_outcome::responded : rpc::attempt_outcome::lost;
     replacement.fail({.code = cause.code, .outcome = outcome, .message = cause.message});
+    record_response(*request, replacement.failed());
     return send(replacement.message(), session);
   }
+  record_response(*request, request->reply().failed());
   if (!is_chunked) return send(envelope, session);
   const auto attempt = request->attempt().value;
   session.connection->send_chunked(envelope, std::shared_ptr<const void>(std::move(request)), attempt);
@@ -591,9 +598,10 @@ void request_dispatcher::end_stream(std::unique_ptr<incoming_request> request) {
   }
   const auto entry = session->streams.extract(request->attempt().value);
   const auto failure = request->stream_failure();
-  record_status(*request, failure ? failure->code : code::ok);
-  if (failure || entry.empty() || !entry.mapped().stream->sends_results_last())
+  if (failure || entry.empty() || !entry.mapped().stream->sends_results_last()) {
+    record_status(*request, failure ? failure->code : code::ok);
     return send_end(*request, failure, *session, with_metadata::yes);
+  }
   request->write_metadata(request->reply());
   request->reply().set_load(make_load_report(*request->dispatch.service, *session, runtime::now()));
   send(std::move(request), *session);

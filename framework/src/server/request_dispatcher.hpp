@@ -131,6 +131,8 @@ class request_dispatcher {
   void record_completion(incoming_request& request);
   /// Adds the request to its service's metrics, and notifies the observers.
   void record_status(incoming_request& request, code status);
+  /// Like `record_status`, for a response that has `failure`, or none.
+  void record_response(incoming_request& request, const std::optional<wire::failure>& failure);
   // The next two functions require the service's lock.
   void write_load(incoming_request& request, hosted_service& service, double session_load) const;
   /// REQUIRES: the lock of `service` is held.
@@ -141,7 +143,8 @@ class request_dispatcher {
   static void end_stream_load(incoming_request& request);
   void release_slot(const incoming_request& request, hosted_service& service);
   void release_if_overdue(incoming_request& request, time_point now) const;
-  void send(std::unique_ptr<incoming_request> request, const client_session& session) const;
+  /// Sends the request's response, or an error if it exceeds a limit, and records the status that was sent.
+  void send(std::unique_ptr<incoming_request> request, const client_session& session);
   void send(const wire::outgoing_message& reply, const client_session& session) const;
   /// Returns the error to send instead of a message that exceeds the size limit of this node or of the
   /// client. The message itself would make the client close the connection, failing all its other calls. The
