@@ -297,6 +297,7 @@ TEST_CASE("results above the message size limit are replaced by an error") {
   CHECK(fixture.last_reply().attempt.value == 5);
   CHECK(fixture.last_failure().code == code::resource_exhausted);
   CHECK(fixture.last_failure().outcome == rpc::attempt_outcome::responded);
+  CHECK(fixture.last_failure().is_message_public);
   CHECK(fixture.last_reply().load.in_flight == 1);
   const auto& counts = fixture.echo.method_stats.methods().at(0).counts_by_code;
   CHECK(counts[static_cast<std::size_t>(code::ok)] == 0);

@@ -70,6 +70,14 @@ wire::failure executed_failure(const error& cause) {
   return {.code = cause.code, .outcome = rpc::attempt_outcome::responded, .message = cause.message};
 }
 
+/// The message of `check_size` names no node, so a gateway may show it. The gateway's generic message for
+/// this code suggests an overload, so a client would retry a call that cannot succeed.
+wire::failure oversize_failure(const error& cause) {
+  auto failure = executed_failure(cause);
+  failure.is_message_public = true;
+  return failure;
+}
+
 }  // namespace
 
 request_dispatcher::request_dispatcher(const runtime::node_context& shared, const net::event_loop& loop,
@@ -374,8 +382,9 @@ void request_dispatcher::send(std::unique_ptr<incoming_request> request, const c
     replacement.set_load(request->reply().load());
     // A response that was discarded for lack of memory is reported as lost, so that
     // the caller may retry the call if it is idempotent.
-    const auto outcome = oversize ? rpc::attempt_outcome::responded : rpc::attempt_outcome::lost;
-    replacement.fail({.code = cause.code, .outcome = outcome, .message = cause.message});
+    const wire::failure lost{
+        .code = cause.code, .outcome = rpc::attempt_outcome::lost, .message = cause.message};
+    replacement.fail(oversize ? oversize_failure(cause) : lost);
     record_response(*request, replacement.failed());
     return send(replacement.message(), session);
   }
@@ -511,14 +520,14 @@ void request_dispatcher::forward(stream_part part) {
   if (check_size({}, part.frames.size() / sizeof(capnp::word), *session))
     for (const auto& item : wire::frames_in(part.frames))
       if (const auto oversize = check_size("the stream item size is", item.words.size(), *session))
-        return abort_stream(*part.request, *oversize, *session);
+        return abort_stream(*part.request, oversize_failure(*oversize), *session);
   send_on_stream(part.request->attempt(), std::move(part.frames), *session);
 }
 
-void request_dispatcher::abort_stream(incoming_request& request, const error& cause,
+void request_dispatcher::abort_stream(incoming_request& request, const wire::failure& cause,
                                       client_session& session) {
   request.dispatch.abort_status = cause.code;
-  send_end(request, executed_failure(cause), session, with_metadata::no);
+  send_end(request, cause, session, with_metadata::no);
   cancel(session, request.attempt());
 }
 
@@ -559,25 +568,25 @@ void request_dispatcher::open_stream(const stream_part& part) {
   part.headers != nullptr ? head.set_metadata(*part.headers, {}) : head.defer_headers();
   const bool sends_results_last = part.opened->sends_results_last();
   const auto message = sends_results_last ? head.message() : head.message_with_results_of(request.reply());
-  const auto failure = check_stream(request, *session, message.words(), head_charge.size());
+  const auto failure = check_stream(request, message.words(), head_charge.size());
   // The stream's initial response stays in memory until the stream ends, so keep counting it against the
   // caller's memory budget.
   request.dispatch.charge.resize(request.dispatch.charge.size() + head_charge.size());
-  if (failure) return abort_stream(request, *failure, *session);
+  if (const auto oversize = check_size("the response size is", message.words(), *session))
+    return abort_stream(request, oversize_failure(*oversize), *session);
+  if (failure) return abort_stream(request, executed_failure(*failure), *session);
   if (request.cancelled()) return cancel(*session, request.attempt());
   // The head takes the same path as the results, so that they cannot overtake it.
   sends_results_last ? send(message, *session) : send_on_stream(request.attempt(), message, *session);
   part.opened->on_credit(0);
 }
 
-std::optional<error> request_dispatcher::check_stream(const incoming_request& request,
-                                                      const client_session& session, std::size_t words,
+std::optional<error> request_dispatcher::check_stream(const incoming_request& request, std::size_t words,
                                                       std::size_t head_bytes) const {
   if (usage_.streams > max_streams_)
     return error{code::resource_exhausted, "node " + shared_.name + " has reached its limit of " +
                                                std::to_string(max_streams_) +
                                                " open streams (server.max_streams)"};
-  if (auto oversize = check_size("the response size is", words, session)) return oversize;
   if (request.is_response_over_budget() || !may_copy(request, words))
     return unread_responses_error(*request.budget());
   if (head_bytes > 0 && !request.budget()->can_admit(head_bytes))
@@ -620,7 +629,7 @@ void request_dispatcher::send_end(const incoming_request& request,
   if (const auto oversize =
           check_size(failure ? "the size of the stream's error is" : "the size of the stream's metadata is",
                      words, session))
-    return send_end(request, executed_failure(*oversize), session, with_metadata::no);
+    return send_end(request, oversize_failure(*oversize), session, with_metadata::no);
   send_on_stream(request.attempt(), final_reply.message(), session);
 }
 

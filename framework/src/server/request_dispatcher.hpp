@@ -171,10 +171,10 @@ class request_dispatcher {
   void open_stream(const stream_part& part);
   /// Returns the error that prevents the stream of `request` from opening, or nothing if it can open.
   /// `words` is the size of the initial response, and `head_bytes` the memory that has been charged for it.
-  std::optional<error> check_stream(const incoming_request& request, const client_session& session,
-                                    std::size_t words, std::size_t head_bytes) const;
+  std::optional<error> check_stream(const incoming_request& request, std::size_t words,
+                                    std::size_t head_bytes) const;
   /// Ends an open stream with `cause`, and cancels its handler.
-  void abort_stream(incoming_request& request, const error& cause, client_session& session);
+  void abort_stream(incoming_request& request, const wire::failure& cause, client_session& session);
   void end_stream(std::unique_ptr<incoming_request> request);
   /// The request's metadata may be read only after its handler has finished.
   enum class with_metadata : bool { no, yes };
