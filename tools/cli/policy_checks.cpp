@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "balancing/policy_kind.hpp"
+#include "fan_out.hpp"
 #include "output.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 
@@ -136,6 +139,35 @@ void check_against_replicas(const std::string& service, const std::vector<member
                           false});
 }
 
+/// Returns the load metrics of `service` that any member has recently received. Only callers get load
+/// reports.
+std::vector<std::string> fetch_reported_metrics(const connection& cluster, const std::string& service) {
+  const auto replies = fan_out(cluster.live_members(), [&](const membership::member& member) {
+    return cluster.admin()
+        .explain(service, admin::ANY_METHOD, false, 0)
+        .to_node(member.id.node)
+        .timeout(admin_call_timeout);
+  });
+  std::set<std::string> names;
+  for (const auto& reply : replies) {
+    if (!reply) continue;
+    for (const auto candidate : reply->getExplanation().getCandidates())
+      for (const auto term : candidate.getTerms())
+        if (term.getIsReported()) names.insert(wire::text_of(term.getName()));
+  }
+  return {names.begin(), names.end()};
+}
+
+void warn_about_unreported_metrics(const connection& cluster, const policy_table& proposed) {
+  const auto reported = fetch_reported_metrics(cluster, proposed.service);
+  for (const auto& metric : proposed.policy.metrics)
+    if (std::ranges::count(reported, metric.name) == 0)
+      print_warning(proposed.location_of("metrics." + metric.name) +
+                    "no member has recently received the load metric '" + metric.name + "' from " +
+                    proposed.service + "; check its spelling, unless no member is calling the service" +
+                    format_alternatives(metric.name, reported));
+}
+
 }  // namespace
 
 bool uses_score(const std::string& policy) {
@@ -170,6 +202,7 @@ void check_policy(const connection& cluster, const policy_table& proposed,
       throw command_error(exit_failed, message);
     print_warning(message);
   }
+  if (!replicas.empty() && !proposed.policy.metrics.empty()) warn_about_unreported_metrics(cluster, proposed);
 }
 
 }  // namespace troupe::command

@@ -53,6 +53,9 @@ TEST_CASE("policy checks a file against the running services and names the line"
   // These are only warnings.
   CHECK(apply("canary.v9 = 5").exit_code == 0);
   CHECK(apply("replicas.cart-9 = 0").exit_code == 0);
+  const auto unreported = apply("metrics.lagg.weight = 1");
+  CHECK(unreported.exit_code == 0);
+  CHECK(contains(unreported.err, "no member has recently received the load metric 'lagg'"));
   CHECK(contains(apply("weights.load = 1\npolicy = \"round_robin\"").err, "does not use the score"));
   CHECK(contains(apply("metrics.lag.weight = 1\npolicy = \"round_robin\"").err, "does not use the score"));
 }
