@@ -2,14 +2,17 @@
 #include <chrono>
 #include <future>
 #include <memory>
+#include <sstream>
 #include <string>
 #include <vector>
 
 #include <doctest/doctest.h>
+#include <spdlog/sinks/ostream_sink.h>
 
 #include <troupe/admin.troupe.hpp>
 
 #include "api/lab.hpp"
+#include "contains.hpp"
 
 using namespace troupe;
 using lab::eventually;
@@ -119,6 +122,19 @@ TEST_CASE("an observer needs only an address and adopts the cluster name") {
   CHECK_THROWS_WITH_AS(connect(lab::address_of(seed), {.cluster = "shop", .log = {.level = "off"}}),
                        doctest::Contains("belongs to cluster 'lab', but the caller belongs to 'shop'"),
                        start_error);
+}
+
+TEST_CASE("an observer warns about options for a service that no member provides") {
+  node seed(lab::options_of("seed"));
+  lab::host_bench(seed, std::make_shared<lab::bench_state>());
+  seed.mark_ready();
+  std::ostringstream lines;
+  node_options options;
+  options.log.sink = std::make_shared<spdlog::sinks::ostream_sink_mt>(lines);
+  options.routing.services["lab.Bench"].aperture = options.routing.services["lab.Bensh"].aperture = 3;
+  (void)connect(lab::address_of(seed), options);
+  CHECK(contains(lines.str(), "'lab.Bensh', which no member of the cluster provides; did you mean"));
+  CHECK_FALSE(contains(lines.str(), "service 'lab.Bench'"));
 }
 
 TEST_CASE("seeds that never respond delay neither a node nor a client") {

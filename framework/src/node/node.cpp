@@ -10,6 +10,7 @@
 #include "node/ask_actor.hpp"
 #include "node/node_access.hpp"
 #include "node/node_impl.hpp"
+#include "node/unknown_services.hpp"
 #include "os/thread.hpp"
 #include "runtime/clock.hpp"
 #include "virtual_actors/singleton_job.hpp"
@@ -102,7 +103,9 @@ node node::join(const std::string& seed, node_options options) {
 
 node connect(const std::string& address, node_options options) {
   options.role = node_role::observer;
-  return node::join(address, std::move(options));
+  auto observer = node::join(address, std::move(options));
+  warn_about_unknown_services(observer);
+  return observer;
 }
 
 void node::host_service(const interface_descriptor& interface, const service_config& config,

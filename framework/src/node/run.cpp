@@ -6,7 +6,6 @@
 #include <cstdio>
 #include <ctime>
 #include <exception>
-#include <set>
 #include <utility>
 
 #include <kj/common.h>
@@ -17,12 +16,12 @@
 
 #include <troupe/node.hpp>
 
-#include "base/did_you_mean.hpp"
 #include "base/redaction.hpp"
 #include "node/crash_report.hpp"
 #include "node/node_impl.hpp"
 #include "node/shutdown_watchdog.hpp"
 #include "node/systemd_notifier.hpp"
+#include "node/unknown_services.hpp"
 #include "os/crash_handler.hpp"
 #include "os/fatal.hpp"
 #include "os/resource_usage.hpp"
@@ -82,20 +81,6 @@ void raise_descriptor_limit() {
 void trim_heap() {
   constexpr std::size_t min_excess_bytes = 64u << 20;
   if (os::resident_bytes() > 2 * ::mallinfo2().uordblks + min_excess_bytes) (void)::malloc_trim(0);
-}
-
-/// Warns about each service that has options, but that no member of the cluster provides.
-void warn_about_unknown_services(const node& running_node, const node_options& options, spdlog::logger& log) {
-  std::set<std::string> configured, provided;
-  for (const auto& entry : options.hosting) configured.insert(entry.first);
-  for (const auto& entry : options.routing.services) configured.insert(entry.first);
-  if (configured.empty()) return;
-  for (const auto& member : running_node.members())
-    for (const auto& service : member.services) provided.insert(service.name);
-  for (const auto& name : configured)
-    if (!provided.contains(name))
-      log.warn("options are set for the service '{}', which no member of the cluster provides{}", name,
-               did_you_mean(name, {provided.begin(), provided.end()}));
 }
 
 /// Blocks until a signal or a shutdown request arrives, or until `is_stopped` reports that the program has
@@ -184,10 +169,7 @@ class program_run {
       running_node.mark_ready();
       if (wait_for_start_hooks(*running_node.impl_)) systemd_notifier::notify_ready();
       wait_for_stop_request([&running_node] { return running_node.impl_->stopped(); }, notifier,
-                            [&] {
-                              warn_about_unknown_services(running_node, command_line_->options,
-                                                          *running_node.impl_->shared->log);
-                            });
+                            [&] { warn_about_unknown_services(running_node); });
       watchdog.arm();
       systemd_notifier::notify_stopping();
       (void)running_node.stop();
