@@ -43,6 +43,9 @@ troupe_unpacked=$sandbox/unpacked
 fail() { echo "FAILED: $*"; exit 1; }
 system_is_unchanged() { ! grep -qsE -e '--(remove|purge|unpack)' dpkg.log; }
 
+ln -s "$troupe_root/tools/test" linked_script
+./linked_script --help >/dev/null || fail "a script did not run through a symbolic link"
+
 (TROUPE_PACKAGES=skip && packages=(harmless) && install_packages && unpack_package rival)
 system_is_unchanged && [ ! -e unpacked ] || fail "TROUPE_PACKAGES=skip was ignored"
 
