@@ -1,5 +1,9 @@
 # Troupe's top-level build. framework/docs/internals/architecture.md describes the source tree.
 cmake_minimum_required(VERSION 3.25)
+if(CMAKE_CURRENT_SOURCE_DIR MATCHES "\\[")
+  message(FATAL_ERROR "cannot build in ${CMAKE_CURRENT_SOURCE_DIR}, because CMake reads the bracket as a pattern and "
+    "finds no source files; move the directory to a path without brackets")
+endif()
 project(troupe VERSION 0.1.0 LANGUAGES CXX
   DESCRIPTION "Actor-based distributed RPC with built-in balancing")
 

@@ -46,6 +46,10 @@ system_is_unchanged() { ! grep -qsE -e '--(remove|purge|unpack)' dpkg.log; }
 ln -s "$troupe_root/tools/test" linked_script
 ./linked_script --help >/dev/null || fail "a script did not run through a symbolic link"
 
+install -D "$troupe_root/CMakeLists.txt" 'troupe[1]/CMakeLists.txt'
+! output=$(cmake -S 'troupe[1]' -B build 2>&1) && [[ $output == *brackets* ]] ||
+  fail "a bracket in the source path was not reported"
+
 (TROUPE_PACKAGES=skip && packages=(harmless) && install_packages && unpack_package rival)
 system_is_unchanged && [ ! -e unpacked ] || fail "TROUPE_PACKAGES=skip was ignored"
 
