@@ -1,5 +1,6 @@
 // Tests the behavior that is specific to SQLite, and the parsing of locations.
 #include <atomic>
+#include <fstream>
 
 #include <sqlite3.h>
 
@@ -95,6 +96,23 @@ TEST_CASE("loads and saves fail if the SQLite file has been deleted") {
   std::filesystem::remove(directory.path() / "a.db");
   CHECK(fails_with(start_save(*backend, {"s", "ann", 1}).get(), "deleted"));
   CHECK(fails_with(try_load(*backend, {"s", "ann"}), "deleted"));
+}
+
+TEST_CASE(
+    "saves fail if a file of SQLite's log has been replaced, and closing the store keeps earlier saves") {
+  for (const std::string suffix : {"-wal", "-shm"}) {
+    const scratch_directory directory;
+    const std::string file = directory.path() / "a.db";
+    {
+      const auto backend = value_or_fail(open(file));
+      CHECK(save(*backend, {"s", "ann", 1}) == save_result::ok);
+      std::filesystem::remove(file + suffix);
+      CHECK(fails_with(start_save(*backend, {"s", "ann", 2}).get(), suffix + " was deleted"));
+      std::ofstream(file + suffix).close();
+      CHECK(fails_with(start_save(*backend, {"s", "ann", 2}).get(), suffix + " was deleted"));
+    }
+    CHECK(load(*value_or_fail(open(file)), {"s", "ann"}).version == 1);
+  }
 }
 
 TEST_CASE("the SQLite write-ahead log shrinks after a large write") {

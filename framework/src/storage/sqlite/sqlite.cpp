@@ -3,8 +3,10 @@
 #include <thread>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include <sqlite3.h>
+#include <sys/stat.h>
 
 #include "storage/backends.hpp"
 #include "storage/page_builder.hpp"
@@ -131,6 +133,11 @@ class sqlite_statement {
   std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> handle_{nullptr, sqlite3_finalize};
 };
 
+std::optional<ino_t> inode_of(const std::string& path) {
+  struct stat status {};
+  return ::stat(path.c_str(), &status) == 0 ? std::optional(status.st_ino) : std::nullopt;
+}
+
 class sqlite_database final : public database {
  public:
   result<void> open(const store_location& location, if_missing on_missing) {
@@ -157,6 +164,10 @@ class sqlite_database final : public database {
     // A process may have died between writing a commit and syncing it. A checkpoint syncs it before it is
     // read.
     if (on_missing == if_missing::create) execute("PRAGMA wal_checkpoint(PASSIVE)");
+    for (const auto* const suffix : {"-wal", "-shm"}) {
+      const auto log_path = std::string(sqlite3_db_filename(connection, "main")) + suffix;
+      if (const auto inode = inode_of(log_path)) log_files_.emplace_back(log_path, *inode);
+    }
     return {};
   }
 
@@ -324,16 +335,23 @@ class sqlite_database final : public database {
     return succeeded;
   }
 
-  /// Fails if the path no longer leads to the open file. Its rows would be stale, and new saves would be
-  /// lost.
+  /// Fails if a path no longer leads to the open database or its write-ahead log. The rows would be stale,
+  /// and new saves could be lost.
   result<void> check_file() {
     int has_moved = 0;
     sqlite3_file_control(file_.get(), nullptr, SQLITE_FCNTL_HAS_MOVED, &has_moved);
-    if (has_moved == 0) return {};
-    return error{code::unavailable,
-                 name_ +
-                     " was deleted or replaced; stop all nodes, delete its old -wal and -shm files, "
-                     "and then start the nodes"};
+    if (has_moved != 0)
+      return error{code::unavailable,
+                   name_ +
+                       " was deleted or replaced; stop all nodes, delete its old -wal and -shm files, "
+                       "and then start the nodes"};
+    for (const auto& [path, inode] : log_files_)
+      if (inode_of(path) != inode)
+        return error{code::unavailable,
+                     path +
+                         " was deleted or replaced while the store was open; to keep the latest saves, "
+                         "shut down all nodes gracefully before you start any"};
+    return {};
   }
 
   bool execute(const char* sql) {
@@ -367,6 +385,7 @@ class sqlite_database final : public database {
   duration timeout_{};
   std::unique_ptr<sqlite3, int (*)(sqlite3*)> file_{nullptr, sqlite3_close};
   std::unordered_map<const char*, sqlite_statement> statements_;
+  std::vector<std::pair<std::string, ino_t>> log_files_;  // the -wal and -shm files; empty unless in WAL mode
 };
 
 }  // namespace
