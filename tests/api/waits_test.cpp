@@ -354,5 +354,22 @@ TEST_CASE("an event wakes all of its waiters even if it is reset immediately") {
   }));
 }
 
+TEST_CASE("an event throws instead of waking the handler of another service object") {
+  CHECK(testing::simulate(1, [](simulation& sim) {
+    auto& shared = sim.make_fixture<scenario>();
+    shared.body = [event = async_event()](context&, scenario& test) mutable -> task<> {
+      if (test.running > 1) event.set();
+      co_await event.wait();
+    };
+    const auto stub = sim.host<runner>(2, &shared, testing::client_of<Runner>);
+    stub.run().to_node(sim[0].self().node).then([](auto) {});
+    sim.wait(1s);
+    const auto reply = stub.run().to_node(sim[1].self().node).wait();
+    sim.check(!reply && reply.error().message.find("two service objects") != std::string::npos,
+              "the second handler fails");
+    sim.check(shared.running == 1, "the first handler keeps waiting");
+  }));
+}
+
 }  // namespace
 }  // namespace waits

@@ -101,6 +101,7 @@ class permit_pool {
   friend class permit_awaiter;
 
   struct waiter : suspension {
+    const runtime::run_queue* actor = nullptr;  // the only actor that may wake it
     bool is_queued = true;
     bool has_permit = false;  // true from `release` until the coroutine resumes
     void abandon() { handler_ = {}; }
@@ -142,8 +143,9 @@ class [[nodiscard("nothing waits until you co_await this")]] permit_awaiter {
 ///     co_await loaded_.wait();      // in a handler
 ///     loaded_.set();                // in a background task
 ///
-/// Copies refer to the same event. Not thread-safe: use an event from one service instance only. To signal a
-/// handler from another thread, use `oneshot`.
+/// Copies refer to the same event. Not thread-safe: use an event from one service instance only. `set`
+/// throws `std::logic_error` if it finds a waiter of another instance. To signal a handler from another
+/// thread, use `oneshot`.
 class async_event {
  public:
   async_event();
@@ -181,7 +183,8 @@ namespace troupe {
 /// Any number of coroutines may send and receive, and they are served in FIFO order. Each item goes to one
 /// receiver. A `receive` that times out or is cancelled takes no item, and such a `send` adds none.
 ///
-/// Copies refer to the same channel. Not thread-safe: use a channel from one service instance only.
+/// Copies refer to the same channel. Not thread-safe: use a channel from one service instance only. An
+/// operation that would wake a coroutine of another instance throws `std::logic_error`.
 template <class T>
 class async_channel {
  public:

@@ -1,4 +1,5 @@
 #include <memory>
+#include <stdexcept>
 #include <utility>
 
 #include <troupe/synchronization.hpp>
@@ -28,6 +29,10 @@ void permit_pool::set_unlimited(bool unlimited) {
 
 permit_pool::waiter& permit_pool::wake_first() {
   const auto& queue = runtime::run_queue::require_current("an async_event or async_channel");
+  if (waiters_.front()->actor != queue.get())
+    throw std::logic_error(
+        "two service objects use one async_event or async_channel; give each its own, and signal another "
+        "service with a call or a oneshot");
   auto first = std::move(waiters_.front());
   waiters_.pop_front();
   first->is_queued = false;
@@ -43,8 +48,9 @@ permit_awaiter::~permit_awaiter() {
 }
 
 void permit_awaiter::await_suspend(awaiting_coroutine coroutine) {
-  (void)runtime::run_queue::require_current("an async_event or async_channel");
+  const auto& queue = runtime::run_queue::require_current("an async_event or async_channel");
   waiter_ = std::make_shared<permit_pool::waiter>();
+  waiter_->actor = queue.get();
   position_ = pool_->waiters_.insert(pool_->waiters_.end(), waiter_);
   suspend_interruptibly(waiter_, coroutine);
 }
