@@ -342,6 +342,18 @@ TEST_CASE_FIXTURE(single_node, "caf: a node with user actors still waits for its
   CHECK(finished);
 }
 
+TEST_CASE_FIXTURE(single_node,
+                  "caf: stop() throws in an actor and in an on_pool job instead of deadlocking") {
+  const auto stop_node = [this] { CHECK_THROWS_AS(node.stop(), troupe::framework_error); };
+  std::promise<void> finished;
+  system.spawn([&] {
+    stop_node();
+    finished.set_value();
+  });
+  finished.get_future().wait();
+  CHECK(start([&](troupe::context&) -> troupe::task<> { co_await troupe::on_pool(stop_node); }).wait());
+}
+
 TEST_CASE("caf: configure_caf adjusts the actor system") {
   troupe::node_options options;
   options.configure_caf = [](caf::actor_system_config& config) {

@@ -231,9 +231,10 @@ class node {
   /// `node_options::drain_timeout` in total. It then leaves the cluster and stops all services and threads.
   /// Returns the number of requests still in flight when the drain ended.
   ///
-  /// Calling `stop` again waits for the shutdown to finish and returns 0. Calling it from a handler or on the
-  /// event loop would deadlock, so that throws `application_error`. `stop` never returns while a handler or
-  /// an `on_thread` job is stuck on its thread; `troupe::run` exits the process in that case.
+  /// Calling `stop` again waits for the shutdown to finish and returns 0. Calling it from a handler, on the
+  /// event loop or on the worker pool would deadlock, so that throws `framework_error`. `stop` never returns
+  /// while a handler or an `on_thread` job is stuck on its thread; `troupe::run` exits the process in that
+  /// case.
   std::size_t stop();
   /// Sets the callback that is invoked when the node should shut down: the cluster has rejected it, another
   /// process has taken its name, or the admin service has received a request to stop it. The callback runs on

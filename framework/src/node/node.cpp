@@ -227,10 +227,10 @@ const std::vector<std::string>& node::arguments() const {
 }
 
 std::size_t node::stop() {
-  if (is_on_actor_thread(*impl_))
+  if (is_on_actor_thread(*impl_) || runtime::actor_system::is_on_pool_thread())
     throw framework_error(code::failed_precondition,
-                          "stop() waits for the node's own threads, so it cannot be called from a handler or "
-                          "the event loop; call it from another thread");
+                          "stop() waits for the node's own threads, so it cannot be called from a handler, "
+                          "the event loop or the worker pool; call it from another thread");
   return impl_->stop();
 }
 

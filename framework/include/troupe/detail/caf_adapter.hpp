@@ -150,12 +150,16 @@ class bound_actor : public caf::event_based_actor {
   execution_unit unit_;
 };
 
+/// True on the threads of a worker pool, from their first job on.
+inline thread_local bool is_pool_thread = false;
+
 /// A function that CAF's scheduler runs once.
 class function_job final : public caf::ref_counted, public caf::resumable {
  public:
   explicit function_job(std::function<void()> function) : function_(std::move(function)) {}
 
   resume_result resume(scheduling_context*, std::size_t) override {
+    is_pool_thread = true;
     std::exchange(function_, nullptr)();
     return done;
   }
@@ -235,6 +239,10 @@ struct observed_policy : caf::policy::work_sharing {
   template <class Worker>
   void internal_enqueue(Worker* worker, caf::resumable* job) {
     central_enqueue(worker->parent(), job);
+  }
+  template <class Worker>
+  void before_resume(Worker*, caf::resumable*) {
+    is_pool_thread = true;
   }
 };
 #endif

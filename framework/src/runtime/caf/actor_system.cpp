@@ -148,6 +148,8 @@ bool actor_system::has_user_actors() const { return !user_actors_->have_all_exit
 
 std::size_t actor_system::running_actors() const { return system_->registry().running(); }
 
+bool actor_system::is_on_pool_thread() { return caf_adapter::is_pool_thread; }
+
 void actor_system::detach_current_thread() {
   if (!thread_locals_destroyed) CAF_SET_LOGGER_SYS(nullptr);
 }
