@@ -101,6 +101,16 @@ TEST_CASE_FIXTURE(gateway_fixture,
   CHECK(raw_http::send_raw(*server.gateway_address(), make_head("99999999")).status == 413);
 }
 
+TEST_CASE("a gateway that has not joined its cluster reports services as unavailable instead of unknown") {
+  auto options = gateway_node_options("door");
+  options.join = {"127.0.0.1:1"};
+  node gateway_node(options);
+  gateway_node.mark_ready();
+  const auto response = raw_http::get(*gateway_node.gateway_address(), "/lab.Bench/echo");
+  CHECK(response.status == 503);
+  CHECK(response.body.find("has not joined its cluster") != std::string::npos);
+}
+
 TEST_CASE(
     "a service is unavailable as soon as its last replica leaves and a new replica's schema is then loaded") {
   node gateway_node(gateway_node_options("door"));

@@ -18,8 +18,8 @@ constexpr duration refresh_interval = 5s;
 /// How long a call waits for a schema refresh before it falls back to the cached schema. Without this limit,
 /// an unresponsive replica would delay the call.
 constexpr duration refresh_timeout = 100ms;
-/// A node that has just joined may not know all services yet. For this long after startup, a lookup that
-/// fails with `not_found` is retried.
+/// A node that is joining may not know all services yet. For this long after startup, a lookup that finds no
+/// replica is retried.
 constexpr duration startup_grace_period = 2s;
 constexpr duration retry_delay = 50ms;
 
@@ -151,8 +151,9 @@ task<service_result> schema_cache::fetch(std::string service) {
       entries_.insert_or_assign(service, entry{schema, runtime::now(), version});
       co_return schema;
     }
-    if (found.error().code != code::not_found || runtime::now() - started_at_ >= startup_grace_period)
-      co_return found.error();
+    const bool has_no_replica =
+        found.error().code == code::not_found || found.error().code == code::unavailable;
+    if (!has_no_replica || runtime::now() - started_at_ >= startup_grace_period) co_return found.error();
     co_await sleep(retry_delay);
   }
 }

@@ -57,6 +57,9 @@ void schema_resolver::start(membership::gossip_actor& gossip) {
                           "command or the /api endpoints"});
   gossip.inspect([self = shared_from_this()](const membership::gossip_actor::report& report) {
     self->choose_replicas(report.members);
+    if (!report.joined)
+      self->last_error_ = {code::unavailable, "cannot look up the service '" + self->service_ +
+                                                  "', because this node has not joined its cluster yet"};
     self->query_next_replica();
   });
 }

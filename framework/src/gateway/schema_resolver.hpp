@@ -32,7 +32,8 @@ class schema_resolver : public std::enable_shared_from_this<schema_resolver> {
   /// Starts the lookup. `on_done` is called either immediately or on the node's event loop.
   /// Errors:
   /// - `not_found` if no member has the service.
-  /// - `unavailable` if no replica is alive, or none of the queried replicas responds.
+  /// - `unavailable` if no replica is alive, if none of the queried replicas responds, or if this node knows
+  ///   of no replica and has not joined its cluster.
   /// - `permission_denied` for the admin service.
   void start(membership::gossip_actor& gossip);
 
