@@ -1,6 +1,7 @@
-// Tests `troupe wait` with a node that it cannot join.
+// Tests `troupe wait` with nodes that it cannot join or must not count.
 #include <local_cluster/free_ports.hpp>
 
+#include "api/lab.hpp"
 #include "cli_fixture.hpp"
 
 TEST_CASE("wait retries a node that has not started and reports it after the timeout") {
@@ -26,4 +27,22 @@ TEST_CASE("wait reports a wrong cluster key without waiting for its timeout") {
                                 nodes.at(0).at("address").get<std::string>());
   CHECK(rejected.exit_code == 3);
   CHECK(contains(rejected.err, "key"));
+}
+
+TEST_CASE("wait does not count a replica that is starting or draining") {
+  const cli_fixture cli;
+  const auto state = std::make_shared<lab::bench_state>();
+  troupe::node replica(lab::options_of("replica"));
+  lab::host_bench(replica, state);
+  const auto wait_command = "wait lab.Bench --timeout 200ms --address " + lab::address_of(replica);
+  CHECK(contains(cli.run(wait_command).err, "has 0 of 1 replicas"));
+  replica.mark_ready();
+  CHECK(lab::eventually([&] { return cli.run(wait_command).exit_code == 0; }));
+
+  replica.client<lab::Bench>().hold().timeout(std::chrono::minutes(1)).then([](auto) {});
+  REQUIRE(lab::eventually([&] { return state->executed == 1; }));
+  const std::jthread shutdown([&] { replica.stop(); });
+  CHECK(lab::eventually([&] { return contains(cli.run(wait_command).err, "has 0 of 1 replicas"); },
+                        std::chrono::seconds(10)));
+  state->release = true;
 }

@@ -20,14 +20,14 @@ struct wait_options {
   duration timeout = std::chrono::seconds(30);
 };
 
-/// Returns the names of the alive members that have a ready replica of `service`.
-std::vector<std::string> alive_replica_names(const connection& cluster, const std::string& service) {
+/// Returns the names of the members that accept calls to `service`.
+std::vector<std::string> ready_replica_names(const connection& cluster, const std::string& service) {
   std::vector<std::string> names;
   for (const auto& member : cluster.members()) {
     const auto& offered = member.registration.services;
-    if (member.state == membership::state::alive &&
+    if (member.state == membership::state::alive && member.mode == membership::mode::ready &&
         std::any_of(offered.begin(), offered.end(), [&](const auto& entry) {
-          return entry.name == service && entry.readiness == ready_state::ready;
+          return entry.name == service && entry.readiness == ready_state::ready && !entry.stuck;
         }))
       names.push_back(member.name);
   }
@@ -47,7 +47,7 @@ void wait_for_replicas(const common_options& common, const wait_options& options
       unreachable = failure;
       return false;
     }
-    replicas = alive_replica_names(*cluster, options.service);
+    replicas = ready_replica_names(*cluster, options.service);
     return replicas.size() >= options.replicas;
   });
   if (!cluster) throw *unreachable;
