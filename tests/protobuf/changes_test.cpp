@@ -59,6 +59,24 @@ TEST_CASE("idl check reports changes that are legal in Cap'n Proto but break pro
         "Service.S.a: changed from uint32 to LabTypes.Service.E");
 }
 
+TEST_CASE("idl check reports a method that is no longer exposed") {
+  const std::string exposed = "m @0 () $Troupe.expose(true);", hidden = "m @0 () $Troupe.expose(false);";
+  CHECK(protobuf_breakage(exposed, hidden).starts_with("test.Lab.m: no longer exposed"));
+  CHECK(protobuf_breakage("m @0 ();", hidden).starts_with("test.Lab.m: no longer exposed"));
+  CHECK(contains(protobuf_breakage(exposed, "m @0 ();"), "only if gateway.expose lists it"));
+  CHECK(protobuf_breakage(hidden, exposed) == "");
+  CHECK(protobuf_breakage("m @0 ();", exposed) == "");
+}
+
+TEST_CASE("idl check reports a changed JSON name of an enum value") {
+  const auto breakage = [](const std::string& annotation) {
+    return protobuf_breakage("m @0 (e :E); enum E { a @0; }",
+                             "m @0 (e :E); enum E { a @0 " + annotation + "; }", breaks::source);
+  };
+  CHECK(breakage(R"($Json.name("b"))").starts_with("Service.E.a: JSON name changed from a to b"));
+  CHECK(breakage(R"($Json.name("a"))") == "");
+}
+
 TEST_CASE("idl check reports no protobuf change if clients keep working") {
   CHECK(struct_breakage("g :group { a @0 :S; }", "g :group { a @0 :S; b @2 :Text; } c @1 :E;") == "");
   CHECK(struct_breakage("a @0 :Text;", "union { a @0 :Text; b @1 :Void; }") == "");

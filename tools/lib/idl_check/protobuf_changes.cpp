@@ -53,8 +53,14 @@ protobuf_changes::protobuf_changes(const reflection::interface_view& before,
 
 void protobuf_changes::compare_method(const std::string& name, const reflection::method_view& before,
                                       const reflection::method_view& after) {
+  if (before.expose == false) return;
+  if (after.expose == false)
+    return report(name, "no longer exposed, so clients of the gateway cannot call it");
+  if (before.expose == true && !after.expose.has_value())
+    report(name,
+           "no longer marked with $Troupe.expose(true); clients can call it only if gateway.expose lists it");
   const auto* old_method = find_mapped(before_, before);
-  if (old_method == nullptr || !before.expose.value_or(true)) return;
+  if (old_method == nullptr) return;
   const auto* new_method = find_mapped(after_, after);
   if (new_method == nullptr)
     return report(name, after_ ? "can no longer be mapped to protobuf; run troupe idl proto for the reason"

@@ -8,6 +8,7 @@
 #include <capnp/schema-loader.h>
 #include <kj/debug.h>
 
+#include "reflection/json_mapping.hpp"
 #include "reflection/redaction.hpp"
 #include "reflection/schema_text.hpp"
 #include "reflection/standard_forms.hpp"
@@ -410,6 +411,12 @@ void type_changes::compare_enums(capnp::EnumSchema before, capnp::EnumSchema aft
       if (new_ordinal != i)
         changes_.push_back(
             {breaks::wire, direction.either(), prefix + old_names[i], describe_renumbering(i, new_ordinal)});
+      const std::string old_json(reflection::json_name(before.getEnumerants()[i].getProto())),
+          new_json(reflection::json_name(after.getEnumerants()[new_ordinal].getProto()));
+      if (old_json != new_json)
+        changes_.push_back(
+            {breaks::source, no_party, prefix + old_names[i],
+             "JSON name " + describe_change(old_json, new_json) + "; keep it with $Json.name"});
     } else if (is_new(i)) {
       changes_.push_back({breaks::source, no_party, prefix + old_names[i], "renamed to " + new_names[i]});
     } else {
