@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include <troupe/node.hpp>
+#include <troupe/offload.hpp>
 
 #include "api/lab.hpp"
 #include "forked.hpp"
@@ -148,6 +149,17 @@ TEST_CASE("a program notifies systemd with the messages READY=1, WATCHDOG=1 and 
   });
   CHECK(child.status == 0);
   systemd.wait_for("STOPPING=1");
+}
+
+TEST_CASE("a program logs why it cannot notify systemd that it is ready") {
+  auto options = lab::options_of("one");
+  options.log.level = "warn";
+  const auto child = run_in_child(options, [](node&) {
+    ::setenv("NOTIFY_SOCKET", "/missing/notify", 1);
+    signal_later(SIGTERM);
+  });
+  CHECK(child.stderr_text.find("cannot notify systemd at NOTIFY_SOCKET=/missing/notify: No such file") !=
+        std::string::npos);
 }
 
 TEST_CASE("the systemd watchdog is not fed while the event loop is stalled") {

@@ -167,7 +167,10 @@ class program_run {
       handle_stop_signals();  // again, in case setup has replaced the handlers
       next_signal_drains = true;
       running_node.mark_ready();
-      if (wait_for_start_hooks(*running_node.impl_)) systemd_notifier::notify_ready();
+      if (wait_for_start_hooks(*running_node.impl_))
+        if (const auto notified = systemd_notifier::notify_ready(); !notified)
+          running_node.impl_->shared->log->warn("{}; the service must be allowed to use that socket",
+                                                notified.error().message);
       wait_for_stop_request([&running_node] { return running_node.impl_->stopped(); }, notifier,
                             [&] { warn_about_unknown_services(running_node); });
       watchdog.arm();

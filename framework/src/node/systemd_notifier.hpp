@@ -9,6 +9,8 @@
 #include <functional>
 #include <memory>
 
+#include <troupe/result.hpp>
+
 namespace troupe {
 
 class systemd_notifier {
@@ -16,7 +18,9 @@ class systemd_notifier {
   /// `post` schedules a function on the event loop.
   explicit systemd_notifier(std::function<void(std::function<void()>)> post);
 
-  static void notify_ready();
+  /// Returns an error if the notification cannot be sent. The other notifications use the same socket, and
+  /// ignore errors.
+  static result<void> notify_ready();
   static void notify_stopping();
   /// Feeds the watchdog if the event loop has run since the watchdog was last fed. Does not wait for the
   /// loop.
