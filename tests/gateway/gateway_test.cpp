@@ -244,6 +244,7 @@ TEST_CASE("a gateway on the network needs an explicit option to do without encry
   CHECK(problem_of({.certificate = "file", .allow_anonymous = true}).empty());
   CHECK(problem_of({.allow_anonymous = true, .allow_plaintext = true}).empty());
   CHECK(problem_of({.cors_origins = {"https://shop.example/"}}).find("final slash") != std::string::npos);
+  CHECK(problem_of({.cors_origins = {"*"}}).find("exact origins") != std::string::npos);
 }
 
 TEST_CASE("the gateway asks the client of a busy connection to reconnect at its maximum age") {

@@ -104,7 +104,7 @@ TEST_CASE("the access log has one line for each request, without its query, and 
 
 TEST_CASE("invalid proxy options are rejected") {
   options config;
-  for (const char* prefix : {"rpc", "/", "/rpc/", "/a//b", "/..", "/a b"}) {
+  for (const char* prefix : {"rpc", "/", "/rpc/", "/a//b", "/..", "/a b", "/api"}) {
     config.path_prefix = prefix;
     CHECK_FALSE_MESSAGE(config.validate(), prefix);
   }
