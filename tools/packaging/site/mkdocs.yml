@@ -91,6 +91,7 @@ nav:
       - reference/benchmarks.md
       - reference/comparison.md
       - reference/glossary.md
+      - reference/known-limits.md
       - reference/compatibility.md
       - reference/changelog.md
       - C++ API: api/annotated.html
