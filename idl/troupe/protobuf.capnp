@@ -15,6 +15,10 @@ annotation name @0xa8c35e17f90d4b62 (file, struct, method) :Text;
 # The path of a .proto file, the full name of a message, such as "shop.Order", or the name of a method, such as
 # "GetOrder".
 
+annotation uncommitted @0xa47c91e3d58b20f6 (file) :Void;
+# Marks a schema that the build has imported without a previous schema. Its fields can move in the next build, so
+# Troupe refuses to store its types, and to use them in a schema that is kept.
+
 annotation number @0xe57b1d4c83a6f209 (field) :Int32;
 # The number of a field or an enum value.
 

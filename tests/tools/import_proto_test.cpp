@@ -32,9 +32,12 @@ struct project : scratch_directory {
 
 TEST_CASE_FIXTURE(project, "a build uses the schema beside a .proto file, and fails if it is out of date") {
   write_proto("string b = 2;");
-  CHECK(run_importer(".") == "");
   CHECK(run_importer("build") == "");
-  const auto kept = read("shop.capnp");
+  auto kept = read("build/shop.capnp");
+  REQUIRE(kept.ends_with("$Proto.uncommitted;\n"));
+  kept.erase(kept.rfind('$'));
+  std::ofstream(path() / "shop.capnp") << kept;
+  CHECK(run_importer("build") == "");
   CHECK(read("build/shop.capnp") == kept);
   write_proto("string a = 1; string b = 2;");
   CHECK(contains(run_importer("build"),

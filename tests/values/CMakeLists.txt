@@ -46,6 +46,9 @@ function(add_compiler_test name)
 endfunction()
 
 add_compiler_test(import_cycle "${inputs}/check_import_cycle.sh" "$<TARGET_FILE:capnpc-troupe>" ${compiler})
+add_compiler_test(uncommitted_import
+  "${inputs}/check_uncommitted_import.sh" "$<TARGET_FILE:import-proto>" "$<TARGET_FILE:capnpc-troupe>" ${compiler})
+add_dependencies(troupe_test_value_schemas import-proto)
 
 set(strict_check -Wall -Wextra -Wshadow -Wconversion -Werror -fsyntax-only warnings.cpp)
 add_compiler_test(warnings ${compiler} ${strict_check})

@@ -93,6 +93,7 @@ std::string emit_traits(const value_type& type, const std::string& scope) {
     text += "  static constexpr struct_layout layout{.id = " + hex(type.id) +
             ", .data_words = " + std::to_string(type.data_words) +
             ", .pointers = " + std::to_string(type.pointers) + "};\n";
+  if (type.is_uncommitted) text += "  static constexpr bool is_uncommitted = true;\n";
   if (type.kind != category::enumeration) return text + emit_visit(type) + "};\n\n";
   if (!type.numbers.empty()) {
     text +=

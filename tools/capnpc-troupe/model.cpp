@@ -108,7 +108,17 @@ class schema_reader {
     for (const auto imported : file.getImports())
       if (out.values.used_files.contains(imported.getId()))
         out.imports.push_back({imported.getId(), imported.getName().cStr()});
+    if (!is_uncommitted(names_.node(file.getId()))) require_committed_imports(file);
     read_nested(file.getId(), out);
+  }
+
+  void require_committed_imports(schema::CodeGeneratorRequest::RequestedFile::Reader file) {
+    for (const auto imported : file.getImports())
+      KJ_IF_MAYBE (used, loader_.tryGet(imported.getId()))
+        if (is_uncommitted(used->getProto()))
+          report(file.getId(), "import \"" + std::string(imported.getName().cStr()) + "\"",
+                 "this schema's fields can move whenever its .proto file changes; run `troupe idl import` on "
+                 "that file, and commit the schema");
   }
 
   void read_nested(std::uint64_t scope, schema_file& out) {

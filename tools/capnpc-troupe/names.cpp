@@ -77,6 +77,10 @@ bool is_imported(schema::Node::Reader file) {
   return wire::find_annotation(file.getAnnotations(), wire::proto_name_annotation.id).has_value();
 }
 
+bool is_uncommitted(schema::Node::Reader file) {
+  return wire::find_annotation(file.getAnnotations(), wire::proto_uncommitted_annotation.id).has_value();
+}
+
 bool has_values(schema::Node::Reader file) {
   return !wire::find_annotation(file.getAnnotations(), wire::zero_copy_only_annotation.id) &&
          !(declared_namespace(file) + "::").starts_with("capnp::");

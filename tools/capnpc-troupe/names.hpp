@@ -46,6 +46,8 @@ std::string value_identifier(Member member) {
 inline constexpr std::string_view imported_namespace = "imported";
 /// Returns true for a file that `troupe idl import` has written.
 bool is_imported(schema::Node::Reader file);
+/// Returns true for a file with `$Proto.uncommitted`.
+bool is_uncommitted(schema::Node::Reader file);
 /// Returns false for a file with `$Troupe.zeroCopyOnly`, and for Cap'n Proto's own files.
 bool has_values(schema::Node::Reader file);
 /// Returns the namespace of the file's Readers and Builders, which is empty for the global namespace.

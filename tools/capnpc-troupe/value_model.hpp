@@ -57,9 +57,10 @@ struct value_type {
   std::vector<value_field> fields = {};
   std::vector<std::string> enumerants = {};
   std::vector<std::int32_t> numbers = {};  // Those of the enumerants. Empty unless the enum was imported.
-  std::uint64_t id = 0;                    // The next three are set for a `structure`.
+  std::uint64_t id = 0;                    // This and the following members are set for a `structure`.
   std::uint16_t data_words = 0;
   std::uint16_t pointers = 0;
+  bool is_uncommitted = false;  // See `$Proto.uncommitted`.
 };
 
 /// The value types of one schema file.

@@ -77,6 +77,8 @@ class state_snapshot {
 /// `snapshot`, `changed` and `exists`.
 template <class T>
 class state {
+  static_assert(detail::check_storable<T>());
+
  public:
   /// For internal use.
   explicit state(activation_context& activation) : activation_(&activation) {}

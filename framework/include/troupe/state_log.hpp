@@ -34,6 +34,8 @@ struct log_retention {
 /// an actor should have only a few.
 template <class T>
 class state_log : detail::collection {
+  static_assert(detail::check_storable<T>());
+
  public:
   struct item {
     std::uint64_t position;

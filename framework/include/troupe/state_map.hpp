@@ -33,6 +33,8 @@ namespace troupe {
 template <class Key, class T>
 requires std::same_as<Key, std::string> || std::integral<Key>
 class state_map : detail::collection {
+  static_assert(detail::check_storable<T>());
+
  public:
   struct item {
     Key key;

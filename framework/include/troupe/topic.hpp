@@ -116,6 +116,7 @@ class topic {
   // All instances of a generic struct have the same id, so the topic could not tell them apart.
   static_assert(detail::non_generic_struct<T> || std::same_as<T, std::string>,
                 "the messages of a topic must be std::string, or a struct from a schema that is not generic");
+  static_assert(detail::check_storable<T>());
 
  public:
   /// For internal use.

@@ -41,6 +41,7 @@ inline constexpr known_annotation wrapper_annotation{"wrapper", 0xb7d92f4a61c8e3
 inline constexpr known_annotation zero_copy_only_annotation{"zeroCopyOnly", 0xc9e5b1837a4d6f02};
 // The annotations of idl/troupe/protobuf.capnp.
 inline constexpr known_annotation proto_name_annotation{"name", 0xa8c35e17f90d4b62};
+inline constexpr known_annotation proto_uncommitted_annotation{"uncommitted", 0xa47c91e3d58b20f6};
 inline constexpr known_annotation proto_number_annotation{"number", 0xe57b1d4c83a6f209};
 inline constexpr known_annotation proto_encoding_annotation{"encoding", 0x9f2c64d8b0e7a135};
 inline constexpr known_annotation proto_key_encoding_annotation{"keyEncoding", 0xd61b93f5c28a407e};

@@ -64,9 +64,14 @@ result<void> run(const arguments& given) {
     if (const auto& directory = file.previous_directory; directory && !idl::is_up_to_date(file, *directory))
       return error{code::failed_precondition, (*directory / file.path).string() + " is out of date; run\n  " +
                                                   given.command + " --out '" + directory->string() + "'"};
-  for (const auto& file : imported->files)
-    if (std::ranges::count(given.written, file.proto_name) > 0)
-      if (auto written = idl::write_file(file, given.output_directory); !written) return written;
+  for (auto file : imported->files) {
+    if (std::ranges::count(given.written, file.proto_name) == 0) continue;
+    // The well-known types never change.
+    if (!file.previous_directory && file.path.extension() == ".capnp" &&
+        !file.proto_name.starts_with("google/protobuf/"))
+      file.content += "$Proto.uncommitted;\n";
+    if (auto written = idl::write_file(file, given.output_directory); !written) return written;
+  }
   return {};
 }
 
