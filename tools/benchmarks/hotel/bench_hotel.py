@@ -42,6 +42,19 @@ def kill_replica(deployment, end):
     deployment.pods["search"][0].process.kill()
 
 
+def slow_down_database(deployment, end):
+    """Adds 50 ms to each query. The eight connections can then serve 160 searches per second."""
+    deployment.database.query("""
+        BEGIN;
+        ALTER TABLE occupancy RENAME TO stored_occupancy;
+        CREATE VIEW occupancy AS SELECT * FROM stored_occupancy WHERE (SELECT pg_sleep(.05)) IS NOT NULL;
+        COMMIT""")
+
+
+FAULTS = {"slow": ("One slow replica", slow_down_replica), "kill": ("One replica killed", kill_replica),
+          "database": ("Overloaded database", slow_down_database)}
+
+
 def measure(system, rate, fault, seconds, generator_core):
     """Returns a figure for each of COLUMNS. Latency and CPU time are for each successful request."""
     with system() as deployment:
@@ -77,10 +90,10 @@ def count_lines(*patterns):
 
 def main():
     parser = argparse.ArgumentParser(prog="tools/bench hotel", description=__doc__)
-    parser.add_argument("--rates", type=int, nargs="*", default=[100, 300, 600, 1200, 2400],
+    parser.add_argument("--rates", type=int, nargs="*", default=[100, 300, 600, 900, 1200],
                         help="requests per second in the runs without a fault")
-    parser.add_argument("--fault-rate", type=int, default=300, help="requests per second in the runs with a fault")
-    parser.add_argument("--faults", nargs="*", choices=["slow", "kill"], default=["slow", "kill"])
+    parser.add_argument("--fault-rate", type=int, default=400, help="requests per second in the runs with a fault")
+    parser.add_argument("--faults", nargs="*", choices=FAULTS, default=list(FAULTS))
     parser.add_argument("--systems", nargs="+", choices=SYSTEMS, default=list(SYSTEMS))
     parser.add_argument("--seconds", type=int, default=15, help="the length of a measurement")
     parser.add_argument("--rounds", type=int, default=3, help="the table shows the medians")
@@ -89,9 +102,8 @@ def main():
     cores = os.sched_getaffinity(0)
     os.sched_setaffinity(0, {max(cores)})
 
-    faults = {"slow": ("One slow replica", slow_down_replica), "kill": ("One replica killed", kill_replica)}
     scenarios = [(rate, "None", no_fault) for rate in arguments.rates]
-    scenarios += [(arguments.fault_rate, *faults[name]) for name in arguments.faults]
+    scenarios += [(arguments.fault_rate, *FAULTS[name]) for name in arguments.faults]
     print("| Requests/s | Fault | System |", " | ".join(COLUMNS), "|\n|--:|---|---|" + "--:|" * len(COLUMNS))
     for rate, description, fault in scenarios:
         rounds = [[measure(SYSTEMS[name], rate, fault, arguments.seconds, min(cores)) for name in arguments.systems]

@@ -82,6 +82,7 @@ void print(const char* label, const ping_results& results, double calls_per_seco
 int run(int seconds, unsigned concurrency) {
   auto file = local::read_cluster_file(TROUPE_HELLO_EXAMPLE);
   if (!file) return std::fprintf(stderr, "%s\n", file.error().message.c_str()), 1;
+  file->insecure = true;  // The pings are not encrypted.
   for (auto& group : file->groups) group.replicas = 1;
   const auto directory =
       std::filesystem::temp_directory_path() / ("troupe-bench-gossip-delay-" + std::to_string(::getpid()));
@@ -91,7 +92,7 @@ int run(int seconds, unsigned concurrency) {
   if (!caller) return std::fprintf(stderr, "%s\n", caller.error().message.c_str()), 1;
   const auto members = caller->members();
   const auto length = std::chrono::seconds(seconds);
-  std::puts("Transport: Unix sockets for calls, UDP over loopback for gossip");
+  std::puts("Transport: Unix sockets for calls, UDP over loopback for gossip; no encryption");
   std::printf("%-8s %10s %8s %10s %10s %10s %10s %10s\n", "", "calls/s", "acks", "timeouts", "p50", "p99",
               "p99.9", "max");
   print("idle", ping(members.front(), cluster->name(), length), 0);

@@ -37,6 +37,7 @@ class Cluster(TroupeDeployment):
         super().__init__()
         self.uses_actors, self.rng, self.log_directory = uses_actors, rng, log_directory
         self.version = 1
+        self.retired_key = None
         self.watched = []  # pods that are no longer replaced, so that a leak has time to show
 
     def start(self):
@@ -100,9 +101,11 @@ class Cluster(TroupeDeployment):
             assert bool(hotel.get("stars")) == (self.version == 2), f"version {self.version} returned {hotel}"
 
     def rotate_key(self):
-        old_key = json.loads(self.troupe("keyring"))["nodes"][0]["keys"][0]["id"]
+        if self.retired_key:  # A keyring holds six keys, and keeps a retired one for three days.
+            self.troupe("keyring", "retire", self.retired_key, "--compromised")
+        self.retired_key = json.loads(self.troupe("keyring"))["nodes"][0]["keys"][0]["id"]
         self.troupe("keyring", "use", json.loads(self.troupe("keyring", "install"))["key"])
-        self.troupe("keyring", "retire", old_key)
+        self.troupe("keyring", "retire", self.retired_key)
 
     def kill_pod(self):
         service, pod = self.pick()
