@@ -27,14 +27,21 @@ def no_fault(deployment, end):
     pass
 
 
-def slow_down_replica(deployment, end):
-    """Pauses one profile replica for 80 ms in every 100, as a CPU limit does to a busy container."""
-    process = deployment.pods["profile"][0].process
+def throttle(pods, paused, running, end):
+    """Pauses the pods periodically, as a CPU limit does to a busy container. The times are in seconds."""
     while time.monotonic() < end:
-        process.send_signal(signal.SIGSTOP)
-        time.sleep(.08)
-        process.send_signal(signal.SIGCONT)
-        time.sleep(.02)
+        for signal_number, seconds in (signal.SIGSTOP, paused), (signal.SIGCONT, running):
+            for pod in pods:
+                pod.process.send_signal(signal_number)
+            time.sleep(seconds)
+
+
+def slow_down_replica(deployment, end):
+    throttle(deployment.pods["profile"][:1], .08, .02, end)
+
+
+def limit_cpu(deployment, end):
+    throttle(deployment.all_pods(), .024, .006, end)
 
 
 def kill_replica(deployment, end):
@@ -52,7 +59,7 @@ def slow_down_database(deployment, end):
 
 
 FAULTS = {"slow": ("One slow replica", slow_down_replica), "kill": ("One replica killed", kill_replica),
-          "database": ("Overloaded database", slow_down_database)}
+          "database": ("Overloaded database", slow_down_database), "cpu": ("Too little CPU time", limit_cpu)}
 
 
 def measure(system, rate, fault, seconds, generator_core):
