@@ -14,6 +14,7 @@ troupe_add_test(gateway
     https_test.cpp
     jwt/jwt_verifier_test.cpp
     limits_test.cpp
+    load_shedder_test.cpp
     http/openapi_test.cpp
     partial_messages_test.cpp
     proxy_test.cpp

@@ -144,6 +144,29 @@ TEST_CASE_FIXTURE(gateway_fixture,
   CHECK(std::stoll(response.body.substr(remaining_offset + 20)) <= 5'000'000);
 }
 
+TEST_CASE("the time that a request waits for a busy event loop counts toward its timeout") {
+  auto options = gateway_node_options("busy");
+  options.event_loops = 1;
+  node server(options);
+  const auto state = std::make_shared<lab::bench_state>();
+  lab::host_bench(server, state, {.runs_on = placement::event_loop});
+  server.mark_ready();
+  raw_http::connection client(*server.gateway_address());
+  const std::string request =
+      "POST /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n"
+      "Content-Type: application/json\r\n";
+  client.send(request + "\r\n{}");
+  REQUIRE(raw_http::parse_response(client.read_until("busy")).status == 200);
+
+  server.client<lab::Bench>().block(lab::bench::until_released).timeout(1min).then([](const auto&) {});
+  REQUIRE(lab::eventually([&] { return state->running == 1; }));
+  client.send(request + "Connect-Timeout-Ms: 100\r\nConnection: close\r\n\r\n{}");
+  std::this_thread::sleep_for(200ms);
+  state->release = true;
+  CHECK(client.read_all().find("the timeout expired before the gateway had read the request") !=
+        std::string::npos);
+}
+
 TEST_CASE("tracestate propagates to the calls that a handler makes") {
   struct relay final : lab::AideService {
     explicit relay(client<lab::Bench> bench_client) : bench(std::move(bench_client)) {}

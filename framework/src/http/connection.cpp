@@ -139,6 +139,7 @@ void connection::settle() {
 void connection::read(time_point now) {
   const auto [outcome, size] = transport_->read(shared_.input);
   const auto received = std::span(shared_.input).first(size);
+  if (outcome == io_status::ok) handler_->on_input(transport_->arrival_time());
   if (outcome == io_status::failed) {
     phase_ = phase::broken;
   } else if (outcome == io_status::closed) {

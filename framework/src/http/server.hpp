@@ -28,6 +28,8 @@ class connection_handler : public session_handler {
   virtual void on_tls_established(const net::tls_server_session& tls) = 0;
   /// Called if the TLS handshake has failed, with the error of `tls_server_session::handshake`.
   virtual void on_tls_failed(const error& reason) = 0;
+  /// Called after each read from the socket, before the requests in it. See `transport_socket::arrival_time`.
+  virtual void on_input(duration /*arrival_time*/) {}
 };
 
 /// Must be created, used and destroyed on the event loop.

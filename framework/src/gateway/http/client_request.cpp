@@ -25,10 +25,10 @@ client_request::client_request(http::exchange& exchange, connection_info& connec
       tasks_(tasks),
       connection_(connection),
       client_(client),
-      arrived_at_(runtime::now()),
+      arrived_at_(connection.input_arrived_at),
       limits_(limits),
       config_(config) {
-  if (connection_.claim.expired()) connection_.table.touch(connection_.id, arrived_at_);
+  if (connection_.claim.expired()) connection_.table.touch(connection_.id, runtime::now());
 }
 
 result<void> client_request::charge_to(std::string_view principal) {

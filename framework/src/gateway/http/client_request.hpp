@@ -88,6 +88,8 @@ struct connection_info {
   std::weak_ptr<connection_claim> claim = {};
   /// The account of the latest admitted request. It stays null if a trusted proxy forwards the requests.
   account_ptr last_account = nullptr;
+  /// When the most recently read bytes reached this machine. A busy event loop reads them much later.
+  time_point input_arrived_at{};
 };
 
 /// What the access log records about a request, apart from its head.
@@ -161,6 +163,8 @@ class client_request {
   /// Gives access to the request body; see `body_reader`.
   http::exchange& exchange() { return exchange_; }
   notification body_arrived, output_sent;
+  /// How long the request waited for the event loop, in the socket and then for its turn.
+  duration loop_delay{0};
 
   /// Lets a page of `origin` read the response.
   void allow_origin(std::string_view origin, bool allows_cookies);

@@ -74,6 +74,11 @@ class http_server::connection final : public http::connection_handler {
   void on_tls_failed(const error& reason) override {
     if (reason.code == code::unauthenticated) owner_.port_.certificate->log_rejection(reason);
   }
+  void on_input(duration arrival_time) override {
+    // The previous read is a lower bound, in case the wall clock has jumped.
+    const auto now = runtime::now();
+    info_.input_arrived_at = std::max(now - runtime::wall_age(arrival_time), std::exchange(last_read_, now));
+  }
 
  private:
   /// Closes the connection within two seconds after the client's certificate stops being valid: the wall
@@ -91,6 +96,7 @@ class http_server::connection final : public http::connection_handler {
   http_server& owner_;
   const connection_id id_;
   connection_info info_;
+  time_point last_read_ = runtime::now();
   task<> certificate_watch_;
 };
 
@@ -130,6 +136,7 @@ class http_server::request_handler final : public http::exchange_handler {
       const bool has_turn = co_await request_.wait_for_turn();
       if (!has_turn) co_return request_.refuse();
     }
+    request_.loop_delay = runtime::now() - request_.arrived_at();
     const auto& config = owner_.config_;
     const auto normalized = http::normalize_path(request_.head().target);
     std::string_view path;

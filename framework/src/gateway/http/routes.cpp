@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include <kj/common.h>
+
 #include <troupe/admin.troupe.hpp>
 #include <troupe/combinators.hpp>
 #include <troupe/principal.hpp>
@@ -253,6 +255,14 @@ task<> call_routes::serve_call(client_request& request, call_protocol& protocol,
     service = value_or_fail(std::move(found));
   }
   const auto& method = find_method(*service, target->method, is_protobuf);
+  const load_shedder::call_times times{
+      request.arrived_at(), request.loop_delay,
+      std::min(settings.timeout.value_or(node_.cluster_client.timeout_of(method.info)), config_.max_timeout)};
+  if (shedder_.should_shed(times, runtime::now())) co_return protocol.fail(report_overload(times.loop_delay));
+  // Requests without credentials wait in a queue of their own, so their delay proves nothing.
+  const bool shows_overload =
+      !method.param_item_type && !method.result_item_type && !request.account().is_unauthenticated;
+  KJ_DEFER(if (shows_overload) shedder_.on_call_ended(times, runtime::now()));
   if (!config_.is_outbound)
     protocol.body().check_before_large_message([&] { return check_access(*service, method, caller); });
   call_spec spec{
@@ -264,6 +274,13 @@ task<> call_routes::serve_call(client_request& request, call_protocol& protocol,
       caller.expires_at};
   proxied_call forwarded(request, protocol, std::move(spec), config_, draining_);
   co_await forwarded.run();
+}
+
+error call_routes::report_overload(duration loop_delay) const {
+  log_error_("rejected a call that waited " + format_duration(loop_delay) +
+             " for the event loop, because such calls are timing out; add gateways, or raise event_loops");
+  return {code::resource_exhausted,
+          "the gateway is overloaded; the call was not executed, so retry it later"};
 }
 
 task<> call_routes::check_access(const exposed_service& service, const reflection::method_view& method,

@@ -16,6 +16,7 @@
 #include "gateway/http/health_endpoints.hpp"
 #include "gateway/http/http_authenticator.hpp"
 #include "gateway/http/http_server.hpp"
+#include "gateway/load_shedder.hpp"
 #include "gateway/schema_cache.hpp"
 
 namespace troupe::gateway {
@@ -53,6 +54,8 @@ class call_routes final : public http_routes {
   /// `service` is the schema if it has been looked up already, or else null.
   task<> serve_call(client_request& request, call_protocol& protocol, std::string_view path,
                     const http_caller& caller, service_ptr service);
+  /// Logs that a call is shed, and returns the error for its client.
+  error report_overload(duration loop_delay) const;
   /// Asks a replica whether `caller` may call `method`, and throws if not. This only saves work, because the
   /// node that executes the call checks again. It therefore succeeds if the replica does not respond.
   task<> check_access(const exposed_service& service, const reflection::method_view& method,
@@ -71,6 +74,7 @@ class call_routes final : public http_routes {
   dashboard_backend* const dashboard_;
   health_endpoints health_;
   admin_api admin_;
+  load_shedder shedder_;
 };
 
 /// The routes of the port `metrics_listen`: only health checks and metrics, without authentication.
