@@ -1,11 +1,12 @@
 # Builds an image for a project created by `troupe new`. Put Troupe's Debian packages in packages/ first.
 FROM debian:12-slim AS runtime
-COPY packages/libtroupe0*.deb packages/troupe_*.deb /packages/
+# Add the package of each further component that your program links. The preStop hook runs the troupe command.
+COPY packages/libtroupe0*.deb packages/libtroupe-gateway0*.deb packages/troupe_*.deb /packages/
 RUN apt-get update && apt-get install -y --no-install-recommends /packages/*.deb && rm -r /var/lib/apt/lists/*
 
 FROM runtime AS build
-COPY packages/libtroupe-dev_*.deb /packages/
-RUN apt-get update && apt-get install -y --no-install-recommends /packages/libtroupe-dev_*.deb g++ cmake make
+COPY packages/libtroupe-*.deb /packages/
+RUN apt-get update && apt-get install -y --no-install-recommends /packages/*.deb g++ cmake make
 COPY . /source
 RUN cmake -S /source -B /build -DCMAKE_BUILD_TYPE=Release && cmake --build /build --target greeter -j "$(nproc)"
 

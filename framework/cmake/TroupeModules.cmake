@@ -105,7 +105,7 @@ function(_troupe_add_shared_library component file_name modules links)
   set_target_properties(${target} PROPERTIES
     OUTPUT_NAME ${file_name} EXPORT_NAME ${component} LINKER_LANGUAGE CXX LINK_DEPENDS "${exports}"
     VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
-  install(TARGETS ${target} EXPORT troupe LIBRARY COMPONENT runtime NAMELINK_COMPONENT development)
+  install(TARGETS ${target} EXPORT troupe LIBRARY COMPONENT runtime_${component} NAMELINK_COMPONENT development)
   set_property(GLOBAL APPEND PROPERTY TROUPE_COMPONENTS ${component})
 endfunction()
 
