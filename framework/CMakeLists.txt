@@ -57,9 +57,10 @@ function(troupe_add_builtin_service target schema)
   file(MAKE_DIRECTORY "${scratch}")
   list(TRANSFORM ARGN PREPEND "${scratch}/troupe/${schema}." OUTPUT_VARIABLE written)
   list(TRANSFORM ARGN PREPEND "${generated_root}/troupe/${schema}." OUTPUT_VARIABLE outputs)
+  _troupe_idl_plugin(plugin)
   add_custom_command(
     OUTPUT ${outputs}
-    COMMAND "${CAPNP_EXECUTABLE}" compile "-o$<TARGET_FILE:capnpc-troupe>:${scratch}"
+    COMMAND "${CAPNP_EXECUTABLE}" compile "-o${plugin}:${scratch}"
       "--src-prefix=${idl_root}" -I "${idl_root}" "${idl_root}/troupe/${schema}.capnp"
     COMMAND "${CMAKE_COMMAND}" -E copy_if_different ${written} "${generated_root}/troupe"
     DEPENDS capnpc-troupe "${idl_root}/troupe/${schema}.capnp" "${idl_root}/troupe/annotations.capnp"

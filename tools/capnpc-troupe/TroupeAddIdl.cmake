@@ -27,6 +27,9 @@
 #
 # The schema compiler does not write dependency files, so imports are found by scanning the schemas at configure time.
 # Changing a schema or one of its imports therefore reruns CMake.
+#
+# In a cross build, the code generators are programs for the target system, and run through
+# CMAKE_CROSSCOMPILING_EMULATOR.
 
 # TROUPE_IDL_DIR is the directory that contains /troupe/annotations.capnp. The installed package sets it, and it
 # defaults to the source tree. It is stored in a global property, because the functions below can be called from
@@ -131,6 +134,24 @@ function(_troupe_idl_require_unique target schema what remedy)
   set_property(GLOBAL PROPERTY "TROUPE_IDL ${target} ${what}" "${schema}")
 endfunction()
 
+# Sets <result> to the path of a program that runs capnpc-troupe on the build machine. The schema compiler accepts only
+# a path for a plugin, so an emulator needs a script.
+function(_troupe_idl_plugin result)
+  set(plugin "$<TARGET_FILE:troupe::capnpc-troupe>")
+  if(CMAKE_CROSSCOMPILING AND CMAKE_CROSSCOMPILING_EMULATOR)
+    set(script "${CMAKE_CURRENT_BINARY_DIR}/emulated/$<CONFIG>/capnpc-troupe")
+    get_property(has_script GLOBAL PROPERTY "TROUPE_IDL_PLUGIN ${script}")
+    if(NOT has_script)
+      set_property(GLOBAL PROPERTY "TROUPE_IDL_PLUGIN ${script}" TRUE)
+      list(JOIN CMAKE_CROSSCOMPILING_EMULATOR "' '" emulator)
+      file(GENERATE OUTPUT "${script}" CONTENT "#!/bin/sh\nexec '${emulator}' '${plugin}'\n"
+        FILE_PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)
+    endif()
+    set(plugin "${script}")
+  endif()
+  set(${result} "${plugin}" PARENT_SCOPE)
+endfunction()
+
 # The next three functions are parts of troupe_add_idl, and read its variables.
 
 # Adds the command that generates the code of the schema <name> in the directory <prefix>. It depends on the further
@@ -147,11 +168,12 @@ function(_troupe_idl_compile name prefix import_dirs)
   list(TRANSFORM import_dirs PREPEND "-I")
   cmake_path(GET CAPNPC_CXX_EXECUTABLE PARENT_PATH plugin_directory)  # capnpc-troupe runs it
   cmake_path(APPEND prefix "${name}" OUTPUT_VARIABLE schema)
+  _troupe_idl_plugin(plugin)
   add_custom_command(
     OUTPUT ${outputs}
     COMMAND "${CMAKE_COMMAND}" -E env --unset=PWD  # make leaves PWD stale, which makes capnp print a warning.
       --modify "PATH=path_list_prepend:${plugin_directory}"
-      "${CAPNP_EXECUTABLE}" compile "-o$<TARGET_FILE:troupe::capnpc-troupe>:${out}"
+      "${CAPNP_EXECUTABLE}" compile "-o${plugin}:${out}"
       "--src-prefix=${prefix}" ${import_dirs} "${schema}"
     DEPENDS ${ARGN} troupe::capnpc-troupe
     COMMENT "Compiling ${name}"
@@ -260,7 +282,7 @@ function(_troupe_idl_add_protos protos)
   endforeach()
   add_custom_command(
     OUTPUT ${outputs}
-    COMMAND troupe::import-proto --out "${out}" ${protos} ${options}
+    COMMAND ${CMAKE_CROSSCOMPILING_EMULATOR} "$<TARGET_FILE:troupe::import-proto>" --out "${out}" ${protos} ${options}
     DEPENDS ${inputs} troupe::import-proto
     COMMENT "Importing the .proto files of ${target}"
     VERBATIM)

@@ -4,6 +4,7 @@
 #                                  status 77 (skipped) if that is not possible
 #   run_in_root COMMAND...         runs a command in the chroot; its mounts and child processes are removed afterwards
 #   install_in_root PACKAGE...     installs packages and their dependencies, without recommended packages
+#   copy_source_to_root            copies this checkout, without its build directory, to /troupe in the chroot
 
 make_root() {
   [ "$(id -u)" -eq 0 ] || { say "Creating a chroot requires root. Run this with sudo."; exit 77; }
@@ -32,4 +33,10 @@ run_in_root() {
 install_in_root() {
   say "Installing in the chroot: $*"
   run_in_root apt-get install -y --no-install-recommends "$@" >>"$root.log" 2>&1 || { tail "$root.log" >&2; exit 1; }
+}
+
+copy_source_to_root() {
+  rm -rf "$root/troupe"
+  mkdir "$root/troupe"
+  tar -C "$troupe_root" --exclude=./build -c . | tar -C "$root/troupe" -x
 }
