@@ -21,8 +21,9 @@ include(GNUInstallDirs)
 include(TroupeTargets)
 
 find_package(Threads REQUIRED)
-find_package(CAF 0.17.6...<2 REQUIRED)
-find_package(CapnProto 0.9.2 REQUIRED)
+# Without MODULE, CMAKE_FIND_PACKAGE_PREFER_CONFIG, which Conan sets, would bypass the workarounds in these two modules.
+find_package(CAF 0.17.6...<2 MODULE REQUIRED)
+find_package(CapnProto 0.9.2 MODULE REQUIRED)
 find_package(xxHash REQUIRED)
 find_package(libbacktrace REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)
