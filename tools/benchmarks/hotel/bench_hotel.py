@@ -4,6 +4,7 @@ The application and PostgreSQL share one core, and the load generator has anothe
 processes, and the two systems take turns.
 """
 import argparse
+import contextlib
 import json
 import os
 import re
@@ -51,15 +52,13 @@ def kill_replica(deployment, end):
 
 def slow_down_database(deployment, end):
     """Adds 50 ms to each query. The eight connections can then serve 160 searches per second."""
-    deployment.database.query("""
-        BEGIN;
-        ALTER TABLE occupancy RENAME TO stored_occupancy;
-        CREATE VIEW occupancy AS SELECT * FROM stored_occupancy WHERE (SELECT pg_sleep(.05)) IS NOT NULL;
-        COMMIT""")
+    deployment.database.query(
+        "BEGIN; ALTER TABLE occupancy RENAME TO stored_occupancy; CREATE VIEW occupancy AS "
+        "SELECT * FROM stored_occupancy WHERE (SELECT pg_sleep(.05)) IS NOT NULL; COMMIT")
 
 
 FAULTS = {"slow": ("One slow replica", slow_down_replica), "kill": ("One replica killed", kill_replica),
-          "database": ("Overloaded database", slow_down_database), "cpu": ("Too little CPU time", limit_cpu)}
+          "database": ("Overloaded database", slow_down_database), "cpu": ("A fifth of the CPU time", limit_cpu)}
 
 
 def measure(system, rate, fault, seconds, generator_core):
@@ -72,6 +71,8 @@ def measure(system, rate, fault, seconds, generator_core):
         time.sleep(WARM_UP_SECONDS)
         injector = threading.Thread(target=fault, args=[deployment, time.monotonic() + seconds])
         injector.start()
+        with contextlib.suppress(ProcessLookupError):  # On the application's core, it would wake up late.
+            os.sched_setaffinity(injector.native_id, {generator_core})
         read_cpu = lambda: (cpu_seconds(deployment.pids()), cpu_seconds(deployment.database.pids()))
         cpu_before = read_cpu()
         time.sleep(seconds)

@@ -1,4 +1,4 @@
-"""Runs the hotel application on Troupe under a steady load, with one disruption after another; see ../README.md.
+"""Runs the hotel application on Troupe under a steady load, with one disruption after another.
 
 Fails if a room is booked twice, a request is executed twice, an acknowledged booking is lost, a process exits
 unexpectedly, requests fail without a cause, or a process keeps using more memory or file descriptors.
