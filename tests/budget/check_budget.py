@@ -22,7 +22,8 @@ def output_of(*command):
 
 
 def measure_interface(build, prefix):
-    for component in "runtime", "development":
+    libraries = re.findall(r'"(runtime_\w+)"', (build / "framework/cmake_install.cmake").read_text())
+    for component in {*libraries, "development"}:
         output_of("cmake", "--install", build, "--component", component, "--prefix", prefix)
     option_tables = re.findall(r"^\| Option \|.*\n.*\n((?:\|.*\n)+)", output_of(build / "bin/troupe", "options"),
                                re.MULTILINE)
