@@ -9,7 +9,7 @@ add_dependencies(benchmarks bench_membership)
 # Gossip ping latency of a node that is saturated with calls.
 troupe_add_tool(bench_gossip_delay
   SOURCES bench_gossip_delay.cpp
-  LINKS troupe_static_troupe local_cluster CLI11::CLI11)
+  LINKS troupe_static_troupe local_cluster troupe_load CLI11::CLI11)
 troupe_add_idl(bench_gossip_delay "${PROJECT_SOURCE_DIR}/examples/hello/hello.capnp")
 target_compile_definitions(bench_gossip_delay PRIVATE TROUPE_HELLO_EXAMPLE="${PROJECT_SOURCE_DIR}/examples/hello")
 add_dependencies(bench_gossip_delay hello_greeter)
