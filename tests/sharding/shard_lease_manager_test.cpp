@@ -328,6 +328,14 @@ TEST_CASE("a replica with a different store serves no shards and reports the rea
         "replica n1 is missing from this node's store; all replicas must use the same store");
 }
 
+TEST_CASE("a running replica whose store is replaced by an empty one takes no shards") {
+  lease_fixture cluster(2);
+  directory other_store{.shards = std::vector<shard_assignment>(64)};
+  cluster.members.at(2).store = &other_store;
+  cluster.advance(1min);
+  CHECK(cluster.served_count({2}) == 0);
+}
+
 TEST_CASE("a replica that returns after its eviction is not suspected of using a different store") {
   lease_fixture cluster(3);
   cluster.members.at(3).is_frozen = true;

@@ -61,6 +61,8 @@ std::vector<shard> shard_lease_manager::update_directory(directory stored, time_
   if (announces_rollback(stored)) must_announce_rollback_ = false;
   last_rollback_ = std::max(last_rollback_.value_or(0), stored.last_rollback);
   directory_ = std::move(stored);
+  // A directory that has never had an owner may belong to another store than the previous one did.
+  if (directory_.shards.front().term == 0) once_enrolled_.clear();
   for (const auto& listed : directory_.replicas) once_enrolled_.insert(listed.id);
   if (placement_changed)
     target_owners_ =
