@@ -167,6 +167,18 @@ TEST_CASE("the time that a request waits for a busy event loop counts toward its
         std::string::npos);
 }
 
+TEST_CASE_FIXTURE(gateway_fixture, "the timeout of a pipelined request starts when the previous one ends") {
+  const std::string headers =
+      " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\nConnect-Timeout-Ms: 1000\r\n"
+      "Content-Type: application/json\r\n";
+  raw_http::connection client(*server.gateway_address());
+  client.send("POST /lab.Bench/hold" + headers + "\r\n{}POST /lab.Bench/echo" + headers +
+              "Connection: close\r\n\r\n{}");
+  const auto responses = client.read_all();
+  CHECK(responses.starts_with("HTTP/1.1 504"));
+  CHECK(responses.find("HTTP/1.1 200") != std::string::npos);
+}
+
 TEST_CASE("tracestate propagates to the calls that a handler makes") {
   struct relay final : lab::AideService {
     explicit relay(client<lab::Bench> bench_client) : bench(std::move(bench_client)) {}

@@ -53,9 +53,9 @@ struct event_loop {
 
 TEST_CASE_FIXTURE(event_loop, "an overloaded gateway keeps completing calls, and stops shedding afterwards") {
   run(2000, 3s);
-  run(2000, 10s);
+  run(2000, 60s);
   // A rejection costs one step, so 667 calls per second is the most that can succeed.
-  CHECK(succeeded > 6000);
+  CHECK(succeeded > 667 * 60 * 9 / 10);
   run(500, 2s);
   run(900, 10s);
   finish();
@@ -67,6 +67,15 @@ TEST_CASE_FIXTURE(event_loop, "a gateway sheds nothing from a burst that finishe
   finish();
   CHECK(rejected == 0);
   CHECK(succeeded > 1990);
+}
+
+TEST_CASE("one late call does not make a loop that often pauses shed calls forever") {
+  gateway::load_shedder shedder;
+  const time_point start{100s};
+  shedder.on_call_ended({.arrived = start - 1s, .loop_delay = 80ms, .timeout = 1s}, start);
+  for (auto now = start; now < start + 1min; now += 100ms)
+    CHECK(shedder.should_shed({.arrived = now - 80ms, .loop_delay = 80ms, .timeout = 1s}, now) ==
+          (now < start + 10s));
 }
 
 TEST_CASE("a call that times out without having waited for the event loop does not start shedding") {

@@ -24,10 +24,8 @@ class load_shedder {
   };
 
   /// Returns true if the call should be rejected.
-  bool should_shed(const call_times& call, time_point now) {
-    if (now >= overloaded_until_ || !has_waited_long(call)) return false;
-    overloaded_until_ = now + hold_time;
-    return true;
+  bool should_shed(const call_times& call, time_point now) const {
+    return now < overloaded_until_ && has_waited_long(call);
   }
 
   /// Records the end of a unary call, whatever its outcome. A call that has waited long, and has then used
@@ -38,9 +36,10 @@ class load_shedder {
   }
 
  private:
-  static constexpr duration hold_time = std::chrono::seconds(1);
+  /// Rejections do not extend this time, or a loop that merely pauses often would shed calls forever.
+  static constexpr duration hold_time = std::chrono::seconds(10);
 
-  /// The floor keeps the ordinary delays of a loop from prolonging the shedding of calls with short timeouts.
+  /// The floor exempts the ordinary delays of a loop, even for calls with short timeouts.
   static bool has_waited_long(const call_times& call) {
     return call.loop_delay > std::max<duration>(call.timeout / 20, std::chrono::milliseconds(50));
   }

@@ -125,8 +125,10 @@ void connection::settle() {
   is_running_ = false;
   if (phase_ == phase::broken) return close();
   if (has_work()) schedule();
-  watch(net::readiness::readable,
-        !has_input_ended_ && backlog_.size() < max_backlog_bytes && (!session_ || session_->wants_input()));
+  const bool wants_input =
+      !has_input_ended_ && backlog_.size() < max_backlog_bytes && (!session_ || session_->wants_input());
+  if (wants_input && !is_watched(net::readiness::readable)) handler_->on_input(duration::zero());
+  watch(net::readiness::readable, wants_input);
   watch(net::readiness::writable, !backlog_.empty());
   const auto deadline = std::min({phase_deadline_, write_deadline_,
                                   session_ ? std::min(session_->deadline(), drain_at_) : never,

@@ -29,6 +29,7 @@ class connection_handler : public session_handler {
   /// Called if the TLS handshake has failed, with the error of `tls_server_session::handshake`.
   virtual void on_tls_failed(const error& reason) = 0;
   /// Called after each read from the socket, before the requests in it. See `transport_socket::arrival_time`.
+  /// Also called with 0 when reading resumes after backpressure.
   virtual void on_input(duration /*arrival_time*/) {}
 };
 

@@ -90,6 +90,8 @@ struct connection_info {
   account_ptr last_account = nullptr;
   /// When the most recently read bytes reached this machine. A busy event loop reads them much later.
   time_point input_arrived_at{};
+  /// Since when the connection has been ready for its next input. It bounds the next `input_arrived_at`.
+  time_point waiting_since{};
 };
 
 /// What the access log records about a request, apart from its head.

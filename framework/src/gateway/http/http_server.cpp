@@ -49,6 +49,7 @@ class http_server::connection final : public http::connection_handler {
   connection(http_server& owner, connection_id id, const endpoint& peer)
       : owner_(owner), id_(id), info_{owner.port_.connections, id, peer, "", owner.is_draining_} {
     owner_.connections_.emplace(id, &info_);
+    info_.waiting_since = runtime::now();
   }
   ~connection() override {
     owner_.connections_.erase(id_);
@@ -75,9 +76,9 @@ class http_server::connection final : public http::connection_handler {
     if (reason.code == code::unauthenticated) owner_.port_.certificate->log_rejection(reason);
   }
   void on_input(duration arrival_time) override {
-    // The previous read is a lower bound, in case the wall clock has jumped.
     const auto now = runtime::now();
-    info_.input_arrived_at = std::max(now - runtime::wall_age(arrival_time), std::exchange(last_read_, now));
+    info_.input_arrived_at =
+        std::max(now - runtime::wall_age(arrival_time), std::exchange(info_.waiting_since, now));
   }
 
  private:
@@ -96,7 +97,6 @@ class http_server::connection final : public http::connection_handler {
   http_server& owner_;
   const connection_id id_;
   connection_info info_;
-  time_point last_read_ = runtime::now();
   task<> certificate_watch_;
 };
 
@@ -104,6 +104,7 @@ class http_server::request_handler final : public http::exchange_handler {
  public:
   request_handler(http_server& owner, connection& source, http::exchange& exchange)
       : owner_(owner),
+        connection_(source.info()),
         request_(exchange, source.info(),
                  find_client(source.info().peer, exchange.request().headers, owner.trusted_proxies_),
                  owner.port_.limits, owner.config_, owner.tasks_) {
@@ -116,6 +117,8 @@ class http_server::request_handler final : public http::exchange_handler {
     task_.start();
   }
   ~request_handler() override {
+    // A pipelined request has waited for this one, not for the event loop.
+    if (!connection_.uses_http2) connection_.input_arrived_at = connection_.waiting_since = runtime::now();
     if (!request_line_.empty())
       owner_.node_.info(format_access_log(request_.client(), request_line_, request_.outcome(),
                                           runtime::now() - request_.arrived_at()));
@@ -165,6 +168,7 @@ class http_server::request_handler final : public http::exchange_handler {
   }
 
   http_server& owner_;
+  connection_info& connection_;
   client_request request_;
   std::string request_line_;  // empty unless the request is logged
   task<> task_;
