@@ -14,6 +14,7 @@
 #include <troupe/node.hpp>
 
 #include "admin/managed_node.hpp"
+#include "grpc_locks.hpp"
 #include "local_cluster/free_ports.hpp"
 #include "runtime/blocking.hpp"
 #include "server_monitor.hpp"
@@ -157,4 +158,7 @@ class attach_program {
 
 }  // namespace troupe::attach
 
-int main(int argc, char** argv) { return troupe::attach::attach_program().run({argv, argv + argc}); }
+int main(int argc, char** argv) {
+  troupe::disable_grpc_deadlock_detection();
+  return troupe::attach::attach_program().run({argv, argv + argc});
+}

@@ -6,6 +6,7 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include "../../lib/grpc_locks.hpp"
 #include "echo.grpc.pb.h"
 #include "grpc_credentials.hpp"
 #include "measurement.hpp"
@@ -142,6 +143,7 @@ int read_stream(const bench::client_options& options) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  troupe::disable_grpc_deadlock_detection();
   const auto options = bench::parse_client_options(argc, argv);
   if (options.mode == "stream") return read_stream(options);
   return echo_load(options).run();

@@ -10,6 +10,7 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include "../../lib/grpc_locks.hpp"
 #include "echo.grpc.pb.h"
 #include "grpc_credentials.hpp"
 
@@ -74,6 +75,7 @@ class call_slot {
 }  // namespace
 
 int main(int argc, char** argv) {
+  troupe::disable_grpc_deadlock_detection();
   int port = 0;
   std::unique_ptr<hybrid_service> service = std::make_unique<echo_service>();
   if (argc > 1 && std::string_view(argv[1]) == "unary") service = std::make_unique<unary_service>();

@@ -16,6 +16,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "../../lib/grpc_locks.hpp"
 #include "../worker/work.hpp"
 #include "graph.grpc.pb.h"
 #include "graph_load.hpp"
@@ -138,6 +139,7 @@ troupe::load::call_starter make_call_starter(bench::GraphPart::Stub& front, bool
 }  // namespace
 
 int main(int argc, char** argv) {
+  troupe::disable_grpc_deadlock_detection();
   bench::graph_settings config;
   int status = 0;
   if (!bench::parse_arguments(argc, argv, config, status)) return status;
