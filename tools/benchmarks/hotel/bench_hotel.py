@@ -20,7 +20,7 @@ SYSTEMS = {"Troupe": TroupeDeployment, "gRPC": GrpcDeployment}
 WARM_UP_SECONDS = 5
 SAMPLE_RESPONSES = set()  # from all runs
 # The format of each figure that `measure` returns.
-COLUMNS = {"Successes/s": ",.0f", "Failed requests": ",.0f", "p50 in ms": ",.1f", "p99 in ms": ",.1f",
+COLUMNS = {"Successes/s": ",.0f", "Failed": ",.0f", "Not sent": ",.0f", "p50 in ms": ",.1f", "p99 in ms": ",.1f",
            "Services' CPU in µs": ",.0f", "Database CPU in µs": ",.0f"}
 
 
@@ -82,11 +82,10 @@ def measure(system, rate, fault, seconds, generator_core):
         metrics, records = generator.finish()
         SAMPLE_RESPONSES.add(json.dumps(generator.sample_responses(), sort_keys=True))
     assert len(SAMPLE_RESPONSES) == 1, f"the systems give different responses: {SAMPLE_RESPONSES}"
-    if dropped := metrics.get("dropped_iterations"):
-        print(f"warning: at {rate}/s, k6 could not start {dropped['values']['count']} requests", flush=True)
     latency = metrics["grpc_req_duration{phase:measured,status:0}"]["values"]
     failures = sum(record["status"] != 0 and record["second"] >= WARM_UP_SECONDS for record in records)
-    return [latency["count"] / seconds, failures, latency["med"], latency["p(99)"],
+    return [latency["count"] / seconds, failures, max(rate * seconds - latency["count"] - failures, 0),
+            latency["med"], latency["p(99)"],
             *(1e6 * cpu / max(latency["count"], 1) for cpu in cpu_used)]
 
 

@@ -18,7 +18,6 @@ from pod_network import GATEWAY_PORT, METRICS_PORT, NODE_PORT, Pod, dns, wait_un
 HERE = Path(__file__).resolve().parent
 SERVICES = ["geo", "rate", "profile", "recommendation", "user", "reservation", "search", "frontend"]
 REPLICAS = 2
-HOTEL_IS_FULL = 9  # FAILED_PRECONDITION
 
 
 def cpu_seconds(pids):
@@ -179,7 +178,7 @@ class LoadGenerator:
         return json.loads(self.log.read_text().splitlines()[0])["started"]
 
     def finish(self):
-        """Waits for the end, and returns k6's metrics and the script's records of reservations and failures."""
+        """Waits for the end, and returns k6's metrics and the script's records of bookings, failures and stalls."""
         output = self.process.communicate()[0]
         lines = self.log.read_text().splitlines()
         errors = [line for line in lines if not line.startswith("{") and "Insufficient VUs" not in line]

@@ -74,11 +74,11 @@ export default function () {
     discardResponseMessage: method !== "Reserve",
   });
   const status = Number(response.status);
-  if (method === "Reserve") {
-    console.log(JSON.stringify({ second, status, booking: request.booking, room: response.message?.room }));
-  } else if (status !== 0) {
-    console.log(JSON.stringify({ second, status, message: response.error.message }));
-  }
+  const is_slow = elapsedSeconds() - second > 2;
+  if (method !== "Reserve" && status === 0 && !is_slow) return;
+  const { booking } = request;
+  const message = response.error?.message;
+  console.log(JSON.stringify({ second, status, is_slow, message, booking, room: response.message?.room }));
 }
 
 export function handleSummary(summary) {

@@ -11,7 +11,7 @@ namespace hotel {
 /// Every tag on the queue points to one of these, which `run_queue` calls and deletes.
 using completion = std::function<void(bool ok)>;
 
-/// Runs completions until the queue is shut down. Several threads may run one queue.
+/// Runs completions until the queue is shut down.
 inline void run_queue(grpc::CompletionQueue& queue) {
   void* tag = nullptr;
   for (bool ok = false; queue.Next(&tag, &ok);)
@@ -25,6 +25,12 @@ struct server_call : std::enable_shared_from_this<server_call<Request, Response>
 
   void finish(const Response& response, const grpc::Status& status = grpc::Status::OK) {
     writer.Finish(response, status, new completion([self = this->shared_from_this()](bool) {}));
+  }
+
+  bool finish_if_expired() {
+    if (context.deadline() > std::chrono::system_clock::now()) return false;
+    finish({}, {grpc::DEADLINE_EXCEEDED, "the deadline has passed"});
+    return true;
   }
 
   /// Makes a downstream call that inherits this request's deadline and cancellation. If that call fails, so
@@ -71,8 +77,7 @@ void serve(grpc::ServerCompletionQueue& queue, Service& service,
   auto* const tag = new completion([&queue, &service, accept, handler, call](bool ok) {
     if (!ok) return;
     serve(queue, service, accept, handler);
-    if (call->context.deadline() > std::chrono::system_clock::now()) return handler(*call);
-    call->finish({}, {grpc::DEADLINE_EXCEEDED, "the deadline has passed"});
+    if (!call->finish_if_expired()) handler(*call);
   });
   (service.*accept)(&call->context, &call->request, &call->writer, &queue, &queue, tag);
 }

@@ -4,11 +4,11 @@
 //
 // The environment has a gRPC target for each service that the process calls, such as geo=ipv4:10.0.0.1:7000.
 #include <iostream>
-#include <thread>
 
+#include "../../../lib/grpc_locks.hpp"
 #include "../../echo/grpc_credentials.hpp"
-#include "../logic/database.hpp"
 #include "async_calls.hpp"
+#include "database_pool.hpp"
 #include "hotel.grpc.pb.h"
 
 namespace hotel {
@@ -31,6 +31,7 @@ std::shared_ptr<typename Service::Stub> connect(const char* name) {
   arguments.SetServiceConfigJSON(service_config);
   arguments.SetSslTargetNameOverride("localhost");
   arguments.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
+  arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
   return Service::NewStub(grpc::CreateCustomChannel(target, bench::channel_credentials(), arguments));
 }
 
@@ -40,7 +41,7 @@ struct server {
                   const std::shared_ptr<grpc::ServerCredentials>& credentials = bench::server_credentials()) {
     grpc::ServerBuilder builder;
     builder.AddListeningPort(address, credentials).RegisterService(&service);
-    builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);
+    builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0).AddChannelArgument(GRPC_ARG_HTTP2_BDP_PROBE, 0);
     queue = builder.AddCompletionQueue();
     listener = builder.BuildAndStart();
     if (!listener) throw std::runtime_error("cannot listen on " + address);
@@ -181,21 +182,20 @@ void run_user(const std::string& address) {
   user.run();
 }
 
-logic::database& thread_database(const std::string& uri) {
-  thread_local logic::database connection(uri);
-  return connection;
-}
-
-/// Each thread of the queue has one database connection, and blocks during a query.
 void run_reservation(const std::string& address, const std::string& uri) {
-  const auto with_database = [&](auto handler) {
-    return [&uri, handler](auto& call) {
-      try {
-        handler(call, thread_database(uri));
-      } catch (const logic::database_error& failure) {
-        std::cerr << "PostgreSQL: " << failure.what();
-        call.finish({}, {grpc::UNAVAILABLE, "the database query failed"});
-      }
+  auto* const pool = new database_pool(uri);
+  const auto with_database = [pool](auto handler) {
+    return [pool, handler](auto& call) {
+      const bool is_queued =
+          pool->try_post([handler, queued = call.shared_from_this()](logic::database& database) {
+            try {
+              if (!queued->finish_if_expired()) handler(*queued, database);
+            } catch (const logic::database_error& failure) {
+              std::cerr << "PostgreSQL: " << failure.what();
+              queued->finish({}, {grpc::UNAVAILABLE, "the database query failed"});
+            }
+          });
+      if (!is_queued) call.finish({}, {grpc::RESOURCE_EXHAUSTED, "too many queries are waiting"});
     };
   };
   server<Reservation> reservation(address);
@@ -212,9 +212,7 @@ void run_reservation(const std::string& address, const std::string& uri) {
     response.set_room(*room);
     call.finish(response);
   }));
-  std::vector<std::jthread> threads;
-  for (unsigned i = 0; i < logic::connections_per_replica; ++i)
-    threads.emplace_back([&] { reservation.run(); });
+  reservation.run();
 }
 
 void run(const std::string& name, const std::string& address, const std::string& database_uri) {
@@ -233,6 +231,7 @@ void run(const std::string& name, const std::string& address, const std::string&
 }  // namespace hotel
 
 int main(int argc, char** argv) try {
+  troupe::disable_grpc_deadlock_detection();
   if (argc != 4) throw std::invalid_argument("usage: hotel_grpc SERVICE ADDRESS:PORT DATABASE_URI");
   hotel::run(argv[1], argv[2], argv[3]);
 } catch (const std::exception& error) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <poll.h>
+
 namespace hotel::logic {
 
 namespace {
@@ -47,7 +49,9 @@ void database::connect() {
 
 std::vector<std::uint32_t> database::query(const char* statement,
                                            const std::vector<std::string>& parameters) {
-  if (PQstatus(connection_.get()) != CONNECTION_OK) connect();
+  // An idle connection is readable only if the server has closed it.
+  pollfd idle{PQsocket(connection_.get()), POLLIN, 0};
+  if (PQstatus(connection_.get()) != CONNECTION_OK || ::poll(&idle, 1, 0) > 0) connect();
   std::vector<const char*> values;
   values.reserve(parameters.size());
   for (const auto& parameter : parameters) values.push_back(parameter.c_str());

@@ -8,6 +8,7 @@ import collections
 import json
 import os
 import random
+import re
 import signal
 import statistics
 import subprocess
@@ -17,15 +18,32 @@ import time
 from pathlib import Path
 
 import pod_network
-from hotel.deployment import HOTEL_IS_FULL, SERVICES, Load, LoadGenerator, TroupeDeployment
+from hotel.deployment import SERVICES, Load, LoadGenerator, TroupeDeployment
 from pod_network import NODE_PORT, TIMEOUT
 
 BUSY_HOTELS = 8  # Reservations go to these few hotels, so that guests compete for the last rooms.
 REQUEST_TIMEOUT = 15  # seconds; virtual actors need about half of that to fail over
-VERSIONED_SERVICES = ["profile", "reservation", "frontend"]  # those whose data differs between the versions
+VERSIONED_SERVICES = ["profile", "reservation", "frontend"]  # those whose schemas differ between the versions
 
 Booking = collections.namedtuple("Booking", "reference hotel room check_in check_out")
-Event = collections.namedtuple("Event", "name start end")  # in seconds since the load started
+Event = collections.namedtuple("Event", "name start end allowed")  # in seconds since the load started
+
+FAILURE_KINDS = ["failed read", "failed reservation", "slow request"]
+
+
+def failures_after_loss_of(service):
+    """Only these two services execute a call that is not idempotent, and so cannot be retried."""
+    return ["slow request", *(["failed reservation"] if service in ("frontend", "reservation") else [])]
+
+
+def found_hotel_full(record):
+    return "booking" in record and record.get("message") == "the hotel is full"
+
+
+def failure_kind(record):
+    if record["status"] != 0 and not found_hotel_full(record):
+        return "failed reservation" if "booking" in record else "failed read"
+    return "slow request" if record["is_slow"] else None
 
 
 class Cluster(TroupeDeployment):
@@ -86,7 +104,7 @@ class Cluster(TroupeDeployment):
         service = self.rng.choice(["reservation", self.rng.choice(SERVICES)])
         return service, self.rng.choice(self.replaceable(service))
 
-    # The disruptions.
+    # The disruptions. Each returns the kinds of failure that it may cause, if any.
 
     def replace_pod(self):
         self.replace_gracefully(*self.pick())
@@ -112,6 +130,7 @@ class Cluster(TroupeDeployment):
         pod.process.kill()
         self.discard(service, pod)
         self.add_pod(service)
+        return failures_after_loss_of(service)
 
     def lose_machine(self):
         service, pod = self.pick()
@@ -119,22 +138,26 @@ class Cluster(TroupeDeployment):
         time.sleep(10)
         self.discard(service, pod)
         self.add_pod(service)
+        return failures_after_loss_of(service)
 
     def freeze_pod(self):
         """The pod returns after it has been declared dead, and after its actors have moved."""
-        process = self.pick()[1].process
-        process.send_signal(signal.SIGSTOP)
+        service, pod = self.pick()
+        pod.process.send_signal(signal.SIGSTOP)
         time.sleep(15)
-        process.send_signal(signal.SIGCONT)
+        pod.process.send_signal(signal.SIGCONT)
+        return failures_after_loss_of(service)
 
     def restart_database(self):
         self.database.stop()
         self.database.start()
+        return FAILURE_KINDS
 
     def crash_database(self):
         self.database.stop(crash=True)
         time.sleep(3)
         self.database.start()
+        return FAILURE_KINDS
 
     def read_bookings(self):
         if not self.uses_actors:
@@ -156,17 +179,8 @@ class Cluster(TroupeDeployment):
         return bookings
 
 
-# For each disruption, the requests that may fail until shortly after it has ended.
-DISRUPTIONS = {
-    Cluster.upgrade_or_roll_back: set(),
-    Cluster.replace_pod: set(),
-    Cluster.rotate_key: set(),
-    Cluster.kill_pod: {"reservation"},
-    Cluster.lose_machine: {"reservation"},
-    Cluster.freeze_pod: {"reservation"},
-    Cluster.restart_database: {"reservation", "read"},
-    Cluster.crash_database: {"reservation", "read"},
-}
+DISRUPTIONS = [Cluster.upgrade_or_roll_back, Cluster.replace_pod, Cluster.rotate_key, Cluster.kill_pod,
+               Cluster.lose_machine, Cluster.freeze_pod, Cluster.restart_database, Cluster.crash_database]
 RECOVERY_SECONDS = 10
 
 
@@ -179,8 +193,8 @@ def disrupt(cluster, generator, seconds):
         while elapsed() < seconds:
             for pod in cluster.watched:
                 process = Path(f"/proc/{pod.process.pid}")
-                pages = int((process / "statm").read_text().split()[1])
-                samples[pod.name].append((pages * os.sysconf("SC_PAGESIZE") / 2**20, len(os.listdir(process / "fd"))))
+                kib = int(re.search(r"RssAnon:\s*(\d+)", (process / "status").read_text())[1])
+                samples[pod.name].append((kib / 1024, len(os.listdir(process / "fd"))))
             time.sleep(2)
 
     sampler = threading.Thread(target=sample_resources, daemon=True)
@@ -189,12 +203,12 @@ def disrupt(cluster, generator, seconds):
     while (start := elapsed()) < seconds - 2 * RECOVERY_SECONDS:
         if not cluster.watched and start > seconds / 6:
             cluster.watch_one_replica_of_each_service()
-        pending = pending or cluster.rng.sample(list(DISRUPTIONS), len(DISRUPTIONS))
+        pending = pending or cluster.rng.sample(DISRUPTIONS, len(DISRUPTIONS))
         disruption = pending.pop()
         print(f"{start:5.0f} s  {disruption.__name__}", flush=True)
-        disruption(cluster)
+        allowed = disruption(cluster) or []
         time.sleep(RECOVERY_SECONDS)
-        events.append(Event(disruption, start, elapsed()))
+        events.append(Event(disruption.__name__, start, elapsed(), allowed))
         for pod in cluster.all_pods():
             assert pod.process.poll() is None, f"{pod.name} exited with status {pod.process.returncode}"
     sampler.join()
@@ -215,38 +229,40 @@ def check_bookings(stored, records):
                           request["stay"]["checkOut"])
         if record["status"] == 0 and booking not in stored:
             yield f"the acknowledged {booking} is lost"
-        if record["status"] == HOTEL_IS_FULL and booking.reference in references:
+        if found_hotel_full(record) and booking.reference in references:
             yield f"request {booking.reference} was refused, but made a booking"
+        if found_hotel_full(record) and not all(
+                any((booking.hotel, room, night) in nights for night in range(booking.check_in, booking.check_out))
+                for room in range(50)):
+            yield f"request {booking.reference} was refused, but a room is free"
 
 
 def check_failures(events, records):
-    """Prints the failed requests by the disruption during which they started, and yields the unexpected ones."""
-    failures = collections.defaultdict(list)
-    for record in records:
-        if record["status"] not in (0, HOTEL_IS_FULL):
-            # A request that started just before a disruption was still in flight.
-            cause = next((event.name for event in reversed(events) if event.start - 1 <= record["second"] < event.end),
-                         None)
-            failures[cause, "reservation" if "booking" in record else "read"].append(record)
-    print("\n| Disruption | Count | Failed reads | Failed reservations |\n|---|--:|--:|--:|")
-    for disruption, count in collections.Counter(event.name for event in events).items():
-        print(f"| {disruption.__name__} | {count} | {len(failures[disruption, 'read'])} |",
-              len(failures[disruption, "reservation"]), "|")
-    for (cause, kind), failed in failures.items():
-        if failed and kind not in DISRUPTIONS.get(cause, ()):
-            yield f"{len(failed)} {kind}s failed during {cause.__name__ if cause else 'no disruption'}: {failed[0]}"
+    """Prints the failures by the disruption during which their requests started, and yields the unexpected ones."""
+    counts = collections.Counter()
+    for record in filter(failure_kind, records):
+        # A request that started just before a disruption was still in flight.
+        causes = [event for event in events if event.start - 1 <= record["second"] < event.end]
+        kind = failure_kind(record)
+        name = causes[-1].name if causes else "no disruption"
+        counts[name, kind] += 1
+        if not any(kind in cause.allowed for cause in causes):
+            yield f"{kind} during {name}: {record}"
+    print("\n| Disruption | Count | Failed reads | Failed reservations | Slow requests |\n|---|--:|--:|--:|--:|")
+    for name, count in collections.Counter(event.name for event in events).items():
+        print(f"| {name} | {count} |", " | ".join(str(counts[name, kind]) for kind in FAILURE_KINDS), "|")
 
 
 def check_resources(samples):
     """Prints each watched pod's medians by quarter, and yields the pods that grew after the second quarter."""
-    print("\n| Pod | Memory in MiB, by quarter | File descriptors, by quarter |\n|---|--:|--:|")
+    print("\n| Pod | Anonymous memory in MiB, by quarter | File descriptors, by quarter |\n|---|--:|--:|")
     for name, series in samples.items():
         quarters = [series[len(series) * i // 4:len(series) * (i + 1) // 4] for i in range(4)]
         memory, descriptors = zip(*(map(statistics.median, zip(*quarter)) for quarter in quarters))
         print(f"| {name} | {', '.join(f'{mib:.1f}' for mib in memory)} |",
               ", ".join(f"{count:.0f}" for count in descriptors), "|")
-        if memory[3] > memory[1] * 1.1:
-            yield f"the memory of {name} grew by more than 10%"
+        if memory[3] > memory[1] + max(memory[1] / 10, 1):
+            yield f"the memory of {name} grew by more than 10% and 1 MiB"
         if descriptors[3] > descriptors[1] + 5:
             yield f"{name} has more than 5 additional file descriptors"
 
@@ -282,7 +298,7 @@ def main():
     dropped = metrics.get("dropped_iterations", {"values": {"count": 0}})["values"]["count"]
     print(f"\n{metrics['iterations']['values']['count']:,} requests were sent, and {dropped:,} were skipped because "
           f"all connections were busy. {statuses[0]:,} bookings were acknowledged, {len(stored):,} are stored, and "
-          f"{statuses[HOTEL_IS_FULL]:,} found the hotel full.")
+          f"{sum(map(found_hotel_full, records)):,} found the hotel full.")
     faults = [*check_bookings(stored, records), *check_failures(events, records), *check_resources(samples)]
     if not statuses[0]:
         faults.append("no booking was acknowledged")
