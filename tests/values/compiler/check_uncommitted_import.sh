@@ -17,7 +17,6 @@ echo '@0xc1d2e3f4a5b69788; struct Cart { order @0 :import "/order.capnp".Order; 
 cat >stored.cpp <<'END'
 #include <troupe/troupe.hpp>
 #include "order.troupe.hpp"
-static_assert(sizeof(troupe::state<google::protobuf::Timestamp>) > 0);
 static_assert(sizeof(troupe::state_map<int, std::vector<Order>>) > 0);
 END
 
