@@ -145,9 +145,9 @@ TEST_CASE_FIXTURE(guarded_gateway,
   for (int host = 2; host < 5; ++host) {
     auto& stranger = strangers.emplace_back(address, 1 << 24, "127.0.0." + std::to_string(host));
     for (int i = 0; i < 80; ++i) stranger.start("/lab.Bench/echo", {{"cookie", "session=hang"}});
+    stranger.call("/live", "", {{":method", "GET"}});  // responds after those requests have been read
   }
-  CHECK(lab::eventually(
-      [&] { return raw_http::get(address, "/lab.Bench/echo", {"Cookie: session=bob"}).status == 429; }));
+  CHECK(raw_http::get(address, "/lab.Bench/echo", {"Cookie: session=bob"}).status == 429);
   CHECK(call_concurrently({{"authorization", ann_token}}) == 50);
 }
 
