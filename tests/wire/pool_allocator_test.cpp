@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <doctest/doctest.h>
+#include <malloc.h>
 
 #include <troupe/detail/pool_allocator.hpp>
 
@@ -25,7 +26,7 @@ TEST_CASE("live objects never share memory even after many were freed") {
   for (int round = 0; round < 3; ++round) {
     std::vector<std::unique_ptr<pooled_object>> alive;
     std::set<const pooled_object*> addresses;
-    for (std::size_t i = 0; i < 2000; ++i) {  // More objects than a thread's pool can hold.
+    for (std::size_t i = 0; i < 10000; ++i) {  // More objects than a thread's pool can hold.
       alive.push_back(std::make_unique<pooled_object>());
       alive.back()->words[0] = i;
       addresses.insert(alive.back().get());
@@ -42,6 +43,13 @@ TEST_CASE("an object can be freed by another thread after the allocating thread 
   }).join();
   std::thread([&] { objects.resize(50); }).join();
   objects.clear();
+}
+
+TEST_CASE("a thread that frees blocks of many sizes keeps few of them") {
+  const auto used_before = ::mallinfo2().uordblks;
+  for (std::size_t size = 16; size <= 2048; size += 16)
+    for (int i = 0; i < 500; ++i) block_pool::deallocate(::operator new(size + 8), size);
+  CHECK(::mallinfo2().uordblks < used_before + (2u << 20));
 }
 
 TEST_CASE("a new or reused block has at least the requested size") {

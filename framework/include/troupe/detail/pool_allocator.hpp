@@ -9,31 +9,30 @@
 
 namespace troupe::detail {
 
-/// An allocator that keeps freed blocks of up to 2 KiB for reuse. Each thread caches up to 512 blocks per
-/// size class until it exits. Caching is disabled under AddressSanitizer, so that use-after-free is still
-/// detected.
+/// An allocator that keeps freed blocks of up to 2 KiB for reuse. Each thread caches up to 512 KiB, and
+/// empties its cache when that is full, because a thread may free many blocks of sizes that it never
+/// allocates. Caching is disabled under AddressSanitizer, so that use-after-free is still detected.
 class block_pool {
  public:
   static void* allocate(std::size_t size) {
     const auto size_class = size_class_of(size);
     if (size_class >= size_class_count) return ::operator new(size);
-    if (lists_ == nullptr || lists_[size_class].head == nullptr)
+    if (cache_ == nullptr || cache_->lists[size_class] == nullptr)
       return ::operator new(block_size(size_class));
-    auto& list = lists_[size_class];
-    --list.count;
-    void* const block = list.head;
-    list.head = list.head->next;
+    auto* const block = cache_->lists[size_class];
+    cache_->lists[size_class] = block->next;
+    cache_->bytes -= block_size(size_class);
     return block;
   }
   /// Releases a block that `allocate` returned for the same `size`. Any thread may release it.
   static void deallocate(void* block, std::size_t size) noexcept {
     const auto size_class = size_class_of(size);
-    if (size_class >= size_class_count || (lists_ == nullptr && !create_lists()))
+    if (max_cached_bytes == 0 || size_class >= size_class_count || (cache_ == nullptr && !create_cache()))
       return ::operator delete(block);
-    auto& list = lists_[size_class];
-    if (list.count == max_cached_blocks) return ::operator delete(block);
-    ++list.count;
-    list.head = ::new (block) free_block{list.head};
+    auto& cache = *cache_;
+    cache.lists[size_class] = ::new (block) free_block{cache.lists[size_class]};
+    cache.bytes += block_size(size_class);
+    if (cache.bytes > max_cached_bytes) cache.clear();
   }
 
  private:
@@ -42,24 +41,26 @@ class block_pool {
   static constexpr std::size_t block_size(std::size_t size_class) { return size_class * 16 + 8; }
   static constexpr std::size_t size_class_count = 129;
 #ifdef __SANITIZE_ADDRESS__
-  static constexpr std::size_t max_cached_blocks = 0;
+  static constexpr std::size_t max_cached_bytes = 0;
 #else
-  static constexpr std::size_t max_cached_blocks = 512;
+  static constexpr std::size_t max_cached_bytes = 512u << 10;
 #endif
 
   struct free_block {
     free_block* next;
   };
-  struct free_list {
-    free_block* head = nullptr;
-    std::size_t count = 0;
+  struct thread_cache {
+    void clear() noexcept;
+
+    std::size_t bytes = 0;
+    free_block* lists[size_class_count] = {};
   };
-  class thread_cache;
 
-  /// Sets `lists_`. Returns false if the thread is exiting, or if memory is short.
-  static bool create_lists() noexcept;
+  /// Sets `cache_`. Returns false if the thread is exiting, or if memory is short.
+  static bool create_cache() noexcept;
 
-  static constinit thread_local free_list* lists_;  // one for each size class
+  /// The cache is on the heap, because a library with much thread-local storage cannot be loaded at run time.
+  static constinit thread_local thread_cache* cache_;
 };
 
 /// A base class that makes a class use the pool, as in `class request : pool_allocated`. Objects must be
