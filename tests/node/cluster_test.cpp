@@ -417,8 +417,8 @@ TEST_CASE("a node uses a custom balancing policy until it is replaced") {
   const auto explanation = node_access(*cluster.caller).find_call(failed_call.error().call_id);
   REQUIRE(explanation);
   CHECK(explanation->policy == "last_by_name");
-  REQUIRE(explanation->attempts().size() == 1);
-  CHECK(explanation->attempts()[0].name == failed_call.error().attempts[0].node);
+  REQUIRE(explanation->attempts.size() == 1);
+  CHECK(explanation->attempts[0].name == failed_call.error().attempts[0].node);
   CHECK(node_access(*cluster.caller).find_call("nonsense").error().code == code::invalid_argument);
   CHECK(node_access(*cluster.caller).find_call("0123456789abcdef-1").error().code == code::not_found);
 

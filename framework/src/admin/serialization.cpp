@@ -66,7 +66,7 @@ void write_candidate(admin::Candidate::Builder builder, const balancing::candida
 
 void write_attempt(admin::Attempt::Builder builder, const router::recent_call& call, std::size_t index,
                    const identity& caller) {
-  const auto& attempt = call.attempts()[index];
+  const auto& attempt = call.attempts[index];
   const auto& record = attempt.record;
   builder.setNode(attempt.name);
   builder.setAddress(attempt.address);
@@ -268,7 +268,7 @@ void write_call(admin::RecentCall::Builder builder, const router::recent_call& c
   builder.setResumption(call.resumption);
   builder.setTrace(call.trace.id());
   if (call.trace.span != 0) builder.setParentSpan(to_hex(call.trace.span));
-  auto attempts = builder.initAttempts(static_cast<capnp::uint>(call.attempts().size()));
+  auto attempts = builder.initAttempts(static_cast<capnp::uint>(call.attempts.size()));
   for (capnp::uint i = 0; i < attempts.size(); ++i) write_attempt(attempts[i], call, i, caller);
 }
 

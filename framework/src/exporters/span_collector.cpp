@@ -49,7 +49,7 @@ span make_span(const std::string& service, const std::string& method, code statu
 std::int64_t to_int64(std::uint64_t value) { return static_cast<std::int64_t>(value); }
 
 void add_attempt_attributes(span& target, const router::recent_call& call, std::size_t index) {
-  const auto& attempt = call.attempts()[index];
+  const auto& attempt = call.attempts[index];
   if (const auto address = split_host_port(attempt.address)) {
     target.attributes.emplace_back("server.address", address->host);
     target.attributes.emplace_back("server.port", to_int64(address->port));
@@ -78,7 +78,7 @@ void add_call(std::vector<span>& spans, const router::recent_call& call, const i
                               {{"troupe.call_id", call_name(caller, call.id)},
                                {"troupe.record_reason", std::string(to_string(call.record_reason))}});
   if (!call.message.empty()) call_span.error_message += ": " + call.message;
-  const auto attempts = call.attempts();
+  const auto& attempts = call.attempts;
   if (attempts.size() == 1) {
     call_span.id = rpc::span_of(attempts[0].id, caller);
     add_attempt_attributes(call_span, call, 0);

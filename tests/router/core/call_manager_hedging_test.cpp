@@ -238,7 +238,7 @@ TEST_CASE("a call with hedging enabled is hedged on another replica once it exce
     fixture.respond(sent[1].attempt);
     CHECK(fixture.last<finish>().winner == sent[1].attempt);
     CHECK(fixture.last<cancel_attempt>().attempt == sent[0].attempt);
-    CHECK(recorded_call(fixture, sent[1].call).attempts()[1].hedge == hedge_reason::slow);
+    CHECK(recorded_call(fixture, sent[1].call).attempts[1].hedge == hedge_reason::slow);
   }
   SUBCASE("the hedge is cancelled if the first attempt responds first") {
     fixture.respond(sent[0].attempt);

@@ -39,16 +39,16 @@ TEST_CASE("a call that was rejected and retried is recorded with the reason for 
   CHECK(recorded.elapsed == 5ms);
   CHECK(recorded.timeout == 500ms);
   CHECK(recorded.code == code::ok);
-  REQUIRE(recorded.attempts().size() == 2);
-  CHECK(recorded.attempts()[0].record.node == first.to);
-  CHECK(recorded.attempts()[0].name.starts_with("echo-"));
-  CHECK(recorded.attempts()[0].address.ends_with(":7000"));
+  REQUIRE(recorded.attempts.size() == 2);
+  CHECK(recorded.attempts[0].record.node == first.to);
+  CHECK(recorded.attempts[0].name.starts_with("echo-"));
+  CHECK(recorded.attempts[0].address.ends_with(":7000"));
   CHECK(recorded.next_step(0) == "retried on another replica: the request was not executed");
   CHECK(recorded.next_step(1) == "this response is the result of the call");
   // A retry always records the components (`terms`) of its replica's load-balancing score, even if the call
   // was not sampled.
-  REQUIRE(recorded.attempts()[1].terms.size() == balancing::built_in_term_count);
-  CHECK(recorded.attempts()[1].terms.front().name == "ejected");
+  REQUIRE(recorded.attempts[1].terms.size() == balancing::built_in_term_count);
+  CHECK(recorded.attempts[1].terms.front().name == "ejected");
   CHECK(recorded.pick_reason(0) != "");
 }
 
@@ -67,7 +67,7 @@ TEST_CASE("a failed call is recorded with its error and the reason why it was no
 
   const auto parked = fixture.start_call();  // no replica is connected
   fixture.advance(1h);
-  CHECK(recorded_call(fixture, parked).attempts().empty());
+  CHECK(recorded_call(fixture, parked).attempts.empty());
 }
 
 TEST_CASE("a handler's error message is recorded in a bounded and escaped form") {
@@ -90,13 +90,13 @@ TEST_CASE("the record of a call distinguishes a hedge from a retry") {
   REQUIRE(fixture.sent_count() == 2);
   fixture.respond(fixture.last<send_attempt>().attempt);
   const auto& recorded = recorded_call(fixture, call);
-  REQUIRE(recorded.attempts().size() == 2);
-  CHECK(recorded.attempts()[0].record.node == first.to);
+  REQUIRE(recorded.attempts.size() == 2);
+  CHECK(recorded.attempts[0].record.node == first.to);
   CHECK(recorded.next_step(0) == "hedged on another replica while waiting for a response");
-  CHECK(describe_outcome(recorded.attempts()[0].record) ==
+  CHECK(describe_outcome(recorded.attempts[0].record) ==
         "no response: cancelled: another attempt responded first");
-  CHECK(recorded.attempts()[0].hedge == hedge_reason::none);
-  CHECK(recorded.attempts()[1].hedge == hedge_reason::stalled);
+  CHECK(recorded.attempts[0].hedge == hedge_reason::none);
+  CHECK(recorded.attempts[1].hedge == hedge_reason::stalled);
   CHECK(recorded.was_retried);
 }
 
@@ -108,7 +108,7 @@ TEST_CASE("the time that a replica reports for an attempt is recorded, and the r
   fixture.advance(10ms);
   const rpc::load_report load{.spent = {.queued = 1ms, .executing = 2ms, .suspended = 3ms}};
   fixture.respond(attempt, code::not_found, &load);
-  CHECK(recorded_call(fixture, call).attempts()[0].time_at_replica.queued == 1ms);
+  CHECK(recorded_call(fixture, call).attempts[0].time_at_replica.queued == 1ms);
   const auto totals = fixture.core.snapshot_metrics(fixture.now).at(0).replicas.at(0).totals;
   CHECK(totals.timed_responses == 1);
   CHECK(totals.network_time == 4ms);
@@ -165,7 +165,7 @@ TEST_CASE("error responses and slow calls are always recorded and other calls ar
     const auto* found = fixture.core.recent().find(call);
     if (found == nullptr) continue;
     ++sampled;
-    CHECK(found->attempts()[0].terms.size() == balancing::built_in_term_count);
+    CHECK(found->attempts[0].terms.size() == balancing::built_in_term_count);
   }
   CHECK(sampled > calls / 128);
   CHECK(sampled < calls / 32);

@@ -87,10 +87,10 @@ void record_call(recent_calls& recent, recent_call::reason reason, const call_st
   entry.message = is_foreign ? summarize_message(failure.message) : failure.message;
   entry.was_retried = call.was_retried();
   entry.resumption = call.spec.resumption;
-  entry.attempt_count = call.records.size();
-  if (entry.attempt_storage.size() < entry.attempt_count) entry.attempt_storage.resize(entry.attempt_count);
-  for (std::size_t i = 0; i < entry.attempt_count; ++i)
-    record_attempt(entry.attempt_storage[i], call, i, service, nodes);
+  // A new vector, or every entry would eventually have the capacity for the longest call.
+  entry.attempts = std::vector<recorded_attempt>(call.records.size());
+  for (std::size_t i = 0; i < entry.attempts.size(); ++i)
+    record_attempt(entry.attempts[i], call, i, service, nodes);
 }
 
 }  // namespace troupe::router

@@ -21,7 +21,7 @@ std::string format_score(double score) {
 }  // namespace
 
 std::string recent_call::pick_reason(std::size_t attempt) const {
-  const recorded_attempt& entry = attempt_storage[attempt];
+  const recorded_attempt& entry = attempts[attempt];
   if (pinned) return "the call was pinned to this node";
   if (policy == rpc::owner_policy)
     return entry.candidates == 0 ? "presumed owner of the key" : "contacted to find the key's owner";
@@ -38,8 +38,8 @@ std::string recent_call::pick_reason(std::size_t attempt) const {
 }
 
 std::string recent_call::next_step(std::size_t attempt) const {
-  const attempt_record* next = attempt + 1 < attempt_count ? &attempt_storage[attempt + 1].record : nullptr;
-  return describe_next_step(attempt_storage[attempt].record, next, idempotency);
+  const attempt_record* next = attempt + 1 < attempts.size() ? &attempts[attempt + 1].record : nullptr;
+  return describe_next_step(attempts[attempt].record, next, idempotency);
 }
 
 std::string_view describe(hedge_reason reason) {

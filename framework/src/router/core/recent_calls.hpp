@@ -6,15 +6,13 @@
 // of sampled traces, and every node samples the same traces. Each reason has its own ring buffer, so a flood
 // of one kind does not evict the others.
 //
-// Adding a call is O(1) and reuses the storage of the evicted entry. Queries are rare, so they scan all
-// entries.
+// Adding a call is O(1). Queries are rare, so they scan all entries.
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -73,17 +71,14 @@ struct recent_call {
   reason record_reason = reason::sampled;
   bool was_retried = false;    // true if the call was retried or hedged; a redirect does not count
   std::uint64_t sequence = 0;  // increases in the order in which calls end
+  std::vector<recorded_attempt> attempts;
 
-  std::span<const recorded_attempt> attempts() const { return {attempt_storage.data(), attempt_count}; }
   /// Explains why the attempt's replica was picked, for example "lowest of 5 scores, next 0.41".
-  /// REQUIRES: `attempt < attempt_count`.
+  /// REQUIRES: `attempt < attempts.size()`.
   std::string pick_reason(std::size_t attempt) const;
   /// Explains why the call was or was not retried after the attempt.
-  /// REQUIRES: `attempt < attempt_count`.
+  /// REQUIRES: `attempt < attempts.size()`.
   std::string next_step(std::size_t attempt) const;
-
-  std::vector<recorded_attempt> attempt_storage;  // only the first `attempt_count` entries are valid
-  std::size_t attempt_count = 0;
 };
 
 /// Returns the display name of a reason, such as "failed" or "multiple attempts".
