@@ -1,6 +1,8 @@
 # Defines one Debian package for each install component. tools/packaging/build_packages builds them.
 set(CPACK_GENERATOR DEB)
-set(CPACK_PACKAGE_CONTACT "The Troupe authors <maintainers@troupe.example>" CACHE STRING "Package maintainer")
+if(NOT CPACK_PACKAGE_CONTACT)
+  set(CPACK_PACKAGE_CONTACT "The Troupe authors <maintainers@troupe.example>")
+endif()
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "${PROJECT_DESCRIPTION}")
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 # Crash reports need the symbol table to name the functions that a library does not export. The release build has no
@@ -18,6 +20,17 @@ file(WRITE "${debian_dir}/changelog" "troupe (${PROJECT_VERSION}) unstable; urge
   "  * Run 'troupe docs changelog' for the list of changes.\n\n -- ${CPACK_PACKAGE_CONTACT}  ${now}\n")
 execute_process(COMMAND gzip -9nf "${debian_dir}/changelog" COMMAND_ERROR_IS_FATAL ANY)
 
+# The binaries contain code from these packages, whose licenses require a notice. GCC's notice covers libbacktrace.
+file(READ "${PROJECT_SOURCE_DIR}/LICENSE" notices)
+foreach(package libcli11-dev libfmt-dev libgcc-s1 libjs-chart.js libspdlog-dev libtomlplusplus-dev libxxhash-dev
+    nlohmann-json3-dev robin-map-dev)
+  if(EXISTS "/usr/share/doc/${package}/copyright")
+    file(READ "/usr/share/doc/${package}/copyright" notice)
+    string(APPEND notices "\n=== Troupe's binaries may contain code from the Debian package ${package} ===\n\n${notice}")
+  endif()
+endforeach()
+file(WRITE "${debian_dir}/copyright" "${notices}")
+
 # Declares the package of an install component. `depends` lists dependencies other than linked shared libraries, which
 # are detected automatically.
 function(troupe_add_package component name section description depends)
@@ -26,9 +39,8 @@ function(troupe_add_package component name section description depends)
   set(${prefix}_PACKAGE_SECTION "${section}" PARENT_SCOPE)
   set(${prefix}_DESCRIPTION "${description}" PARENT_SCOPE)
   set(${prefix}_PACKAGE_DEPENDS "${depends}" PARENT_SCOPE)
-  set(doc_dir "${CMAKE_INSTALL_DATADIR}/doc/${name}")
-  install(FILES "${PROJECT_SOURCE_DIR}/LICENSE" RENAME copyright DESTINATION "${doc_dir}" COMPONENT ${component})
-  install(FILES "${debian_dir}/changelog.gz" DESTINATION "${doc_dir}" COMPONENT ${component})
+  install(FILES "${debian_dir}/copyright" "${debian_dir}/changelog.gz"
+    DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/${name}" COMPONENT ${component})
 endfunction()
 
 # Each shared library has its own package, so that a service installs only the dependencies of the components that it
