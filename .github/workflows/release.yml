@@ -1,4 +1,5 @@
 # Runs each stage of .ci/release as its own job: every week, for a release tag, and on request. It publishes nothing.
+# It omits the stage `load`, which needs idle cores.
 name: release
 on:
   schedule:
@@ -20,7 +21,7 @@ jobs:
           persist-credentials: false
       - id: list
         shell: bash
-        run: .ci/release --list | jq -Rnr '"stages=\([inputs])"' >>"$GITHUB_OUTPUT"
+        run: .ci/release --list | grep -vx load | jq -Rnr '"stages=\([inputs])"' >>"$GITHUB_OUTPUT"
   stage:
     needs: list
     strategy:

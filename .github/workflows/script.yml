@@ -33,6 +33,8 @@ jobs:
           apt-get update
           apt-get install -y --no-install-recommends ca-certificates git zstd
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Allow user namespaces for the tests that do not run as root
+        run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns || true
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
@@ -55,5 +57,7 @@ jobs:
           name: ${{ inputs.name }}
           path: |
             build/ci/*.log
+            build/fuzz/findings
             build/packages/*.deb
+            build/release/soak-*
           retention-days: 14
