@@ -6,6 +6,7 @@ processes, and the two systems take turns.
 import argparse
 import contextlib
 import json
+import math
 import os
 import re
 import signal
@@ -84,9 +85,10 @@ def measure(system, rate, fault, seconds, generator_core):
     assert len(SAMPLE_RESPONSES) == 1, f"the systems give different responses: {SAMPLE_RESPONSES}"
     latency = metrics["grpc_req_duration{phase:measured,status:0}"]["values"]
     failures = sum(record["status"] != 0 and record["second"] >= WARM_UP_SECONDS for record in records)
-    return [latency["count"] / seconds, failures, max(rate * seconds - latency["count"] - failures, 0),
-            latency["med"], latency["p(99)"],
-            *(1e6 * cpu / max(latency["count"], 1) for cpu in cpu_used)]
+    successes = latency["count"]
+    costs = [latency["med"], latency["p(99)"], *(1e6 * cpu / max(successes, 1) for cpu in cpu_used)]
+    return [successes / seconds, failures, max(rate * seconds - successes - failures, 0),
+            *(cost if successes else math.inf for cost in costs)]
 
 
 def count_lines(*patterns):

@@ -30,6 +30,7 @@ class rooms final : public RoomsService {
     for (auto night = entry.check_in; night < entry.check_out; ++night) taken[night] |= 1ULL << entry.room;
 #if HOTEL_VERSION >= 2
     entry.note = "booked online";
+    ++state_.edit().note_count;
 #endif
     bookings_.append(entry);
     co_return entry.room;
@@ -41,6 +42,13 @@ class rooms final : public RoomsService {
     for (const auto& item : page) entries.push_back(item.value);
     co_return entries;
   }
+
+#if HOTEL_VERSION >= 2
+  /// Version 1 does not know this count, but must keep it when it saves the state.
+  troupe::task<std::uint32_t> noteCount(troupe::context&, std::uint32_t) override {
+    co_return state_->note_count;
+  }
+#endif
 
  private:
   static constexpr std::uint32_t room_count = 50;

@@ -15,6 +15,7 @@ struct Entry {
 
 struct RoomsState {
   taken @0 :List(UInt64);  # for each night, one bit for each room
+  noteCount @1 :UInt32;  # since version 2
 }
 
 interface Rooms $Troupe.service("hotel.Rooms") $Troupe.virtualActor $Troupe.timeout("15s") {
@@ -23,4 +24,5 @@ interface Rooms $Troupe.service("hotel.Rooms") $Troupe.virtualActor $Troupe.time
   book @1 (hotel :UInt32 $Troupe.affinityKey, entry :Entry) -> (room :UInt32);
   bookings @2 (hotel :UInt32 $Troupe.affinityKey, first :UInt64) -> (entries :List(Entry))
       $Troupe.idempotency(readOnly);
+  noteCount @3 (hotel :UInt32 $Troupe.affinityKey) -> (count :UInt32);  # since version 2
 }

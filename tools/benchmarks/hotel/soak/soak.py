@@ -166,17 +166,21 @@ class Cluster(TroupeDeployment):
         # Replace every replica without a shutdown, so that the bookings come from the store.
         for pod in list(self.pods["reservation"]):
             self.discard("reservation", pod)
+        self.version = 2
         self.add_pod("reservation")
         time.sleep(REQUEST_TIMEOUT)
         return [booking for hotel in range(1, BUSY_HOTELS + 1) for booking in self.read_actor_bookings(hotel)]
 
     def read_actor_bookings(self, hotel):
-        bookings = []
-        while entries := json.loads(self.troupe("call", "hotel.Rooms.bookings", json.dumps(
-                {"hotel": hotel, "first": len(bookings) + 1}))).get("entries"):
-            bookings += [Booking(entry["reference"], hotel, entry["room"], entry["checkIn"], entry["checkOut"])
-                         for entry in entries]
-        return bookings
+        call = lambda method, **params: json.loads(
+            self.troupe("call", f"hotel.Rooms.{method}", json.dumps({"hotel": hotel, **params})))
+        entries = []
+        while page := call("bookings", first=len(entries) + 1).get("entries"):
+            entries += page
+        notes, counted = sum(bool(entry.get("note")) for entry in entries), call("noteCount")["count"]
+        assert notes == counted, f"hotel {hotel} has {notes} bookings with a note, but its state counts {counted}"
+        return [Booking(entry["reference"], hotel, entry["room"], entry["checkIn"], entry["checkOut"])
+                for entry in entries]
 
 
 DISRUPTIONS = [Cluster.upgrade_or_roll_back, Cluster.replace_pod, Cluster.rotate_key, Cluster.kill_pod,
