@@ -160,11 +160,14 @@ TEST_CASE("the time that a request waits for a busy event loop counts toward its
 
   server.client<lab::Bench>().block(lab::bench::until_released).timeout(1min).then([](const auto&) {});
   REQUIRE(lab::eventually([&] { return state->running == 1; }));
-  client.send(request + "Connect-Timeout-Ms: 100\r\nConnection: close\r\n\r\n{}");
+  raw_http::connection new_client(*server.gateway_address());  // waits in the accept queue
+  for (auto* const sender : {&client, &new_client})
+    sender->send(request + "Connect-Timeout-Ms: 100\r\nConnection: close\r\n\r\n{}");
   std::this_thread::sleep_for(200ms);
   state->release = true;
-  CHECK(client.read_all().find("the timeout expired before the gateway had read the request") !=
-        std::string::npos);
+  for (auto* const sender : {&client, &new_client})
+    CHECK(sender->read_all().find("the timeout expired before the gateway had read the request") !=
+          std::string::npos);
 }
 
 TEST_CASE_FIXTURE(gateway_fixture, "the timeout of a pipelined request starts when the previous one ends") {

@@ -1,5 +1,7 @@
 #include "net/timer.hpp"
 
+#include <functional>
+#include <future>
 #include <memory>
 #include <vector>
 
@@ -30,6 +32,22 @@ TEST_CASE("a timer fires once at the earliest of its deadlines") {
   });
   fixture.on_loop([] {});
   CHECK(fire_times.size() == 2);
+}
+
+TEST_CASE("a loop's busy time grows while it has work, and restarts once it has been idle") {
+  loop_fixture fixture;
+  auto& loop = fixture.loop();
+  const time_point start{100s};
+  std::promise<duration> measured;
+  std::function<void(int)> work = [&](int jobs_left) {
+    if (jobs_left == 0) return measured.set_value(loop.busy_time(start + 1s));
+    loop.busy_time(start);
+    loop.post([&, jobs_left] { work(jobs_left - 1); });
+  };
+  auto busy_time = measured.get_future();
+  loop.post([&] { work(1000); });
+  CHECK(busy_time.get() == 1s);
+  CHECK(fixture.eventually([&] { return loop.busy_time(runtime::now()) == 0s; }));
 }
 
 TEST_CASE("delayed jobs run on the loop in the order of their due times, and never early") {

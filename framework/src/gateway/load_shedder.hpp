@@ -4,11 +4,12 @@
 // service on the same node. If the loop accepts more calls than it can finish, all of them time out. The
 // replicas cannot prevent that, because their own queues are short.
 //
-// As in CoDel (Nichols and Jacobson, "Controlling Queue Delay", 2012), the signal is how long a request has
-// waited. A long wait alone rejects nothing, so a burst whose calls finish in time is served in full.
+// As in CoDel (Nichols and Jacobson, "Controlling Queue Delay", 2012), the signal is a long wait in a queue
+// that does not drain. Calls must also be failing, so a burst whose calls finish in time is served in full.
 #pragma once
 
-#include <algorithm>
+#include <functional>
+#include <utility>
 
 #include <troupe/time.hpp>
 
@@ -23,27 +24,31 @@ class load_shedder {
     duration timeout{0};
   };
 
+  /// `busy_time` behaves as `net::event_loop::busy_time`.
+  explicit load_shedder(std::function<duration(time_point)> busy_time) : busy_time_(std::move(busy_time)) {}
+
   /// Returns true if the call should be rejected.
   bool should_shed(const call_times& call, time_point now) const {
-    return now < overloaded_until_ && has_waited_long(call);
+    return now < overloaded_until_ && call.loop_delay > long_wait;
   }
 
-  /// Records the end of a unary call, whatever its outcome. A call that has waited long, and has then used
-  /// 80% of its timeout, starts the shedding.
-  void on_call_ended(const call_times& call, time_point now) {
-    if (has_waited_long(call) && now - call.arrived > call.timeout * 4 / 5)
-      overloaded_until_ = now + hold_time;
+  /// Records the end of a unary call. Shedding starts if the call has waited long for a saturated loop, and
+  /// has then used 80% of its timeout or been abandoned by its client.
+  void on_call_ended(const call_times& call, bool was_abandoned, time_point now) {
+    if (call.loop_delay <= long_wait || busy_time_(now) < saturation_time) return;
+    if (was_abandoned || now - call.arrived > call.timeout * 4 / 5) overloaded_until_ = now + hold_time;
   }
 
  private:
+  /// A late call alone proves nothing, because its client chooses the timeout and its replica may be slow. A
+  /// loop that has only been paused catches up within this time.
+  static constexpr duration saturation_time = std::chrono::milliseconds(500);
   /// Rejections do not extend this time, or a loop that merely pauses often would shed calls forever.
   static constexpr duration hold_time = std::chrono::seconds(10);
+  /// This does not depend on the call's timeout, because a client behind a proxy may give up much earlier.
+  static constexpr duration long_wait = std::chrono::milliseconds(50);
 
-  /// The floor exempts the ordinary delays of a loop, even for calls with short timeouts.
-  static bool has_waited_long(const call_times& call) {
-    return call.loop_delay > std::max<duration>(call.timeout / 20, std::chrono::milliseconds(50));
-  }
-
+  std::function<duration(time_point)> busy_time_;
   time_point overloaded_until_{};
 };
 

@@ -127,7 +127,7 @@ void connection::settle() {
   if (has_work()) schedule();
   const bool wants_input =
       !has_input_ended_ && backlog_.size() < max_backlog_bytes && (!session_ || session_->wants_input());
-  if (wants_input && !is_watched(net::readiness::readable)) handler_->on_input(duration::zero());
+  if (std::exchange(is_input_paused_, !wants_input) && wants_input) handler_->on_input(duration::zero());
   watch(net::readiness::readable, wants_input);
   watch(net::readiness::writable, !backlog_.empty());
   const auto deadline = std::min({phase_deadline_, write_deadline_,

@@ -118,6 +118,7 @@ class connection final : public net::watched_fd {
 
   phase phase_;
   bool has_input_ended_ = false;
+  bool is_input_paused_ = false;
   bool is_scheduled_ = false;
   bool is_running_ = false;            // The current call ends with `settle`.
   time_point phase_deadline_;          // for the phases that have no session

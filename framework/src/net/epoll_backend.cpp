@@ -84,6 +84,11 @@ bool epoll_backend::try_lend_thread(std::function<void()>& job) {
   return true;
 }
 
+duration epoll_backend::busy_time(time_point now) {
+  if (!busy_since_) busy_since_ = now;
+  return now - *busy_since_;
+}
+
 void epoll_backend::update(watched_fd& handler, interest previous) {
   const auto wanted = handler.watched_events();
   epoll_event event{.events = (wanted.readable ? EPOLLIN : 0u) | (wanted.writable ? EPOLLOUT : 0u),
@@ -128,13 +133,15 @@ bool epoll_backend::run_loop() {
 
 void epoll_backend::handle_sockets() {
   auto expected = state::awake;
-  const bool may_sleep =
-      ready_jobs_.empty() && !guest_job_ && state_.compare_exchange_strong(expected, state::asleep);
+  const bool has_jobs = !ready_jobs_.empty() || guest_job_;
+  // Only a poll that does not sleep shows whether the loop is idle.
+  const bool may_sleep = !has_jobs && !busy_since_ && state_.compare_exchange_strong(expected, state::asleep);
   std::array<epoll_event, max_events_per_poll> events;  // NOLINT(*-member-init): epoll_wait fills it
   const int count = ::epoll_wait(epoll_fd_.get(), events.data(), events.size(), may_sleep ? -1 : 0);
   if (count < 0 && errno != EINTR) throw std::system_error(errno, std::generic_category(), "epoll_wait");
   expected = state::asleep;
   if (may_sleep) state_.compare_exchange_strong(expected, state::awake);
+  if (count == 0 && !has_jobs && state_.load() != state::notified) busy_since_.reset();
   for (const auto& event : std::span(events).first(static_cast<std::size_t>(std::max(count, 0))))
     if (event.data.ptr != nullptr) dispatch_events(*static_cast<watched_fd*>(event.data.ptr), event.events);
 }

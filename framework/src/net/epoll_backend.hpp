@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <thread>
 #include <vector>
 
@@ -30,6 +31,7 @@ class epoll_backend final : public loop_backend {
 
   void post(std::function<void()> job) override;
   bool try_lend_thread(std::function<void()>& job) override;
+  duration busy_time(time_point now) override;
   void update(watched_fd& handler, interest previous) override;
   void stop() override;
 
@@ -52,7 +54,8 @@ class epoll_backend final : public loop_backend {
 
   // Accessed only by the thread that runs the loop:
   job_list ready_jobs_, running_jobs_;
-  std::function<void()> guest_job_;  // see `try_lend_thread`
+  std::function<void()> guest_job_;       // see `try_lend_thread`
+  std::optional<time_point> busy_since_;  // see `busy_time`
   bool has_started_second_thread_ = false;
   bool is_stopping_ = false;
 

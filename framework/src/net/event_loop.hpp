@@ -51,6 +51,10 @@ class event_loop final : public os::executor {
   bool try_lend_thread(std::function<void()>& job) { return backend_->try_lend_thread(job); }
   /// Runs `job` on the loop at `due`, unless the loop stops first. Thread-safe.
   void post_at(time_point due, std::function<void()> job);
+  /// Returns for how long the loop has not run out of work. The first call since the loop was last idle
+  /// starts the measurement, and returns zero. A pause of the process before that call therefore does not
+  /// count.
+  duration busy_time(time_point now) { return backend_->busy_time(now); }
   /// Blocks until the loop has run all posted jobs, including those that they post, and then ends it. Jobs
   /// that are posted afterwards never run. Later calls do nothing. Must not be called on the loop.
   /// REQUIRES: the loop watches no file descriptor once its jobs have run.

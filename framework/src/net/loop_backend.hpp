@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <functional>
 
+#include <troupe/time.hpp>
+
 namespace troupe::net {
 
 class watched_fd;
@@ -29,6 +31,8 @@ class loop_backend {
   virtual void post(std::function<void()> job) = 0;
   /// Implements `event_loop::try_lend_thread`.
   virtual bool try_lend_thread(std::function<void()>& /*job*/) { return false; }
+  /// Implements `event_loop::busy_time`.
+  virtual duration busy_time(time_point /*now*/) { return duration::zero(); }
   /// Applies `handler.watched_events()`, which has changed from `previous`. Notifications are
   /// level-triggered. Must be called on the loop.
   virtual void update(watched_fd& handler, interest previous) = 0;

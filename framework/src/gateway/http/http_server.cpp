@@ -49,7 +49,6 @@ class http_server::connection final : public http::connection_handler {
   connection(http_server& owner, connection_id id, const endpoint& peer)
       : owner_(owner), id_(id), info_{owner.port_.connections, id, peer, "", owner.is_draining_} {
     owner_.connections_.emplace(id, &info_);
-    info_.waiting_since = runtime::now();
   }
   ~connection() override {
     owner_.connections_.erase(id_);

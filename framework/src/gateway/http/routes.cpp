@@ -1,6 +1,7 @@
 #include "gateway/http/routes.hpp"
 
 #include <algorithm>
+#include <exception>
 #include <utility>
 #include <vector>
 
@@ -262,7 +263,11 @@ task<> call_routes::serve_call(client_request& request, call_protocol& protocol,
   // Requests without credentials wait in a queue of their own, so their delay proves nothing.
   const bool shows_overload =
       !method.param_item_type && !method.result_item_type && !request.account().is_unauthenticated;
-  KJ_DEFER(if (shows_overload) shedder_.on_call_ended(times, runtime::now()));
+  // A client that gives up destroys this coroutine, without an exception or a response.
+  const auto was_abandoned = [&] {
+    return std::uncaught_exceptions() == 0 && !request.has_response_started();
+  };
+  KJ_DEFER(if (shows_overload) shedder_.on_call_ended(times, was_abandoned(), runtime::now()));
   if (!config_.is_outbound)
     protocol.body().check_before_large_message([&] { return check_access(*service, method, caller); });
   call_spec spec{

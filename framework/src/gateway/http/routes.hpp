@@ -18,6 +18,7 @@
 #include "gateway/http/http_server.hpp"
 #include "gateway/load_shedder.hpp"
 #include "gateway/schema_cache.hpp"
+#include "net/event_loop.hpp"
 
 namespace troupe::gateway {
 
@@ -74,7 +75,10 @@ class call_routes final : public http_routes {
   dashboard_backend* const dashboard_;
   health_endpoints health_;
   admin_api admin_;
-  load_shedder shedder_;
+  load_shedder shedder_{[](time_point now) {
+    auto* const loop = net::event_loop::current();  // null if a call is destroyed after the loop has stopped
+    return loop != nullptr ? loop->busy_time(now) : duration::zero();
+  }};
 };
 
 /// The routes of the port `metrics_listen`: only health checks and metrics, without authentication.
