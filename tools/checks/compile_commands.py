@@ -73,7 +73,7 @@ class compilation_database:
         headers = [line.split(":")[0] for line in run_ninja_tool("targets", "all")
                    if re.fullmatch(r"[^/:][^:]*\.(h|hpp): CUSTOM_COMMAND", line)]
         commands = [line for line in run_ninja_tool("commands", *headers)
-                    if re.search(r"/capnp compile |/protoc |/troupe-import-proto ", line)]
+                    if re.search(r"/capnp compile |/protoc |&& \S+/troupe-import-proto ", line)]
         programs = os.path.join(self.tree.root, "build", "release", "bin")
         for line in dict.fromkeys(commands):
             for name in ("capnpc-troupe", "troupe-import-proto"):
