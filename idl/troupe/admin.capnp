@@ -498,7 +498,7 @@ struct Term {
 struct RecentCall {
   # The record of a completed outgoing call. A node records a call if it failed, took multiple attempts, received an
   # error response, resumed a stream, was slower than the 99th percentile, or matched a tap (see `Admin.calls`). It also
-  # records the calls of one trace in 64. The last 1,024 calls are kept for each of these reasons.
+  # records the calls of one trace in 64. At least the last 256 calls are kept for each of these reasons.
 
   name @0 :Text;
   # The call id, as accepted by `Admin.explainCall`.

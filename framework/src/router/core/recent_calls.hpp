@@ -103,7 +103,9 @@ struct call_filter {
 /// `add`.
 class recent_calls {
  public:
-  static constexpr std::size_t max_per_reason = 1024;
+  /// The number of calls kept for each reason, at about 1 KiB per call. Sampled and tapped calls get more
+  /// room, because they are ordinary traffic, which a reader fetches about once per second.
+  static constexpr std::size_t max_per_reason = 256, max_ordinary = 1024;
 
   /// Returns an entry for the caller to fill in. If the buffer for `reason` is full, its oldest entry is
   /// reused.
@@ -134,8 +136,8 @@ class recent_calls {
   /// One buffer for each `recent_call::reason`.
   std::array<call_ring, 7> buffers_{call_ring(max_per_reason), call_ring(max_per_reason),
                                     call_ring(max_per_reason), call_ring(max_per_reason),
-                                    call_ring(max_per_reason), call_ring(max_per_reason),
-                                    call_ring(max_per_reason)};
+                                    call_ring(max_per_reason), call_ring(max_ordinary),
+                                    call_ring(max_ordinary)};
   std::uint64_t last_sequence_ = 0;
   std::map<tap, time_point> taps_;  // expiry time of each active filter that selects extra calls to record
   time_point tapped_until_{};
