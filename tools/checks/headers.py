@@ -41,7 +41,7 @@ class header_checker:
         return diagnostics
 
     def compile(self, header, path, command):
-        result = subprocess.run([CLANG, *command.flags(), *OPTIONS, path],
+        result = subprocess.run([CLANG, *command.flags(), *OPTIONS, "-fno-color-diagnostics", path],
                                 capture_output=True, text=True, cwd=command.directory)
         if result.returncode == 0:
             return []

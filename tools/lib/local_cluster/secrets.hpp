@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include <troupe/options/routing.hpp>
 #include <troupe/result.hpp>
 
 #include "base/option_list.hpp"

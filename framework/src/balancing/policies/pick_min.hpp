@@ -9,6 +9,8 @@
 #include <troupe/balancing/policy.hpp>
 #include <troupe/random.hpp>
 
+#include "balancing/options.hpp"
+
 namespace troupe::balancing {
 
 /// Returns the candidate with the lowest `cost_of(replica)`, which must be positive. Costs within a factor of
