@@ -103,7 +103,7 @@ class engine {
   }
 
   /// Removes a request from the batch and frees its memory. Returns the position of the next request.
-  sequence_list::iterator release(sequence_list::iterator position) {
+  sequence_list::iterator release(const sequence_list::iterator& position) {
     const auto request = std::move(*position);
     const auto next = batch_.erase(position);
     used_tokens_ -= tokens_needed(*request);

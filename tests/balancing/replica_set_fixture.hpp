@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -20,7 +21,7 @@ class replica_set_fixture {
  public:
   explicit replica_set_fixture(std::uint32_t count, policy_kind kind = policy_kind::dynamic_score,
                                options config = {})
-      : settings_(config), replicas(settings_, 1, now), pick_policy(make_policy(kind)) {
+      : settings_(std::move(config)), replicas(settings_, 1, now), pick_policy(make_policy(kind)) {
     for (std::uint32_t i = 0; i < count; ++i) add_replica();
   }
 

@@ -71,7 +71,7 @@ TEST_CASE("values: handlers and stubs take and return values") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     const auto shelf = sim.host<shelf_service>();
     Item pen{.name = "pen", .unit_cents = 150, .size = Item::Size::extra_large};
-    pen.tags.push_back("office");
+    pen.tags.emplace_back("office");
     CHECK(shelf.add(pen).wait());
 
     const std::vector<Item> found = shelf.find("office").wait().value();

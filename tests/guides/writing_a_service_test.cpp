@@ -124,7 +124,7 @@ TEST_CASE("writing a service: a client passes parameters and metadata") {
     sim.check(reply->tenant == "acme" && second->tenant == "acme", "metadata arrives");
 
     const auto nested = sim.client<Catalog>().price("tea").metadata("tenant", "acme").wait();
-    sim.check(nested->cents == 100 && nested->tenant == "", "metadata is not forwarded");
+    sim.check(nested->cents == 100 && nested->tenant.empty(), "metadata is not forwarded");
     sim.check(sim.client<Catalog>().discontinue("tea").wait().error().code == troupe::code::unimplemented,
               "a method that is not overridden is unimplemented");
   }));

@@ -171,7 +171,7 @@ TEST_CASE("only idempotent calls are retried from a connection that stays silent
     const auto payment = cluster[0].client<shop::Payment>();
     REQUIRE(payment.report().wait());
     auto& outcomes = cluster.make_fixture<std::vector<std::string>>();
-    const auto record_as = [&outcomes](std::string method) {
+    const auto record_as = [&outcomes](const std::string& method) {
       return [&outcomes, method](auto reply) {
         outcomes.push_back(method + (reply ? " succeeded" : " failed"));
       };

@@ -48,7 +48,7 @@ class bulk_service final : public depot::BulkService {
     co_return values.size();
   }
   troupe::task<> fetch(troupe::context&, FetchParams::Reader params, FetchResults::Builder results) override {
-    write_byte_list_in(std::move(results), params.getCount());
+    write_byte_list_in(FetchResults::Builder(results), params.getCount());
     co_return;
   }
   troupe::task<std::uint64_t> upload(troupe::context&,

@@ -22,7 +22,7 @@ using current_schema = std::atomic<const service_schema*>;
 class attached_service final : public service {
  public:
   /// The arguments, and each schema, must outlive this object.
-  attached_service(const current_schema& schema, grpc_channel& channel, shared_status& status)
+  attached_service(const current_schema& schema, upstream_channel& channel, shared_status& status)
       : schema_(schema), channel_(channel), status_(status) {}
 
   task<> on_start(context& ctx) override;
@@ -37,7 +37,7 @@ class attached_service final : public service {
   task<> run_and_measure(context& ctx, forwarded_call& call);
 
   const current_schema& schema_;
-  grpc_channel& channel_;
+  upstream_channel& channel_;
   shared_status& status_;
   std::string problem_;  // why the service is not ready, if it is not
   async_event is_checked_, is_unresponsive_, is_lost_;

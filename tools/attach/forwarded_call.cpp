@@ -52,8 +52,8 @@ time_point deadline_for_server(const context& ctx, const reflection::method_view
 }  // namespace
 
 forwarded_call::forwarded_call(context& ctx, const service_schema::method& method,
-                               const metadata_list& metadata, grpc_channel& channel, shared_status& status,
-                               runtime::rate_limited_logger& log_dropped_metadata)
+                               const metadata_list& metadata, upstream_channel& channel,
+                               shared_status& status, runtime::rate_limited_logger& log_dropped_metadata)
     : ctx_(ctx),
       mapping_(*method.mapping),
       method_(mapping_.method()),
@@ -170,7 +170,7 @@ task<> forwarded_call::forward_message() {
                            [&mapping = mapping_, decode, bytes = call_.message()]() -> result<message_ptr> {
                              auto message = std::make_shared<capnp::MallocMessageBuilder>(
                                  static_cast<capnp::uint>(bytes.size() / sizeof(capnp::word) + 64));
-                             if (auto decoded = (mapping.*decode)(grpc_call::text_of(bytes),
+                             if (auto decoded = (mapping.*decode)(upstream_call::text_of(bytes),
                                                                   message->getRoot<capnp::AnyPointer>());
                                  !decoded)
                                return decoded.error();

@@ -19,7 +19,7 @@ class forwarded_call {
  public:
   /// Forwards the request of `ctx`. The arguments other than `metadata` must outlive this object.
   forwarded_call(context& ctx, const service_schema::method& method, const metadata_list& metadata,
-                 grpc_channel& channel, shared_status& status,
+                 upstream_channel& channel, shared_status& status,
                  runtime::rate_limited_logger& log_dropped_metadata);
 
   /// Sets the request's results or error. The task may be abandoned at any time.
@@ -44,7 +44,7 @@ class forwarded_call {
   const reflection::method_view& method_;
   shared_status& status_;
   runtime::rate_limited_logger& log_dropped_metadata_;
-  grpc_call call_;
+  upstream_call call_;
   std::optional<source<capnp::AnyPointer>> requests_;
   std::optional<sink<capnp::AnyPointer>> responses_;
   bool has_results_ = false;

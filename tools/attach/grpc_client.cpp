@@ -57,7 +57,7 @@ grpc_thread::~grpc_thread() {
 
 // --- Channels ------------------------------------------------------------------------------------------
 
-grpc_channel::grpc_channel(grpc_thread& thread, const options& config, const std::string& relay)
+upstream_channel::upstream_channel(grpc_thread& thread, const options& config, const std::string& relay)
     : thread_(thread), credentials_(grpc::InsecureChannelCredentials()) {
   const bool is_unix = config.address.starts_with("unix:");
   target_ = !relay.empty() ? relay : is_unix ? config.address : "dns:///" + config.address;
@@ -84,7 +84,8 @@ grpc_channel::grpc_channel(grpc_thread& thread, const options& config, const std
   connections_.push_back(std::make_shared<connection>(connection{channel_}));
 }
 
-std::shared_ptr<grpc_channel::connection> grpc_channel::connection_for(const metadata_list& metadata) {
+std::shared_ptr<upstream_channel::connection> upstream_channel::connection_for(
+    const metadata_list& metadata) {
   std::size_t bytes = 0;
   for (const auto& [key, value] : metadata)  // Base64 adds a third.
     bytes += rpc::entry_bytes(key, value) + (rpc::is_binary_key(key) ? value.size() / 3 : 0);
@@ -96,7 +97,7 @@ std::shared_ptr<grpc_channel::connection> grpc_channel::connection_for(const met
   return connections_.emplace_back(std::make_shared<connection>(connection{make_channel()}));
 }
 
-oneshot<bool> grpc_channel::wait_for_change(grpc::Channel& channel, grpc_connectivity_state state) const {
+oneshot<bool> upstream_channel::wait_for_change(grpc::Channel& channel, grpc_connectivity_state state) const {
   oneshot<bool> changed;
   // gRPC cannot cancel this wait, so its deadline is the longest time for which it can delay an exit.
   channel.NotifyOnStateChange(state, std::chrono::system_clock::now() + 1s, thread_.queue(),
@@ -104,14 +105,14 @@ oneshot<bool> grpc_channel::wait_for_change(grpc::Channel& channel, grpc_connect
   return changed;
 }
 
-task<> grpc_channel::wait_until_connected(std::shared_ptr<grpc::Channel> channel) const {
+task<> upstream_channel::wait_until_connected(std::shared_ptr<grpc::Channel> channel) const {
   for (auto state = channel->GetState(true); state != GRPC_CHANNEL_READY; state = channel->GetState(true)) {
     const auto change = wait_for_change(*channel, state);
     (void)co_await change;
   }
 }
 
-task<> grpc_channel::wait_until_disconnected() const {
+task<> upstream_channel::wait_until_disconnected() const {
   for (bool has_changed = false; !has_changed;) {
     const auto change = wait_for_change(*channel_, GRPC_CHANNEL_READY);
     has_changed = co_await change;
@@ -120,16 +121,16 @@ task<> grpc_channel::wait_until_disconnected() const {
 
 // --- Calls ---------------------------------------------------------------------------------------------
 
-struct grpc_call::state {
-  std::shared_ptr<grpc_channel::connection> connection;
+struct upstream_call::state {
+  std::shared_ptr<upstream_channel::connection> connection;
   grpc::ClientContext context;
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream;  // lives in memory that `context` owns
   grpc::ByteBuffer received;
   grpc::Status status;
 };
 
-grpc_call::grpc_call(grpc_channel& channel, const std::string& path, time_point deadline,
-                     const metadata_list& metadata)
+upstream_call::upstream_call(upstream_channel& channel, const std::string& path, time_point deadline,
+                             const metadata_list& metadata)
     : channel_(channel), state_(std::make_shared<state>()) {
   if (deadline != never)
     state_->context.set_deadline(std::chrono::system_clock::now() + (deadline - runtime::now()));
@@ -139,11 +140,11 @@ grpc_call::grpc_call(grpc_channel& channel, const std::string& path, time_point 
                        .PrepareCall(&state_->context, path, channel.thread_.queue());
 }
 
-grpc_call::~grpc_call() {
+upstream_call::~upstream_call() {
   if (!has_finished_) state_->context.TryCancel();
 }
 
-oneshot<bool> grpc_call::run(const std::function<void(void* tag)>& begin) {
+oneshot<bool> upstream_call::run(const std::function<void(void* tag)>& begin) {
   oneshot<bool> done;
   begin(new operation{done, state_});
   return done;
@@ -151,13 +152,13 @@ oneshot<bool> grpc_call::run(const std::function<void(void* tag)>& begin) {
 
 // The headers travel without the request, because only then does a failure prove that the server has received
 // nothing.
-task<> grpc_call::start() {
+task<> upstream_call::start() {
   const auto started = run([this](void* tag) { state_->stream->StartCall(tag); });
   was_sent_ = co_await started;
   if (!was_sent_) co_await finish();
 }
 
-oneshot<bool> grpc_call::write(std::string_view message, bool is_last) {
+oneshot<bool> upstream_call::write(std::string_view message, bool is_last) {
   const grpc::Slice slice(message.data(), message.size());
   const grpc::ByteBuffer buffer(&slice, 1);
   return run([&](void* tag) {
@@ -165,26 +166,26 @@ oneshot<bool> grpc_call::write(std::string_view message, bool is_last) {
   });
 }
 
-oneshot<bool> grpc_call::close_send() {
+oneshot<bool> upstream_call::close_send() {
   return run([this](void* tag) { state_->stream->WritesDone(tag); });
 }
 
-oneshot<bool> grpc_call::read_headers() {
+oneshot<bool> upstream_call::read_headers() {
   return run([this](void* tag) { state_->stream->ReadInitialMetadata(tag); });
 }
 
-oneshot<bool> grpc_call::begin_read() {
+oneshot<bool> upstream_call::begin_read() {
   return run([this](void* tag) { state_->stream->Read(&state_->received, tag); });
 }
 
-void grpc_call::take_message() {
+void upstream_call::take_message() {
   ++channel_.message_count_;
   if (!state_->received.DumpToSingleSlice(&message_).ok())
     throw framework_error(code::internal, "cannot read a message of the gRPC server");
   state_->received.Clear();
 }
 
-task<bool> grpc_call::read() {
+task<bool> upstream_call::read() {
   message_ = {};  // An idle stream must not hold on to a large message.
   const auto received = begin_read();
   const bool has_message = co_await received;
@@ -192,13 +193,13 @@ task<bool> grpc_call::read() {
   co_return has_message;
 }
 
-task<> grpc_call::finish() {
+task<> upstream_call::finish() {
   const auto finished = run([this](void* tag) { state_->stream->Finish(&state_->status, tag); });
   (void)co_await finished;
   has_finished_ = true;
 }
 
-task<bool> grpc_call::exchange(std::string request) {
+task<bool> upstream_call::exchange(std::string request) {
   co_await start();
   if (!was_sent_) co_return false;
   (void)write(std::exchange(request, {}), /*is_last=*/true);
@@ -209,16 +210,16 @@ task<bool> grpc_call::exchange(std::string request) {
   co_return has_message;
 }
 
-metadata_list grpc_call::headers() const { return to_list(state_->context.GetServerInitialMetadata()); }
+metadata_list upstream_call::headers() const { return to_list(state_->context.GetServerInitialMetadata()); }
 
-metadata_list grpc_call::trailers() const { return to_list(state_->context.GetServerTrailingMetadata()); }
+metadata_list upstream_call::trailers() const { return to_list(state_->context.GetServerTrailingMetadata()); }
 
-error grpc_call::status() const {
+error upstream_call::status() const {
   return {code_from_wire(static_cast<std::uint16_t>(state_->status.error_code())),
           state_->status.error_message()};
 }
 
-bool grpc_call::is_broken() const {
+bool upstream_call::is_broken() const {
   return is_transport_error(status()) && state_->context.GetServerTrailingMetadata().empty() &&
          state_->connection->channel->GetState(false) != GRPC_CHANNEL_READY;
 }

@@ -42,11 +42,11 @@ class grpc_thread {
 
 /// The connections to the server, which gRPC reopens if they break. The functions below observe the first
 /// one. Thread-safe.
-class grpc_channel {
+class upstream_channel {
  public:
   /// If `relay` is not empty, the channel connects to that address instead of the server's. Throws
   /// `std::runtime_error` if a file for TLS is unreadable.
-  grpc_channel(grpc_thread& thread, const options& config, const std::string& relay = {});
+  upstream_channel(grpc_thread& thread, const options& config, const std::string& relay = {});
 
   bool is_connected() const { return channel_->GetState(false) == GRPC_CHANNEL_READY; }
   task<> wait_until_connected() const { return wait_until_connected(channel_); }
@@ -59,7 +59,7 @@ class grpc_channel {
   std::uint64_t message_count() const { return message_count_; }
 
  private:
-  friend class grpc_call;
+  friend class upstream_call;
 
   struct connection {
     std::shared_ptr<grpc::Channel> channel;
@@ -86,14 +86,14 @@ class grpc_channel {
 
 /// A call of any type, which one actor may use. Destroying it cancels the call. After `start`, one write and
 /// one read may be in progress at a time. Each yields false if that direction has ended.
-class grpc_call {
+class upstream_call {
  public:
   /// `path` is "/SERVICE/METHOD". REQUIRES: the `metadata` passes `rpc::check_entry_syntax`.
-  grpc_call(grpc_channel& channel, const std::string& path, time_point deadline,
-            const metadata_list& metadata = {});
-  grpc_call(const grpc_call&) = delete;
-  grpc_call& operator=(const grpc_call&) = delete;
-  ~grpc_call();
+  upstream_call(upstream_channel& channel, const std::string& path, time_point deadline,
+                const metadata_list& metadata = {});
+  upstream_call(const upstream_call&) = delete;
+  upstream_call& operator=(const upstream_call&) = delete;
+  ~upstream_call();
 
   /// Sends the headers. If `was_sent` is false afterwards, the call has finished.
   task<> start();
@@ -131,7 +131,7 @@ class grpc_call {
   oneshot<bool> begin_read();
   void take_message();
 
-  grpc_channel& channel_;
+  upstream_channel& channel_;
   std::shared_ptr<state> state_;
   grpc::Slice message_;
   bool was_sent_ = false;

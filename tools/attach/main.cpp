@@ -150,7 +150,7 @@ class attach_program {
   std::optional<server_process> process_;
   std::optional<trailer_relay> relay_;
   std::optional<grpc_thread> grpc_thread_;
-  std::optional<grpc_channel> channel_;
+  std::optional<upstream_channel> channel_;
   std::optional<server_monitor> monitor_;
 };
 

@@ -18,11 +18,11 @@ constexpr int files_field = 4, services_field = 6, file_name_field = 1, dependen
 
 /// Sends one request, and returns the response. Each request gets a stream of its own, so that a server never
 /// omits a file because it has sent it before.
-task<result<std::string>> query_server(grpc_channel& channel, const char* version, query kind,
+task<result<std::string>> query_server(upstream_channel& channel, const char* version, query kind,
                                        std::string argument) {
-  grpc_call call(channel,
-                 std::string("/grpc.reflection.") + version + ".ServerReflection/ServerReflectionInfo",
-                 runtime::now() + 10s);
+  upstream_call call(channel,
+                     std::string("/grpc.reflection.") + version + ".ServerReflection/ServerReflectionInfo",
+                     runtime::now() + 10s);
   auto exchange = call.exchange(message_with_string(static_cast<int>(kind), argument));
   (void)co_await std::move(exchange);
   if (call.status().code != code::ok) co_return call.status();
@@ -31,7 +31,7 @@ task<result<std::string>> query_server(grpc_channel& channel, const char* versio
 
 }  // namespace
 
-task<result<reflected_files>> fetch_by_reflection(grpc_channel& channel, const options& config) {
+task<result<reflected_files>> fetch_by_reflection(upstream_channel& channel, const options& config) {
   result<std::string> listed = std::string();
   const char* version = "v1";
   for (;; version = "v1alpha") {

@@ -16,6 +16,6 @@ namespace troupe::attach {
 
 /// Fetches the services for which `is_selected` is true. Fails with `unimplemented` if the server has no
 /// reflection, and otherwise with the status of the call that failed. The arguments must outlive the task.
-task<result<reflected_files>> fetch_by_reflection(grpc_channel& channel, const options& config);
+task<result<reflected_files>> fetch_by_reflection(upstream_channel& channel, const options& config);
 
 }  // namespace troupe::attach

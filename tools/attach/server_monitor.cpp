@@ -76,8 +76,8 @@ task<> server_monitor::report_outage() {
     co_await sleep(delay);
     if (process_ != nullptr && !process_->exit_reason().empty())
       node_.request_shutdown("the gRPC server " + process_->exit_reason());
-    grpc_call call(channel_, health_check_path,
-                   runtime::now() + check_interval);  // Only a call reveals the cause.
+    upstream_call call(channel_, health_check_path,
+                       runtime::now() + check_interval);  // Only a call reveals the cause.
     co_await call.start();
     if (!call.was_sent())
       set_outage("cannot connect to the gRPC server at " + config_.address + ": " + call.status().message);
@@ -118,8 +118,9 @@ task<result<std::vector<std::string>>> server_monitor::load_schema(context& ctx)
   std::optional<reflected_files> reflected;
   if (config_.protos.empty() && config_.descriptor_set.empty()) {
     auto fetched = co_await fetch_by_reflection(channel_, config_);
-    if (fetched) reflected = *std::move(fetched);
-    if (!reflected && (is_transient(fetched.error().code) || config_.schemas.empty()))
+    if (fetched)
+      reflected = *std::move(fetched);
+    else if (is_transient(fetched.error().code) || config_.schemas.empty())
       co_return error{fetched.error().code,
                       "server reflection failed with " + fetched.error().describe() +
                           "; enable it, or pass the server's .proto files with --proto"};
@@ -196,7 +197,7 @@ task<> server_monitor::check_health(const std::vector<std::string>& services) {
 
 // The call has no deadline, so that checks do not pile up in a busy server.
 task<health> server_monitor::ask_for_health(std::string service) {
-  grpc_call call(channel_, health_check_path, never);
+  upstream_call call(channel_, health_check_path, never);
   auto exchange = call.exchange(message_with_string(1, service));
   (void)co_await std::move(exchange);
   co_return parse_health(call.status().code, call.message_text());
@@ -228,7 +229,7 @@ task<> server_monitor::report_silence() {
 task<> server_monitor::poll_load() {
   for (duration delay{0};; delay = 2 * check_interval) {
     co_await sleep(delay);
-    grpc_call call(channel_, "/xds.service.orca.v3.OpenRcaService/StreamCoreMetrics", never);
+    upstream_call call(channel_, "/xds.service.orca.v3.OpenRcaService/StreamCoreMetrics", never);
     co_await call.start();
     if (!call.was_sent()) continue;
     (void)call.write("", /*is_last=*/true);

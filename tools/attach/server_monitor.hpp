@@ -23,8 +23,8 @@ class server_monitor {
  public:
   /// `process` is null unless this program has started the server. The arguments must outlive the task of
   /// `run`.
-  server_monitor(const node& own_node, const options& config, grpc_channel& channel, shared_status& status,
-                 server_process* process)
+  server_monitor(const node& own_node, const options& config, upstream_channel& channel,
+                 shared_status& status, server_process* process)
       : node_(node_access(own_node).managed()),
         config_(config),
         channel_(channel),
@@ -58,7 +58,7 @@ class server_monitor {
 
   managed_node& node_;
   const options& config_;
-  grpc_channel& channel_;
+  upstream_channel& channel_;
   shared_status& status_;
   server_process* const process_;
   service_host host_;

@@ -17,7 +17,7 @@ namespace troupe::attach {
 class service_host {
  public:
   /// The arguments must outlive the node.
-  service_host(const node& target, const options& config, grpc_channel& channel, shared_status& status)
+  service_host(const node& target, const options& config, upstream_channel& channel, shared_status& status)
       : node_(target), config_(config), channel_(channel), status_(status) {}
 
   /// Imports `protos`, and makes the node advertise exactly the `services`. Their layout follows the files of
@@ -32,7 +32,7 @@ class service_host {
 
   const node_access node_;
   const options& config_;
-  grpc_channel& channel_;
+  upstream_channel& channel_;
   shared_status& status_;
   std::mutex mutex_;  // guards the following members
   /// Every version that was hosted. Requests and statistics may still refer to an old one.

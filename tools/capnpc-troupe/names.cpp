@@ -87,7 +87,7 @@ bool has_values(schema::Node::Reader file) {
 }
 
 std::string capnp_namespace(schema::Node::Reader file) {
-  const auto declared = declared_namespace(file);
+  auto declared = declared_namespace(file);
   if (!has_values(file)) return declared;
   return declared.empty() ? "zero_copy" : declared + "::zero_copy";
 }
@@ -139,7 +139,7 @@ std::string node_names::qualified(std::uint64_t id) const {
 }
 
 std::string node_names::value_namespace(std::uint64_t file) const {
-  const auto declared = declared_namespace(node(file));
+  auto declared = declared_namespace(node(file));
   if (!is_imported(node(file))) return declared;
   return declared + (declared.empty() ? "" : "::") + std::string(imported_namespace);
 }

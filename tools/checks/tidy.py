@@ -19,9 +19,10 @@ import compile_commands
 import source_tree
 
 CLANG_TIDY = "clang-tidy-14"
-# These files need an optional package, or are built outside this project.
+# These files need an optional package, are built outside this project, or are compiled only by a test.
 OPTIONAL = re.compile(r"tools/attach/(?!core/)|tools/benchmarks/(echo/grpc_|(routing|sealing)_bench)"
-                      r"|tests/end_to_end/package/(outside|embedded)/|examples/starter/|tests/testing/(gtest|catch2)_")
+                      r"|tests/end_to_end/package/(outside|embedded)/|examples/starter/|tests/testing/(gtest|catch2)_"
+                      r"|tests/values/compiler/")
 DIAGNOSTIC = re.compile(r"^(/[^:\n]+):(\d+):\d+: (warning|error|note): (.*)$", re.MULTILINE)
 BATCH_SIZE = 32
 

@@ -20,8 +20,10 @@ struct caller_options {
   /// Adds the metadata and the end user to a call that has not been sent.
   template <class Call>
   void apply_to(Call& unsent) const {
+    // NOLINTBEGIN(bugprone-use-after-move): these functions change the call in place
     for (const auto& [key, value] : metadata) (void)std::move(unsent).metadata(key, value);
     if (user) (void)std::move(unsent).as_user(*user);
+    // NOLINTEND(bugprone-use-after-move)
   }
 };
 

@@ -186,12 +186,6 @@ auto when_all(Range&& operations) {
   return detail::join_range(detail::as_tasks(std::forward<Range>(operations)));
 }
 
-}  // namespace troupe
-
-#include <cstddef>
-
-namespace troupe {
-
 /// The result of `when_any` for a range.
 template <class T>
 struct when_any_result {

@@ -75,12 +75,6 @@ struct method_id {
   friend bool operator==(const method_id&, const method_id&) = default;
 };
 
-}  // namespace troupe
-
-#include <cstddef>
-
-namespace troupe {
-
 /// Returns the XXH3-64 hash of the bytes. The result is the same on every machine and in every Troupe
 /// version. It is not a cryptographic hash.
 std::uint64_t hash_of(const void* data, std::size_t size, std::uint64_t seed = 0);

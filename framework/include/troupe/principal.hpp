@@ -3,6 +3,7 @@
 // framework/docs/guides/authentication.md.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -44,12 +45,6 @@ principal principal_from_short_name(std::string_view cluster, std::string_view n
 std::string_view kind_of(std::string_view name);
 /// Returns true if `name` is a well-formed "client:NAME" or "operator:NAME".
 bool is_external_principal(std::string_view name);
-
-}  // namespace troupe
-
-#include <cstddef>
-
-namespace troupe {
 
 /// Handlers read the end user with `context::user`, and calls made with a context pass it on. It is a value
 /// type, and its const members are thread-safe.

@@ -74,12 +74,6 @@ class async_mutex {
   async_semaphore semaphore_{1};
 };
 
-}  // namespace troupe
-
-#include <cstddef>
-
-namespace troupe {
-
 namespace detail {
 
 /// A counter of permits with a FIFO queue of waiting coroutines. It is the basis of `async_event` and
@@ -166,12 +160,6 @@ class async_event {
  private:
   std::shared_ptr<detail::permit_pool> waiters_;
 };
-
-}  // namespace troupe
-
-#include <cstddef>
-
-namespace troupe {
 
 /// A bounded FIFO queue between the coroutines of one service, like a buffered channel in Go. A full channel
 /// makes its senders wait, which provides backpressure.

@@ -34,6 +34,7 @@ call_record& unsent_call::get() const {
   return *call;
 }
 
+// NOLINTBEGIN(readability-make-member-function-const): the setters change the call that this object owns
 void unsent_call::set_timeout(duration limit) { get().spec.traits.timeout = limit; }
 void unsent_call::set_node(node_id node) { get().spec.pinned_node = node; }
 void unsent_call::set_broadcast() { get().replica_calls = std::make_unique<std::vector<call_ptr>>(); }
@@ -61,6 +62,7 @@ void unsent_call::set_parent(const trace_context& trace, std::uint64_t local_spa
 void unsent_call::set_memory_limit(std::function<result<void>(std::size_t)> admit) {
   get().admission = std::make_unique<const router::partial_admission>(std::move(admit));
 }
+// NOLINTEND(readability-make-member-function-const)
 
 // --- Sending -------------------------------------------------------------------------------------------
 

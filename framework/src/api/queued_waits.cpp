@@ -134,22 +134,22 @@ task<async_semaphore::permit> async_semaphore::acquire() {
   return acquire_permit(permits_);
 }
 
-task<> detail::start_job(pool_kind kind, offloaded_job job) {
+task<> detail::start_job(pool_kind pool, offloaded_job job) {
   const auto& queue = *runtime::run_queue::current();
-  const auto pool = kind == pool_kind::worker ? queue.worker_pool : queue.blocking_pool;
-  if (!pool) co_return job(nullptr);
-  permit_consumer start = [pool, job = std::move(job),
+  const auto target = pool == pool_kind::worker ? queue.worker_pool : queue.blocking_pool;
+  if (!target) co_return job(nullptr);
+  permit_consumer start = [target, job = std::move(job),
                            label = running_call()](runtime::semaphore::permit thread) {
-    const auto submitted = pool->submit([job, label, thread = std::move(thread)] {
+    const auto submitted = target->submit([job, label, thread = std::move(thread)] {
       const job_scope scope(label);
       job(nullptr);
     });
     if (!submitted)
       job(std::make_exception_ptr(framework_error(submitted.error().code, submitted.error().message)));
   };
-  if (auto thread = pool->threads->try_acquire()) co_return start(std::move(thread));
-  auto wait = wait_for_permit(*pool->threads, std::move(start), "a thread of on_thread or on_pool",
-                              pool->max_queue_size);
+  if (auto thread = target->threads->try_acquire()) co_return start(std::move(thread));
+  auto wait = wait_for_permit(*target->threads, std::move(start), "a thread of on_thread or on_pool",
+                              target->max_queue_size);
   co_await std::move(wait);
 }
 

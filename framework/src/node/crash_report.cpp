@@ -38,8 +38,8 @@ const char* symbol_at(backtrace_state* state, std::uintptr_t address) {
 int print_frame(void* argument, std::uintptr_t address, const char* file, int line, const char* function) {
   auto& printer = *static_cast<stack_printer*>(argument);
   Dl_info binary{};
-  if (::dladdr(reinterpret_cast<void*>(address), &binary) == 0)
-    return 0;  // NOLINT(performance-no-int-to-ptr)
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): the stack trace has only integers
+  if (::dladdr(reinterpret_cast<void*>(address), &binary) == 0) return 0;
   if (function == nullptr) function = symbol_at(printer.state, address);
   if (function == nullptr) function = "??";
   // The name is never freed, because the process is about to end.

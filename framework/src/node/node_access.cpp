@@ -46,9 +46,9 @@ result<std::vector<membership::policy_revision>> node_access::apply_traffic_poli
   return revisions;
 }
 
-result<router::recent_call> node_access::find_call(std::string name) const {
+result<router::recent_call> node_access::find_call(const std::string& name) const {
   return ask_actor<result<router::recent_call>>(
-      [&](auto respond) { impl_.router().find_call(std::move(name), std::move(respond)); });
+      [&](auto respond) { impl_.router().find_call(name, std::move(respond)); });
 }
 
 runtime::actor_runtime& node_access::engine() const { return impl_.shared->engine; }

@@ -40,7 +40,7 @@ class node_access {
   /// Returns the new revisions. Fails with `invalid_argument` if the text is invalid.
   result<std::vector<membership::policy_revision>> apply_traffic_policies(std::string_view text) const;
   /// Returns the record of a recent call that this node made. `name` is the id from `call_error::call_id`.
-  result<router::recent_call> find_call(std::string name) const;
+  result<router::recent_call> find_call(const std::string& name) const;
   runtime::actor_runtime& engine() const;
   /// Blocks until each event loop has run everything that was posted to it before this call.
   void await_loops() const;

@@ -269,7 +269,7 @@ void router_actor::start_broadcast(const call_ptr& broadcast, time_point now) {
 // Performing an action can close a connection, and so lead back to this function with further actions.
 void router_actor::run_actions() {
   if (std::exchange(running_actions_, true)) return;
-  for (std::size_t next = 0; next < actions_.size(); ++next)
+  for (std::size_t next = 0; next < actions_.size(); ++next)  // NOLINT(*-loop-convert): the list grows
     std::visit([this](auto& command) { perform(std::move(command)); }, actions_[next]);
   actions_.clear();
   running_actions_ = false;

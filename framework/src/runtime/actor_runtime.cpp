@@ -31,7 +31,7 @@ std::vector<std::unique_ptr<net::event_loop>> start_loops(std::size_t count) {
 
 simulated_os* current_simulation() { return dynamic_cast<simulated_os*>(&net::os_interface::current()); }
 
-actor_runtime::actor_runtime(runtime_options options)
+actor_runtime::actor_runtime(const runtime_options& options)
     : loops_(start_loops(options.event_loops)),
       own_system_(current_simulation() != nullptr
                       ? nullptr

@@ -47,7 +47,7 @@ struct runtime_options {
 class actor_runtime {
  public:
   /// Throws `os::thread_error` if a thread cannot be started.
-  explicit actor_runtime(runtime_options options = {});
+  explicit actor_runtime(const runtime_options& options = {});
   /// Blocks until all actors have exited and all running jobs have finished. Stop the actors first.
   ~actor_runtime();
 

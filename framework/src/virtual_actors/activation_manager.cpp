@@ -373,7 +373,7 @@ task<> activation_manager::run_due_work(activation& actor, time_point queued_at)
   } while (may_continue() && alarm <= runtime_.now());
 }
 
-task<bool> activation_manager::lend_to_delivery(activation& actor, time_point deadline) {
+task<bool> activation_manager::lend_to_delivery(activation& actor, time_point deadline) const {
   // The message may be waiting for something that a queued call holds, such as an interceptor's semaphore.
   constexpr duration max_wait = 20ms;
   deadline = std::min(deadline, runtime_.now() + max_wait);

@@ -138,7 +138,7 @@ class activation_manager {
   task<> run_due_work(activation& actor, time_point queued_at);
   /// Lets the message that the inbox is delivering have the actor, and then takes the actor back. Returns
   /// false if the message does not arrive in time.
-  task<bool> lend_to_delivery(activation& actor, time_point deadline);
+  task<bool> lend_to_delivery(activation& actor, time_point deadline) const;
   void update_alarm(activation& actor, time_point earliest);
   /// Activates the actor of `actor_class::resident_key` if this replica owns it and it is not in memory.
   void activate_resident(time_point now);

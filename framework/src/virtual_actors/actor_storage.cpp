@@ -306,7 +306,7 @@ gate_ptr actor_storage::gate() const {
   return newest ? gate_ptr(newest, &newest->gate) : nullptr;
 }
 
-task<> actor_storage::wait_until_durable() {
+task<> actor_storage::wait_until_durable() const {
   co_await wait_for_gate(gate());
   require_usable();
 }

@@ -16,6 +16,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "runtime/output_gate.hpp"
@@ -117,10 +118,10 @@ class actor_storage {
   /// Returns the gate that opens when all sealed changes are durable, or null if they are.
   gate_ptr gate() const;
   /// Waits for `gate`. Throws `application_error` if the storage fails.
-  task<> wait_until_durable();
+  task<> wait_until_durable() const;
   /// Keeps `object` alive until `gate` is resolved.
   void keep_until_durable(std::shared_ptr<void> object) const {
-    if (const auto pending = gate()) pending->when_resolved([object] {});
+    if (const auto pending = gate()) pending->when_resolved([object = std::move(object)] {});
   }
   /// Returns the gate that a turn must wait for because too much is waiting to be committed, or null.
   gate_ptr backpressure() const;

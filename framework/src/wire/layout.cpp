@@ -48,7 +48,7 @@ class layout_writer {
     append_varint(output_, index_of(taken.value_or(method.getParamType()).asStruct()));
     append_varint(output_, index_of(returned.value_or(method.getResultType()).asStruct()));
     // Describing a type appends the types that it uses.
-    for (std::size_t i = 0; i < types_.size(); ++i) write_type(types_[i]);
+    for (std::size_t i = 0; i < types_.size(); ++i) write_type(types_[i]);  // NOLINT(modernize-loop-convert)
     return std::move(output_);
   }
 

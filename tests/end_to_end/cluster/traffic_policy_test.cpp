@@ -41,7 +41,7 @@ TEST_CASE("policy checks a file against the running services and names the line"
   cli.run_ok("up --no-gateway " + cli.shop_path());
   const auto apply = [&](const std::string& setting) {
     cli.directory().write("policy.toml", "[service.\"shop.Cart\"]\n" + setting + "\n");
-    const auto outcome = cli.run("policy apply policy.toml");
+    auto outcome = cli.run("policy apply policy.toml");
     CHECK_MESSAGE(contains(outcome.err, "policy.toml, line 2,"), outcome.err);
     return outcome;
   };

@@ -63,7 +63,7 @@ exchange_cost sync_policies(policy_node& initiator, policy_node& responder) {
 /// Applies the next message of a subscription to `view`, and returns that message.
 sync_message read_feed(member_feed& feed, observer_view& view, bool has_joined = true) {
   feed.request(7, start);
-  const auto message = feed.take_due(has_joined, start).value().message;
+  auto message = feed.take_due(has_joined, start).value().message;
   CHECK(size_bound(message) <= max_sync_message_bytes);
   std::vector<member> changed;
   view.apply(message, start, changed);

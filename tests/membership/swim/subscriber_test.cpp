@@ -24,8 +24,8 @@ struct subscriber_fixture {
     client.set_seeds(addresses, now);
   }
   void receive(std::uint64_t sender, sync_kind kind, std::uint32_t live_count, std::vector<update> updates) {
-    client.receive(address_of(sender), {.kind = kind, .member_count = live_count, .updates = updates}, now,
-                   changed);
+    client.receive(address_of(sender),
+                   {.kind = kind, .member_count = live_count, .updates = std::move(updates)}, now, changed);
   }
   /// Subscribes to node 1 of a cluster of three.
   void subscribe() {

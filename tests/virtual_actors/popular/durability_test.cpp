@@ -35,7 +35,7 @@ task<> report_without_context(troupe::client<Witness> witnesses, Tally previous)
 task<> append_and_report(puppet& self, context& ctx, std::uint64_t number) {
   self.history.append(*self.state);
   const auto finished = self.state.snapshot();
-  const auto previous = *finished;
+  const auto& previous = *finished;
   const auto witnesses = ctx.client<Witness>();
   if (number % 8 == 0) (void)co_await witnesses.see(ctx, previous.count, previous.last_number);
   if (number % 8 == 1) witnesses.see(previous.count, previous.last_number).then([](const auto&) {});

@@ -16,8 +16,10 @@ class source_service final : public bench::SourceService {
   troupe::task<> watch(troupe::context& ctx, bool floods, bool sleeps,
                        troupe::sink<troupe::byte_vector> items) override {
     co_await items.send(small_item);
+    // NOLINTBEGIN(bugprone-infinite-loop): the loops end when the stream is cancelled
     while (floods) co_await items.send(large_item);
     while (sleeps) co_await ctx.sleep(1h);
+    // NOLINTEND(bugprone-infinite-loop)
     co_await std::suspend_always{};
   }
 };

@@ -116,7 +116,7 @@ std::vector<std::pair<std::string, double>> contributing_terms(admin::Explanatio
 
 /// Formats a term's value. That of a load metric is followed by the reported value, as in "0.40 (2)".
 std::string format_term_value(admin::Term::Reader term) {
-  const auto value = format_fixed(term.getValue(), 2);
+  auto value = format_fixed(term.getValue(), 2);
   if (!term.getIsMetric()) return value;
   return value + " (" +
          (term.getIsReported() ? fmt::format("{:.4g}", term.getReported()) : "no recent report") + ")";

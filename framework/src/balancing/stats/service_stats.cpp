@@ -129,23 +129,24 @@ void service_stats::release_load(replica_stats& stats, const attempt_result& att
   fleet_.on_attempt_end(attempt.work);
 }
 
-void service_stats::record_outcome(replica_index i, const attempt_result& attempt, time_point now) {
-  replica_stats& stats = replicas_[i];
+void service_stats::record_outcome(replica_index replica, const attempt_result& attempt, time_point now) {
+  replica_stats& stats = replicas_[replica];
   method_stats& method = get_or_create_group(attempt.group);
   const double now_seconds = seconds_at(now);
   if (attempt.outcome == outcome::failure) {
-    method.record_outcome(i, outcome_counts::outcome_kind::failure, now_seconds);
-    return method.outliers().on_failure(i, attempt.started, now);
+    method.record_outcome(replica, outcome_counts::outcome_kind::failure, now_seconds);
+    return method.outliers().on_failure(replica, attempt.started, now);
   }
   const bool is_error = attempt.outcome == outcome::error;
   method.record_outcome(
-      i, is_error ? outcome_counts::outcome_kind::error : outcome_counts::outcome_kind::success, now_seconds);
-  if (method.record_response(i, {is_error, attempt.key, seconds_at(attempt.started), now_seconds}))
-    return method.outliers().on_error_streak(i, attempt.started, now);
-  if (!method.outliers().on_success(i, attempt.started, now)) return;
+      replica, is_error ? outcome_counts::outcome_kind::error : outcome_counts::outcome_kind::success,
+      now_seconds);
+  if (method.record_response(replica, {is_error, attempt.key, seconds_at(attempt.started), now_seconds}))
+    return method.outliers().on_error_streak(replica, attempt.started, now);
+  if (!method.outliers().on_success(replica, attempt.started, now)) return;
   stats.slow_start_at = now_seconds;
   stats.network_samples = 0;
-  method.clear_outcomes(i, now_seconds);
+  method.clear_outcomes(replica, now_seconds);
 }
 
 void service_stats::on_connection_lost(replica_index replica, time_point now) {
