@@ -103,8 +103,8 @@ struct call_filter {
 /// `add`.
 class recent_calls {
  public:
-  /// The number of calls kept for each reason, at about 1 KiB per call. Sampled and tapped calls get more
-  /// room, because they are ordinary traffic, which a reader fetches about once per second.
+  /// The number of calls kept for each reason, at about 1 KiB per call. Sampled and tapped calls get larger
+  /// buffers, because they are ordinary traffic, which a reader fetches about once per second.
   static constexpr std::size_t max_per_reason = 256, max_ordinary = 1024;
 
   /// Returns an entry for the caller to fill in. If the buffer for `reason` is full, its oldest entry is
