@@ -93,10 +93,12 @@ std::shared_ptr<spdlog::logger> clone_with_sink(spdlog::sink_ptr sink, spdlog::l
   return logger;
 }
 
+bool exports_traces(const node_options& options) { return !options.gateway.otlp_endpoint.empty(); }
+
 node_telemetry make_telemetry(const node_options& options, const runtime::node_context& shared) {
   const auto seed = mix(mix(shared.self.node().value) ^ shared.self.epoch().value);
-  return {metrics::registry(shared.log), std::make_shared<tracer>(seed, options.tracing.sample_ratio,
-                                                                  !options.gateway.otlp_endpoint.empty())};
+  return {metrics::registry(shared.log),
+          std::make_shared<tracer>(seed, options.tracing.sample_ratio, exports_traces(options))};
 }
 
 endpoint advertised_address(const node_options& options, const endpoint& bound) {
@@ -201,7 +203,7 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   handler_log_ = clone_with_sink(call_logs, *shared->log);
   telemetry = make_telemetry(options, *shared);
   router_ = std::make_unique<router::router_group>(
-      *shared, router::options{options.routing, tuning_of(options).routing});
+      *shared, router::options{options.routing, tuning_of(options).routing, exports_traces(options)});
   port = router_->call_channel();
   port->node_name = shared->name;
   port->inherited_metadata = options.inherited_metadata;

@@ -34,6 +34,19 @@ TEST_CASE("recorded calls are limited per reason and listed newest first") {
   CHECK(fixture.core.recent().list({"test.Nothing"}, 3).empty());
 }
 
+TEST_CASE("a node that exports traces keeps a thousand error responses until the next export") {
+  options config;
+  config.exports_calls = true;
+  router_fixture fixture(config);
+  fixture.connect_nodes(1);
+  for (int i = 0; i < 1000; ++i) {
+    fixture.start_call();
+    fixture.respond(fixture.last<send_attempt>().attempt, code::not_found);
+    fixture.out.clear();
+  }
+  CHECK(fixture.core.recent().since(0, 5000).size() == 1000);
+}
+
 TEST_CASE("the pick reason names the policy and the number of candidates") {
   router_fixture fixture;
   warm_up_replicas(fixture, 3);
@@ -55,7 +68,7 @@ TEST_CASE("the pick reason names the policy and the number of candidates") {
 }
 
 TEST_CASE("a tap records all matching calls until it expires") {
-  recent_calls recent;
+  recent_calls recent(false);
   const time_point now{100s};
   recent.open_tap({"a.B", "get", 20ms}, now);
   CHECK(recent.is_tapped("a.B", "get", 20ms, now + 1s));

@@ -44,7 +44,8 @@ call_manager::call_manager(const options& settings, service_table& services, pee
       peers_(peers),
       random_(random),
       slab_(settings.max_calls, router_index),
-      wheel_(now) {}
+      wheel_(now),
+      recent_(settings.exports_calls) {}
 
 // --- Starting attempts ------------------------------------------------------------------------------
 

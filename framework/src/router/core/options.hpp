@@ -52,6 +52,9 @@ struct options : routing_options, tuning {
   /// within a data center takes under 1 ms.
   static constexpr duration connect_wait_timeout = 50ms;
 
+  /// True if the node exports its recent calls as spans.
+  bool exports_calls = false;
+
   // The effective settings of one service: its overrides if it has any, and the defaults otherwise.
   balancing::policy_kind policy_of(std::string_view service) const;
   bool has_own_policy(std::string_view service) const;

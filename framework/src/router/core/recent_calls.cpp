@@ -74,6 +74,14 @@ std::string_view to_string(recent_call::reason value) {
   return "?";
 }
 
+recent_calls::recent_calls(bool is_exported) {
+  using enum recent_call::reason;
+  for (const auto reason : {failed, retried, error_response, resumed, slow, sampled, tapped}) {
+    const bool is_polled = is_exported || reason == sampled || reason == tapped;
+    buffers_.emplace_back(is_polled ? max_if_polled : max_per_reason);
+  }
+}
+
 recent_call& recent_calls::add(recent_call::reason reason) {
   recent_call& entry = buffers_[static_cast<std::size_t>(reason)].add();
   entry.record_reason = reason;

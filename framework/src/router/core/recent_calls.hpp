@@ -9,7 +9,6 @@
 // Adding a call is O(1). Queries are rare, so they scan all entries.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -103,9 +102,12 @@ struct call_filter {
 /// `add`.
 class recent_calls {
  public:
-  /// The number of calls kept for each reason, at about 1 KiB per call. Sampled and tapped calls get larger
-  /// buffers, because they are ordinary traffic, which a reader fetches about once per second.
-  static constexpr std::size_t max_per_reason = 256, max_ordinary = 1024;
+  /// The number of calls kept for each reason, at about 1 KiB per call. A buffer that is polled must hold the
+  /// calls of one second, or the reader misses some. Sampled and tapped calls always get such a buffer.
+  static constexpr std::size_t max_per_reason = 256, max_if_polled = 1024;
+
+  /// If `is_exported` is true, the trace exporter polls all buffers.
+  explicit recent_calls(bool is_exported);
 
   /// Returns an entry for the caller to fill in. If the buffer for `reason` is full, its oldest entry is
   /// reused.
@@ -133,11 +135,7 @@ class recent_calls {
   bool matches_tap(std::string_view service, std::string_view method, duration elapsed, time_point now) const;
 
   using call_ring = ring_buffer<recent_call>;
-  /// One buffer for each `recent_call::reason`.
-  std::array<call_ring, 7> buffers_{call_ring(max_per_reason), call_ring(max_per_reason),
-                                    call_ring(max_per_reason), call_ring(max_per_reason),
-                                    call_ring(max_per_reason), call_ring(max_ordinary),
-                                    call_ring(max_ordinary)};
+  std::vector<call_ring> buffers_;  // one for each `recent_call::reason`
   std::uint64_t last_sequence_ = 0;
   std::map<tap, time_point> taps_;  // expiry time of each active filter that selects extra calls to record
   time_point tapped_until_{};
