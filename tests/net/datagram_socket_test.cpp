@@ -31,9 +31,7 @@ struct udp_fixture {
     });
     io.on_loop([] {});
   }
-  static listening_sockets bind_port() {
-    return std::move(listen_on(*parse_endpoint("127.0.0.1:0")).value());
-  }
+  static listening_sockets bind_port() { return listen_on(*parse_endpoint("127.0.0.1:0")).value(); }
   void send(const std::string& payload) {
     io.on_loop([&] {
       sender.send(bytes_of(payload), receiver_port.bound);

@@ -72,8 +72,7 @@ client_account make_share(const client_account& group, const async_semaphore& po
 
 /// No principal starts with a null byte.
 std::string key_of(const client_address& address, bool is_unauthenticated) {
-  std::string key{'\0', is_unauthenticated ? 'u' : 'a'};
-  return key.append(address.begin(), address.end());
+  return std::string{'\0', is_unauthenticated ? 'u' : 'a'} + std::string(address.begin(), address.end());
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 // event loop.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 #include <vector>
@@ -32,10 +33,13 @@ class replay_buffer {
     if (!may_send_twice_ || retained_.size() >= max_retained_bytes) discard_retained();
     retain(frame);
     if (batch_.size() + frame.size() > max_batch_bytes) flush(send);
-    if (batch_.empty())
+    if (batch_.empty()) {
       batch_ = std::move(frame);
-    else
-      batch_.insert(batch_.end(), frame.begin(), frame.end());
+    } else {
+      // With `insert`, GCC 14 wrongly warns of an overflow.
+      batch_.resize(batch_.size() + frame.size());
+      std::copy_backward(frame.begin(), frame.end(), batch_.end());
+    }
     if (batch_.size() >= max_batch_bytes) flush(send);
   }
   /// Retains a frame for replay without sending it. Used while the stream is failing over and has no replica.

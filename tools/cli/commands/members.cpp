@@ -77,7 +77,7 @@ void print_members(admin::Admin::MembersResults::Reader reply) {
 void fetch_readiness_reasons(const connection& cluster, admin::Admin::MembersResults::Builder view) {
   const auto deadline = std::chrono::steady_clock::now() + reason_fetch_time;
   for (auto member : view.getMembers()) {
-    if (member.getUnreadyServices().size() == 0 || member.getState() != "alive") continue;
+    if (member.getUnreadyServices().size() == 0 || member.getState().asReader() != "alive") continue;
     if (std::chrono::steady_clock::now() >= deadline) return;
     const auto own_view =
         cluster.admin().members().to_node(node_id{member.getId()}).timeout(reason_fetch_time).wait();
