@@ -6,6 +6,8 @@
 
 #include <doctest/doctest.h>
 
+#include <troupe/testing/simulation.hpp>
+
 #include "api/node_pair.hpp"
 #include "config/options.hpp"
 #include "forked.hpp"
@@ -327,29 +329,26 @@ TEST_CASE("hosting a service fails if its constructor throws or its name is alre
   CHECK(server.client<lab::Bench>().echo("x").wait());
 }
 
+// This test needs virtual time, because requests that wait for a busy processor rightly disable hedging.
 TEST_CASE("a slow call to a hedged method is hedged and the losing attempt is cancelled") {
-  const auto state = std::make_shared<lab::bench_state>();
-  node first_replica(lab::options_of("one"));
-  node second_replica(lab::options_of("two", {lab::address_of(first_replica)}));
-  auto caller_options = lab::options_of("caller", {lab::address_of(first_replica)});
-  tune(caller_options).routing.min_stall_hedge_delay = 30s;  // prevents hedging on a stalled replica
-  // On a slow machine, 5% of the warm-up calls are hedged, which would use up the default budget.
-  tune(caller_options).routing.retry_tuning.hedge_budget_ratio = .1;
-  node caller(caller_options);
-  lab::host_bench(first_replica, state);
-  lab::host_bench(second_replica, state);
-  REQUIRE(eventually([&] { return lab::known_replica_count(caller, "lab.Bench") == 2; }));
-  REQUIRE(caller.set_policy("lab.Bench", balancing::policy_kind::round_robin));
-  const auto bench = caller.client<lab::Bench>();
-  for (int i = 0; i < 300; ++i) REQUIRE(bench.swift().wait());
-  {
-    const std::lock_guard lock(state->mutex);
-    state->slow_node = "two";
-  }
-  const auto start_time = std::chrono::steady_clock::now();
-  for (int i = 0; i < 3; ++i) CHECK(bench.swift().timeout(20s).wait());
-  CHECK(std::chrono::steady_clock::now() - start_time < 10s);
-  CHECK(eventually([&] { return state->cancelled > 0; }));
+  CHECK(testing::simulate(3, [](testing::simulation& sim) {
+    const auto state = std::make_shared<lab::bench_state>();
+    auto& routing = tune(sim.options).routing;
+    routing.min_stall_hedge_delay = routing.default_stall_hedge_delay = 30s;  // prevents hedging on a stall
+    // 5% of the warm-up calls are hedged, which would use up the default budget.
+    routing.retry_tuning.hedge_budget_ratio = .1;
+    sim.add("replica", 2, [state](node& replica) { lab::host_bench(replica, state); });
+    node& caller = sim[sim.add("caller", 1, [](node&) {}).front()];
+    sim.check(caller.set_policy("lab.Bench", balancing::policy_kind::round_robin), "the policy is set");
+    const auto bench = caller.client<lab::Bench>();
+    for (int i = 0; i < 300; ++i) sim.check(bench.swift().wait(), "a warm-up call succeeds");
+    state->slow_node = sim.name(1);
+    state->cancelled = 0;
+    const auto start_time = sim.now();
+    for (int i = 0; i < 3; ++i) sim.check(bench.swift().timeout(20s).wait(), "the call succeeds");
+    sim.check(sim.now() - start_time < 1s, "no call waits for the slow replica");
+    sim.check(sim.eventually([&] { return state->cancelled > 0; }), "the slow attempt is cancelled");
+  }));
 }
 
 TEST_CASE("an oversized message fails its call but not the other calls on the connection") {

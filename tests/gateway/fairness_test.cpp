@@ -212,7 +212,8 @@ TEST_CASE_FIXTURE(guarded_gateway, "an anonymous stream outlasts the deadline on
 TEST_CASE_FIXTURE(guarded_gateway,
                   "on the RPC port, each anonymous call and each response has the deadline") {
   config.gateway.rpc_listen = "127.0.0.1:0";
-  tune(config).gateway.unauthenticated_timeout = 500ms;
+  constexpr auto timeout = 2s;  // long enough to produce a large response in a sanitizer build
+  tune(config).gateway.unauthenticated_timeout = timeout;
   config.gateway.max_buffer_bytes = 1u << 30;
   start();
   capnp::EzRpcClient client(to_string(*server->rpc_address()));
@@ -231,8 +232,9 @@ TEST_CASE_FIXTURE(guarded_gateway,
 
   auto unread = sign_up(50, 16u << 20);  // more than the sockets can buffer
   client.getWaitScope().poll();
-  std::this_thread::sleep_for(2s);
-  CHECK(contains(unread.wait(client.getWaitScope()), "disconnected"));
+  std::this_thread::sleep_for(3 * timeout);  // the call and the write each have the timeout
+  const auto outcome = unread.wait(client.getWaitScope());
+  CHECK_MESSAGE(contains(outcome, "disconnected"), outcome);
 }
 
 TEST_CASE_FIXTURE(guarded_gateway, "a principal at its limit does not affect others at the same address") {
