@@ -11,7 +11,7 @@
 using namespace troupe;
 
 TEST_CASE("a span without a request starts a new trace, which is sampled at the configured ratio") {
-  const auto spans = std::make_shared<tracer>(1, 0.1, true);
+  const auto spans = std::make_shared<tracer>(1, 0.1, std::make_shared<runtime::batch_signal>());
   for (int i = 0; i < 10'000; ++i) {
     const auto root = spans->start_span("refresh", {});
     REQUIRE(rpc::trace_context::parse(root.trace().traceparent()) == root.trace());
@@ -25,7 +25,7 @@ TEST_CASE("a span without a request starts a new trace, which is sampled at the 
 }
 
 TEST_CASE("a span does not record if the node exports nothing, but still propagates the trace") {
-  const auto spans = std::make_shared<tracer>(1, 1, false);
+  const auto spans = std::make_shared<tracer>(1, 1, nullptr);
   const rpc::trace_context request{.high = 1, .low = 2, .span = 3, .flags = 1};
   auto parent = spans->start_span("parent", request);
   parent.set_attribute("key", 1);
@@ -36,7 +36,7 @@ TEST_CASE("a span does not record if the node exports nothing, but still propaga
 }
 
 TEST_CASE("a span ends exactly once, and fails if an exception ends it") {
-  const auto spans = std::make_shared<tracer>(1, 1, true);
+  const auto spans = std::make_shared<tracer>(1, 1, std::make_shared<runtime::batch_signal>());
   try {
     auto current = spans->start_span("first", {});
     current = spans->start_span("second", {});
@@ -52,7 +52,7 @@ TEST_CASE("a span ends exactly once, and fails if an exception ends it") {
 }
 
 TEST_CASE("the attributes of a span and the number of buffered spans are bounded") {
-  const auto spans = std::make_shared<tracer>(1, 1, true);
+  const auto spans = std::make_shared<tracer>(1, 1, std::make_shared<runtime::batch_signal>());
   const std::string huge(100'000, 'x');
   auto span = spans->start_span(huge, {});
   for (int i = 0; i < 40; ++i) span.set_attribute(std::to_string(i), 0.5);

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <limits>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <thread>
@@ -15,6 +16,13 @@
 #include "exporters/otlp.hpp"
 
 namespace troupe::telemetry::trace_export_test {
+
+trace_export_settings settings_for(std::string url) {
+  return {.recorded_spans = std::make_shared<runtime::batch_signal>(),
+          .url = std::move(url),
+          .timeout = 1h,
+          .warn = [](const std::string&) {}};
+}
 
 TEST_CASE("an attribute that is not finite is exported as Protobuf's JSON mapping requires") {
   using limits = std::numeric_limits<double>;
@@ -33,7 +41,7 @@ TEST_CASE("an attribute that is not finite is exported as Protobuf's JSON mappin
 TEST_CASE("the exporter pauses if a full batch was the last one") {
   fake_collector collector;
   std::atomic<int> reads{0};
-  trace_export_settings settings{.url = collector.url(), .timeout = 10s, .warn = [](const std::string&) {}};
+  trace_export_settings settings = settings_for(collector.url());
   settings.collect_spans = [&reads](const telemetry::span_position&, auto on_ready) {
     telemetry::span_batch batch;
     batch.has_more = ++reads == 1;
@@ -45,10 +53,31 @@ TEST_CASE("the exporter pauses if a full batch was the last one") {
   CHECK(reads <= 2);
 }
 
+TEST_CASE("full batches wake the exporter, but do not shorten its backoff") {
+  fake_collector collector;
+  int status = 200;
+  SUBCASE("the collector accepts the spans") {}
+  SUBCASE("the collector is unavailable") { status = 503; }
+  collector.set_response_status(status);
+  std::atomic<int> reads{0};
+  trace_export_settings settings = settings_for(collector.url());
+  settings.collect_spans = [&reads](const telemetry::span_position&, auto on_ready) {
+    ++reads;
+    on_ready([] { return telemetry::span_batch{.spans = {span()}}; });
+  };
+  const trace_export exporter(settings);
+  // The exporter's timer alone would need 20 s for these reads.
+  const auto end = std::chrono::steady_clock::now() + (status == 200 ? 15s : 1s);
+  while (reads < 20 && std::chrono::steady_clock::now() < end) {
+    settings.recorded_spans->wake();
+    std::this_thread::sleep_for(1ms);
+  }
+  CHECK((status == 200 ? reads >= 20 : reads <= 2));
+}
+
 TEST_CASE("a collector that hangs delays a shutdown only for the given time") {
   const auto silent = net::listen_tcp(parse_endpoint("127.0.0.1:0").value()).value();
-  trace_export_settings settings{
-      .url = "http://" + to_string(silent.bound), .timeout = 1h, .warn = [](const std::string&) {}};
+  trace_export_settings settings = settings_for("http://" + to_string(silent.bound));
   settings.collect_spans = [](const telemetry::span_position&, auto on_ready) {
     telemetry::span_batch batch;
     batch.spans.emplace_back();

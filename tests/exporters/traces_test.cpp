@@ -5,9 +5,11 @@
 #include <fstream>
 #include <future>
 #include <optional>
+#include <sstream>
 #include <string>
 
 #include <doctest/doctest.h>
+#include <spdlog/sinks/ostream_sink.h>
 
 #include "api/lab.hpp"
 #include "collector.hpp"
@@ -97,6 +99,32 @@ TEST_CASE_FIXTURE(tracing_fixture,
   REQUIRE(bench.echo("the last").parent_trace(sampled_trace).wait());
   server.reset();
   CHECK(collector.spans().size() == 4);
+}
+
+TEST_CASE_FIXTURE(tracing_fixture, "every span is either exported or counted in a warning") {
+  std::size_t call_count = 10;
+  SUBCASE("the buffers hold all spans") {}
+  SUBCASE("the buffers overflow") { call_count = 2500; }
+  std::ostringstream log;
+  auto options = tracing_options();
+  options.log.level = "warn";
+  options.log.sink = std::make_shared<spdlog::sinks::ostream_sink_mt>(log);
+  options.tracing.otlp_timeout = options.drain_timeout = 60s;
+  collector.set_response_status(503);
+  {
+    node traced(options);
+    lab::host_bench(traced, std::make_shared<lab::bench_state>());
+    const auto bench = traced.client<lab::Bench>();
+    for (std::size_t i = 0; i < call_count; ++i) REQUIRE(bench.echo("x").parent_trace(sampled_trace).wait());
+    collector.set_response_status(200);
+    wait_for_spans(1);
+  }
+  std::size_t dropped = 0;
+  std::istringstream words(log.str());
+  for (std::string word; words >> word;)
+    if (word == "dropped" && words >> word >> word) dropped += std::stoul(word);
+  CHECK((dropped > 0) == (call_count > 10));
+  CHECK(collector.spans().size() + dropped == 2 * call_count);
 }
 
 TEST_CASE_FIXTURE(tracing_fixture, "exported spans conform to the OTLP schema") {

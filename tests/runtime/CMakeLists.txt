@@ -1,6 +1,7 @@
 troupe_add_test(runtime
   SOURCES
     adaptive_executor_test.cpp
+    batch_signal_test.cpp
     budget_test.cpp
     pinned_actor_test.cpp
     rate_limited_logger_test.cpp

@@ -24,6 +24,7 @@ void tracer::add(custom_span finished) {
   const std::lock_guard lock(mutex_);
   finished.sequence = ++last_sequence_;
   finished_.add() = std::move(finished);
+  export_signal_->count_entry();
 }
 
 std::vector<custom_span> tracer::since(std::uint64_t sequence, std::size_t limit) const {

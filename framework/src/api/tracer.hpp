@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <troupe/time.hpp>
@@ -17,6 +18,7 @@
 
 #include "base/ring_buffer.hpp"
 #include "rpc/span_attributes.hpp"
+#include "runtime/batch_signal.hpp"
 
 namespace troupe {
 
@@ -37,11 +39,13 @@ class tracer : public std::enable_shared_from_this<tracer> {
   static constexpr std::size_t capacity = 4096;
 
   /// `seed` must be unique to this run of the node, because ids are derived from it. `sample_ratio` applies
-  /// to the traces that this tracer starts. If `is_exported` is false, no span records.
-  tracer(std::uint64_t seed, double sample_ratio, bool is_exported)
-      : seed_(seed), sample_ratio_(sample_ratio), is_exported_(is_exported) {}
+  /// to the traces that this tracer starts. If `export_signal` is null, no span records.
+  tracer(std::uint64_t seed, double sample_ratio, std::shared_ptr<runtime::batch_signal> export_signal)
+      : seed_(seed), sample_ratio_(sample_ratio), export_signal_(std::move(export_signal)) {}
 
-  bool is_recording(const rpc::trace_context& trace) const { return is_exported_ && trace.is_sampled(); }
+  /// Returns the signal that wakes the exporter, or null if the node does not export spans.
+  const std::shared_ptr<runtime::batch_signal>& export_signal() const { return export_signal_; }
+  bool is_recording(const rpc::trace_context& trace) const { return export_signal_ && trace.is_sampled(); }
   /// Starts a child of the server span of the request whose trace context is `request`. If `request` is
   /// unset, starts the root span of a new trace.
   trace_span start_span(std::string_view name, const rpc::trace_context& request);
@@ -49,6 +53,7 @@ class tracer : public std::enable_shared_from_this<tracer> {
   std::uint64_t next_id();
 
   /// Adds a finished span. If the buffer is full, the oldest span is overwritten.
+  /// REQUIRES: `export_signal()` is not null.
   void add(custom_span finished);
   /// Returns up to `limit` spans whose sequence number is greater than `sequence`, oldest first.
   std::vector<custom_span> since(std::uint64_t sequence, std::size_t limit) const;
@@ -56,7 +61,7 @@ class tracer : public std::enable_shared_from_this<tracer> {
  private:
   const std::uint64_t seed_;
   const double sample_ratio_;
-  const bool is_exported_;
+  const std::shared_ptr<runtime::batch_signal> export_signal_;
   std::atomic<std::uint64_t> id_counter_{0};
 
   mutable std::mutex mutex_;  // guards the next two members

@@ -43,6 +43,7 @@ struct span_batch {
   std::vector<span> spans;
   span_position next_position;  // The position from which to read the next batch.
   bool has_more = false;  // True if the batch is full, so that the next one should be read without waiting.
+  std::uint64_t dropped_count = 0;  // The number of entries that were overwritten before they could be read.
 };
 /// Builds a batch of spans. This can be slow, so the exporter calls it on its own thread instead of the event
 /// loop.

@@ -12,6 +12,7 @@
 #include "api/tracer.hpp"
 #include "base/key_value_list.hpp"
 #include "router/core/attempt_format.hpp"
+#include "runtime/batch_signal.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/gather.hpp"
 
@@ -23,7 +24,7 @@ using telemetry::span;
 
 // The maximum number of outgoing calls in one batch of spans. The same limit applies separately to incoming
 // requests and to custom spans.
-constexpr std::size_t max_batch_size = 512;
+constexpr std::size_t max_batch_size = runtime::batch_signal::batch_size;
 
 /// Converts time points of the node's clock to microseconds since the Unix epoch.
 class wall_clock_converter {
@@ -164,22 +165,25 @@ telemetry::span_batch make_batch(const managed_node& node, const telemetry::span
   const auto custom_spans = node.telemetry.spans->since(since.custom_spans, max_batch_size);
   telemetry::span_batch batch{.next_position = since, .has_more = custom_spans.size() == max_batch_size};
   const wall_clock_converter clock;
+  const auto advance = [&batch](std::uint64_t& position, std::uint64_t sequence) {
+    batch.dropped_count += sequence - std::exchange(position, sequence) - 1;
+  };
   const auto admin_name = admin::AdminService::descriptor().service;
   for (std::size_t loop = 0; loop < calls.size(); ++loop) {
     for (const auto& call : take_share(calls, loop, batch.has_more)) {
-      batch.next_position.calls[loop] = call.sequence;
+      advance(batch.next_position.calls[loop], call.sequence);
       if (call.service != admin_name && call.trace &&
           call.record_reason != router::recent_call::reason::tapped)
         add_call(batch.spans, call, node.shared->self, clock);
     }
     for (const auto& request : take_share(requests, loop, batch.has_more)) {
-      batch.next_position.requests[loop] = request.sequence;
+      advance(batch.next_position.requests[loop], request.sequence);
       if (request.service != admin_name)
         add_request(batch.spans, request, node.interface_of(request.service), clock);
     }
   }
   for (const auto& custom : custom_spans) {
-    batch.next_position.custom_spans = custom.sequence;
+    advance(batch.next_position.custom_spans, custom.sequence);
     add_custom_span(batch.spans, custom, clock);
   }
   return batch;

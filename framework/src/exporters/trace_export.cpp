@@ -11,6 +11,7 @@
 #include "base/escape.hpp"
 #include "base/url.hpp"
 #include "os/thread.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::telemetry {
 
@@ -18,6 +19,7 @@ namespace {
 
 constexpr duration export_interval = 1s;
 constexpr duration max_backoff = 30s;
+constexpr duration drop_report_interval = 60s;
 constexpr duration cancellation_check_interval = 20ms;
 constexpr std::size_t max_collector_response_bytes = 64u << 10;
 
@@ -47,6 +49,7 @@ void trace_export::stop(duration timeout) {
     std::unique_lock lock(mutex_);
     is_stopping_ = true;
     flags_changed_.notify_all();
+    settings_.recorded_spans->wake();
     flags_changed_.wait_for(lock, timeout, [this] { return has_finished_; });
   }
   cancellation_.request_stop();
@@ -55,14 +58,22 @@ void trace_export::stop(duration timeout) {
 
 void trace_export::run() {
   while (!cancellation_.stop_requested()) {
-    const bool is_flushing = is_stopping_within(delay_);
+    const bool is_flushing = wait_for_next_export();
     const auto previous_cursor = cursor_;
     export_batch();
+    if (runtime::now() >= next_drop_report_) report_dropped_spans();
     if (is_failing_ ? is_stopping_within(0s) : is_flushing && cursor_ == previous_cursor) break;
   }
+  report_dropped_spans();
   const std::lock_guard lock(mutex_);
   has_finished_ = true;
   flags_changed_.notify_all();
+}
+
+bool trace_export::wait_for_next_export() {
+  if (is_failing_) return is_stopping_within(delay_);  // A full batch must not shorten the backoff.
+  if (!is_stopping_within(0s)) settings_.recorded_spans->wait_for(delay_);
+  return is_stopping_within(0s);
 }
 
 bool trace_export::is_stopping_within(duration delay) {
@@ -95,6 +106,15 @@ void trace_export::export_batch() {
 void trace_export::move_past(const span_batch& batch) {
   cursor_ = batch.next_position;
   delay_ = batch.has_more ? duration::zero() : export_interval;
+  unreported_drops_ += batch.dropped_count;
+}
+
+void trace_export::report_dropped_spans() {
+  if (unreported_drops_ == 0) return;
+  settings_.warn("dropped about " + std::to_string(std::exchange(unreported_drops_, 0)) +
+                 " spans, because the node recorded them faster than it could export them; check the "
+                 "collector, or lower tracing.sample_ratio");
+  next_drop_report_ = runtime::now() + drop_report_interval;
 }
 
 void trace_export::record_outcome(const outcome& attempt, const span_batch& batch) {

@@ -1,12 +1,13 @@
 // Exports spans to an OpenTelemetry collector, using OTLP over HTTP with JSON encoding.
 //
-// The exporter has no queue of its own. About once per second, it reads the spans that the node has recorded
-// since the last export. While the collector is unavailable, it retries from the same position with
-// exponential backoff. Spans that the node discards in the meantime are lost.
+// The exporter has no queue of its own. It reads the spans that the node has recorded since the last export
+// as soon as they fill a batch, or after one second. While the collector is unavailable, it retries from the
+// same position with exponential backoff. It logs how many spans the node overwrote before they were read.
 #pragma once
 
 #include <condition_variable>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <stop_token>
 #include <string>
@@ -16,12 +17,14 @@
 #include "exporters/otlp.hpp"
 #include "exporters/span.hpp"
 #include "http/client.hpp"
+#include "runtime/batch_signal.hpp"
 
 namespace troupe::telemetry {
 
 /// The source and the destination of the spans; see `tracing_options`.
 struct trace_export_settings {
   span_source collect_spans;
+  std::shared_ptr<runtime::batch_signal> recorded_spans;  // must not be null
   span_origin origin;
   std::string url;         // the collector's base URL, as given in the option `otlp_endpoint`
   key_value_list headers;  // secret
@@ -50,6 +53,8 @@ class trace_export {
   };
 
   void run();
+  /// Waits until the next export is due, and returns true as soon as `stop` has been called.
+  bool wait_for_next_export();
   /// Waits for at most `delay`, and returns true as soon as `stop` has been called.
   bool is_stopping_within(duration delay);
   /// Exports the next batch of spans. A failure is logged, and the next call retries the batch if the failure
@@ -60,6 +65,8 @@ class trace_export {
   outcome post(std::string body) const;
   /// Advances the read position to the end of `batch`, and sets the delay before the next read.
   void move_past(const span_batch& batch);
+  /// Logs the spans that were dropped since the last report, if there are any.
+  void report_dropped_spans();
   /// Moves on to the next batch if `attempt` is final, and otherwise increases the retry delay. Logs a
   /// warning when exports start or stop failing.
   void record_outcome(const outcome& attempt, const span_batch& batch);
@@ -73,6 +80,8 @@ class trace_export {
   span_position cursor_;
   duration delay_;
   bool is_failing_ = false;  // true if the last export failed; an outage is logged only once
+  std::uint64_t unreported_drops_ = 0;
+  time_point next_drop_report_{};
 
   std::mutex mutex_;  // guards the following two flags
   bool is_stopping_ = false, has_finished_ = false;

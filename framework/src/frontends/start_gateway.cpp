@@ -98,6 +98,7 @@ node_interface make_node_interface(managed_node& node) {
 telemetry::trace_export_settings make_trace_export_settings(managed_node& node, const options& config) {
   const auto& tracing = node.options.tracing;
   return {.collect_spans = std::bind_front(collect_spans, std::ref(node)),
+          .recorded_spans = node.telemetry.spans->export_signal(),
           .origin = describe_origin(node),
           .url = config.otlp_endpoint,
           .headers = parse_header_list(tracing.otlp_headers).value(),

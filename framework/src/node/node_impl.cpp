@@ -93,12 +93,19 @@ std::shared_ptr<spdlog::logger> clone_with_sink(spdlog::sink_ptr sink, spdlog::l
   return logger;
 }
 
-bool exports_traces(const node_options& options) { return !options.gateway.otlp_endpoint.empty(); }
-
 node_telemetry make_telemetry(const node_options& options, const runtime::node_context& shared) {
   const auto seed = mix(mix(shared.self.node().value) ^ shared.self.epoch().value);
+  auto export_signal =
+      options.gateway.otlp_endpoint.empty() ? nullptr : std::make_shared<runtime::batch_signal>();
   return {metrics::registry(shared.log),
-          std::make_shared<tracer>(seed, options.tracing.sample_ratio, exports_traces(options))};
+          std::make_shared<tracer>(seed, options.tracing.sample_ratio, std::move(export_signal))};
+}
+
+router::options make_router_options(const node_options& options, const tracer& spans) {
+  router::options routing{options.routing, tuning_of(options).routing};
+  if (const auto& signal = spans.export_signal())
+    routing.on_call_recorded = [signal] { signal->count_entry(); };
+  return routing;
 }
 
 endpoint advertised_address(const node_options& options, const endpoint& bound) {
@@ -202,8 +209,7 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   });
   handler_log_ = clone_with_sink(call_logs, *shared->log);
   telemetry = make_telemetry(options, *shared);
-  router_ = std::make_unique<router::router_group>(
-      *shared, router::options{options.routing, tuning_of(options).routing, exports_traces(options)});
+  router_ = std::make_unique<router::router_group>(*shared, make_router_options(options, *telemetry.spans));
   port = router_->call_channel();
   port->node_name = shared->name;
   port->inherited_metadata = options.inherited_metadata;
@@ -232,7 +238,7 @@ os::thread_pool::options node_impl::blocking_pool_options() {
 }
 
 void node_impl::open_gateway(std::vector<gateway::listening_port> ports) {
-  if (!options.gateway.otlp_endpoint.empty()) server().enable_request_log();
+  if (const auto& signal = telemetry.spans->export_signal()) server().enable_request_log(signal);
   try {
     gateway_ = gateway::start_gateway(*this, std::move(ports), {options.gateway, tuning_of(options).gateway});
   } catch (const std::runtime_error& failure) {  // includes errors in the gateway's configuration files

@@ -101,7 +101,9 @@ class request_dispatcher {
   /// Notifies `observer` of every request that is executed from now on, until `observer` is destroyed.
   void add_observer(std::weak_ptr<request_observer> observer) { observers_.push_back(std::move(observer)); }
   /// Starts recording requests for trace export.
-  void enable_request_log() { add_observer(request_log_ = std::make_shared<request_log>()); }
+  void enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal) {
+    add_observer(request_log_ = std::make_shared<request_log>(export_signal));
+  }
   /// Returns the log of recent requests, or null if `enable_request_log` has not been called.
   const request_log* recent_requests() const { return request_log_.get(); }
 

@@ -23,6 +23,7 @@ void request_log::on_request_completed(incoming_request& request, code status) {
   const auto failure = status != code::ok ? request.reply().failed() : std::nullopt;
   entry.message = failure ? summarize_message(failure->message) : std::string();
   entry.sequence = ++last_sequence_;
+  export_signal_->count_entry();
 }
 
 std::vector<served_request> request_log::since(std::uint64_t sequence, std::size_t limit) const {

@@ -4,8 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <troupe/result.hpp>
@@ -15,6 +17,7 @@
 #include "base/ring_buffer.hpp"
 #include "rpc/load_report.hpp"
 #include "rpc/span_attributes.hpp"
+#include "runtime/batch_signal.hpp"
 #include "server/incoming_request.hpp"
 
 namespace troupe::server {
@@ -46,11 +49,16 @@ class request_log final : public request_observer {
  public:
   static constexpr std::size_t capacity = 2048;
 
+  /// `export_signal` counts the requests that are kept. It must not be null.
+  explicit request_log(std::shared_ptr<runtime::batch_signal> export_signal)
+      : export_signal_(std::move(export_signal)) {}
+
   void on_request_completed(incoming_request& request, code status) override;
   /// Returns up to `limit` requests whose sequence number is greater than `sequence`, oldest first.
   std::vector<served_request> since(std::uint64_t sequence, std::size_t limit) const;
 
  private:
+  std::shared_ptr<runtime::batch_signal> export_signal_;
   ring_buffer<served_request> entries_{capacity};
   std::uint64_t last_sequence_ = 0;
 };

@@ -195,8 +195,8 @@ void server_actor::add_observer(std::weak_ptr<request_observer> observer) {
   post([this, observer = std::move(observer)] { dispatcher_.add_observer(observer); });
 }
 
-void server_actor::enable_request_log() {
-  post([this] { dispatcher_.enable_request_log(); });
+void server_actor::enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal) {
+  post([this, export_signal] { dispatcher_.enable_request_log(export_signal); });
 }
 
 void server_actor::read_request_log(std::uint64_t since, std::size_t max_count,

@@ -106,7 +106,7 @@ class server_actor final : public runtime::pinned_actor {
   /// Notifies `observer` of every request that is executed from now on, until `observer` is destroyed.
   void add_observer(std::weak_ptr<request_observer> observer);
   /// Starts recording requests for trace export.
-  void enable_request_log();
+  void enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal);
   /// Passes `on_result` up to `max_count` logged requests whose sequence number is above `since`, oldest
   /// first. The list is empty unless `enable_request_log` has been called.
   void read_request_log(std::uint64_t since, std::size_t max_count,

@@ -220,8 +220,8 @@ void server_group::add_observer(const std::weak_ptr<request_observer>& observer)
   for (const auto& actor : actors_) actor->add_observer(observer);
 }
 
-void server_group::enable_request_log() {
-  for (const auto& actor : actors_) actor->enable_request_log();
+void server_group::enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal) {
+  for (const auto& actor : actors_) actor->enable_request_log(export_signal);
 }
 
 }  // namespace troupe::server

@@ -67,7 +67,7 @@ class server_group {
   void inspect(std::function<void(std::vector<server_actor::report>)> on_result);
   /// `observer` must be thread-safe, because all loops call it.
   void add_observer(const std::weak_ptr<request_observer>& observer);
-  void enable_request_log();
+  void enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal);
 
  private:
   /// Returns the service's record for each loop. They are all the same unless it has `placement::per_loop`.

@@ -36,7 +36,8 @@ TEST_CASE("recorded calls are limited per reason and listed newest first") {
 
 TEST_CASE("a node that exports traces keeps a thousand error responses until the next export") {
   options config;
-  config.exports_calls = true;
+  int recorded_count = 0;
+  config.on_call_recorded = [&recorded_count] { ++recorded_count; };
   router_fixture fixture(config);
   fixture.connect_nodes(1);
   for (int i = 0; i < 1000; ++i) {
@@ -45,6 +46,7 @@ TEST_CASE("a node that exports traces keeps a thousand error responses until the
     fixture.out.clear();
   }
   CHECK(fixture.core.recent().since(0, 5000).size() == 1000);
+  CHECK(recorded_count == 1000);
 }
 
 TEST_CASE("the pick reason names the policy and the number of candidates") {
@@ -68,7 +70,7 @@ TEST_CASE("the pick reason names the policy and the number of candidates") {
 }
 
 TEST_CASE("a tap records all matching calls until it expires") {
-  recent_calls recent(false);
+  recent_calls recent(nullptr);
   const time_point now{100s};
   recent.open_tap({"a.B", "get", 20ms}, now);
   CHECK(recent.is_tapped("a.B", "get", 20ms, now + 1s));

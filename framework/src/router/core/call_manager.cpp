@@ -45,7 +45,7 @@ call_manager::call_manager(const options& settings, service_table& services, pee
       random_(random),
       slab_(settings.max_calls, router_index),
       wheel_(now),
-      recent_(settings.exports_calls) {}
+      recent_(settings.on_call_recorded) {}
 
 // --- Starting attempts ------------------------------------------------------------------------------
 

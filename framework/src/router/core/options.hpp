@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string_view>
 
 #include <troupe/balancing/policy.hpp>
@@ -52,8 +53,8 @@ struct options : routing_options, tuning {
   /// within a data center takes under 1 ms.
   static constexpr duration connect_wait_timeout = 50ms;
 
-  /// True if the node exports its recent calls as spans.
-  bool exports_calls = false;
+  /// Tells the trace exporter that a call has been recorded. Empty if the node does not export spans.
+  std::function<void()> on_call_recorded{};
 
   // The effective settings of one service: its overrides if it has any, and the defaults otherwise.
   balancing::policy_kind policy_of(std::string_view service) const;

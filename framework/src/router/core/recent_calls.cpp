@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <utility>
 
 #include <troupe/balancing/policy.hpp>
 
@@ -74,11 +75,11 @@ std::string_view to_string(recent_call::reason value) {
   return "?";
 }
 
-recent_calls::recent_calls(bool is_exported) {
+recent_calls::recent_calls(std::function<void()> on_added) : on_added_(std::move(on_added)) {
   using enum recent_call::reason;
   for (const auto reason : {failed, retried, error_response, resumed, slow, sampled, tapped}) {
-    const bool is_polled = is_exported || reason == sampled || reason == tapped;
-    buffers_.emplace_back(is_polled ? max_if_polled : max_per_reason);
+    const bool is_followed = on_added_ || reason == sampled || reason == tapped;
+    buffers_.emplace_back(is_followed ? max_if_followed : max_per_reason);
   }
 }
 
@@ -86,6 +87,7 @@ recent_call& recent_calls::add(recent_call::reason reason) {
   recent_call& entry = buffers_[static_cast<std::size_t>(reason)].add();
   entry.record_reason = reason;
   entry.sequence = ++last_sequence_;
+  if (on_added_) on_added_();
   return entry;
 }
 

@@ -102,12 +102,12 @@ struct call_filter {
 /// `add`.
 class recent_calls {
  public:
-  /// The number of calls kept for each reason, at about 1 KiB per call. A buffer that is polled must hold the
-  /// calls of one second, or the reader misses some. Sampled and tapped calls always get such a buffer.
-  static constexpr std::size_t max_per_reason = 256, max_if_polled = 1024;
+  /// The number of calls kept for each reason, at about 1 KiB per call. A buffer is larger if a reader
+  /// follows it: the trace exporter reads all buffers, and tools read those of sampled and tapped calls.
+  static constexpr std::size_t max_per_reason = 256, max_if_followed = 1024;
 
-  /// If `is_exported` is true, the trace exporter polls all buffers.
-  explicit recent_calls(bool is_exported);
+  /// `on_added` tells the trace exporter about each new entry. It is empty if the node does not export spans.
+  explicit recent_calls(std::function<void()> on_added);
 
   /// Returns an entry for the caller to fill in. If the buffer for `reason` is full, its oldest entry is
   /// reused.
@@ -136,6 +136,7 @@ class recent_calls {
 
   using call_ring = ring_buffer<recent_call>;
   std::vector<call_ring> buffers_;  // one for each `recent_call::reason`
+  std::function<void()> on_added_;
   std::uint64_t last_sequence_ = 0;
   std::map<tap, time_point> taps_;  // expiry time of each active filter that selects extra calls to record
   time_point tapped_until_{};
