@@ -83,10 +83,30 @@ TEST_CASE("a collector that hangs delays a shutdown only for the given time") {
     batch.spans.emplace_back();
     on_ready([batch] { return batch; });
   };
+  std::string log;
+  settings.warn = [&log](const std::string& line) { log += line; };
   trace_export exporter(settings);
   const auto started = std::chrono::steady_clock::now();
   exporter.stop(100ms);
   CHECK(std::chrono::steady_clock::now() - started < 20s);
+  CHECK(log.find("remaining spans") != std::string::npos);
+}
+
+TEST_CASE("spans that the collector rejects count as dropped") {
+  fake_collector collector;
+  collector.set_response_status(400);
+  trace_export_settings settings = settings_for(collector.url());
+  settings.collect_spans = [](const telemetry::span_position& since, auto on_ready) {
+    telemetry::span_batch batch;
+    batch.spans.resize(since.custom_spans == 0 ? 3 : 0);
+    batch.next_position.custom_spans = 3;
+    on_ready([batch] { return batch; });
+  };
+  std::string log;
+  settings.warn = [&log](const std::string& line) { log += line; };
+  trace_export(settings).stop(1min);
+  CHECK(log.find("dropped about 3 spans") != std::string::npos);
+  CHECK(log.find("remaining spans") == std::string::npos);
 }
 
 }  // namespace troupe::telemetry::trace_export_test

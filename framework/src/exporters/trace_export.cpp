@@ -57,21 +57,25 @@ void trace_export::stop(duration timeout) {
 }
 
 void trace_export::run() {
-  while (!cancellation_.stop_requested()) {
+  bool is_flushed = false;
+  while (!is_flushed && !cancellation_.stop_requested()) {
     const bool is_flushing = wait_for_next_export();
     const auto previous_cursor = cursor_;
     export_batch();
     if (runtime::now() >= next_drop_report_) report_dropped_spans();
-    if (is_failing_ ? is_stopping_within(0s) : is_flushing && cursor_ == previous_cursor) break;
+    if (is_flushing && is_retrying_) break;
+    is_flushed = is_flushing && cursor_ == previous_cursor && !cancellation_.stop_requested();
   }
   report_dropped_spans();
+  if (!is_flushed)
+    settings_.warn("the node stopped before it could export its remaining spans, if there were any");
   const std::lock_guard lock(mutex_);
   has_finished_ = true;
   flags_changed_.notify_all();
 }
 
 bool trace_export::wait_for_next_export() {
-  if (is_failing_) return is_stopping_within(delay_);  // A full batch must not shorten the backoff.
+  if (is_retrying_) return is_stopping_within(delay_);  // A full batch must not shorten the backoff.
   if (!is_stopping_within(0s)) settings_.recorded_spans->wait_for(delay_);
   return is_stopping_within(0s);
 }
@@ -105,24 +109,28 @@ void trace_export::export_batch() {
 
 void trace_export::move_past(const span_batch& batch) {
   cursor_ = batch.next_position;
+  is_retrying_ = false;
   delay_ = batch.has_more ? duration::zero() : export_interval;
   unreported_drops_ += batch.dropped_count;
 }
 
 void trace_export::report_dropped_spans() {
   if (unreported_drops_ == 0) return;
-  settings_.warn("dropped about " + std::to_string(std::exchange(unreported_drops_, 0)) +
-                 " spans, because the node recorded them faster than it could export them; check the "
-                 "collector, or lower tracing.sample_ratio");
+  settings_.warn(
+      "dropped about " + std::to_string(std::exchange(unreported_drops_, 0)) +
+      " spans, which the collector rejected or did not accept fast enough; check the collector, or "
+      "lower tracing.sample_ratio");
   next_drop_report_ = runtime::now() + drop_report_interval;
 }
 
 void trace_export::record_outcome(const outcome& attempt, const span_batch& batch) {
-  if (attempt.is_final)
-    move_past(batch);
-  else
-    delay_ = std::clamp(2 * delay_, export_interval, max_backoff);
   const bool has_failed = !attempt.error_message.empty();
+  if (attempt.is_final) {
+    move_past(batch);
+    if (has_failed) unreported_drops_ += batch.spans.size();
+  } else {
+    delay_ = std::exchange(is_retrying_, true) ? std::min(2 * delay_, max_backoff) : export_interval;
+  }
   const std::string collector(without_query(url_));  // the query may hold an API key
   if (has_failed != is_failing_)
     settings_.warn(has_failed ? "cannot export traces to the collector at " + collector + ": " +

@@ -2,7 +2,7 @@
 //
 // The exporter has no queue of its own. It reads the spans that the node has recorded since the last export
 // as soon as they fill a batch, or after one second. While the collector is unavailable, it retries from the
-// same position with exponential backoff. It logs how many spans the node overwrote before they were read.
+// same position with exponential backoff. It logs how many spans were overwritten or rejected.
 #pragma once
 
 #include <condition_variable>
@@ -41,8 +41,8 @@ class trace_export {
   explicit trace_export(trace_export_settings settings);
   ~trace_export() { stop(duration{0}); }
 
-  /// Exports the remaining spans until the first failure, for at most `timeout`, and joins the thread. Not
-  /// thread-safe.
+  /// Exports the remaining spans until the first retryable failure, for at most `timeout`, and joins the
+  /// thread. Not thread-safe.
   void stop(duration timeout);
 
  private:
@@ -79,7 +79,8 @@ class trace_export {
   // Only the thread uses these members.
   span_position cursor_;
   duration delay_;
-  bool is_failing_ = false;  // true if the last export failed; an outage is logged only once
+  bool is_failing_ = false;   // true if the last export failed; an outage is logged only once
+  bool is_retrying_ = false;  // true if `delay_` is a backoff before the same spans are read again
   std::uint64_t unreported_drops_ = 0;
   time_point next_drop_report_{};
 
