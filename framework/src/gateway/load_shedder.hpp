@@ -41,7 +41,7 @@ class load_shedder {
 
  private:
   /// A late call alone proves nothing, because its client chooses the timeout and its replica may be slow. A
-  /// loop that has only been paused catches up within this time.
+  /// loop that has only paused briefly catches up within this time.
   static constexpr duration saturation_time = std::chrono::milliseconds(500);
   /// Rejections do not extend this time, or a loop that merely pauses often would shed calls forever.
   static constexpr duration hold_time = std::chrono::seconds(10);
