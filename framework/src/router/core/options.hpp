@@ -53,7 +53,7 @@ struct options : routing_options, tuning {
   /// within a data center takes under 1 ms.
   static constexpr duration connect_wait_timeout = 50ms;
 
-  /// Tells the trace exporter that a call has been recorded. Empty if the node does not export spans.
+  /// Notifies the trace exporter that a call has been recorded. Empty if the node does not export spans.
   std::function<void()> on_call_recorded{};
 
   // The effective settings of one service: its overrides if it has any, and the defaults otherwise.

@@ -106,7 +106,7 @@ class recent_calls {
   /// follows it: the trace exporter reads all buffers, and tools read those of sampled and tapped calls.
   static constexpr std::size_t max_per_reason = 256, max_if_followed = 1024;
 
-  /// `on_added` tells the trace exporter about each new entry. It is empty if the node does not export spans.
+  /// `on_added` notifies the trace exporter of each new entry. It is empty if the node exports no spans.
   explicit recent_calls(std::function<void()> on_added);
 
   /// Returns an entry for the caller to fill in. If the buffer for `reason` is full, its oldest entry is
