@@ -50,7 +50,7 @@ SCENARIOS = {
     "equal": Scenario("Equal replicas, 80% load", 120),
     "variable": Scenario("Equal replicas, exponential work, one caller, 70% load", 21, replicas=3, slots=1, callers=1,
                          work=lambda rng: rng.expovariate(10), timeout=10, seconds=68),
-    "unequal": Scenario("Replicas from 0.5 to 3 times as slow, 65% load", 111,
+    "unequal": Scenario("Service times differ up to sixfold, 65% load", 111,
                         lambda replica, time: (.5, .5, 1, 1, 2, 3)[replica]),
     "slow": Scenario("One replica becomes 10 times slower, 60% load", 90, last_replica_after_warm_up(10)),
     "failing": Scenario("One replica fails every call, 60% load", 90, last_replica_after_warm_up(FAILS)),
