@@ -305,7 +305,9 @@ TEST_CASE("a router probes its replicas for their load and receives responses") 
     REQUIRE(caller.client<lab::Bench>().echo("x").wait());
     return counter(caller, "probe_responses") >= 5;
   }));
-  CHECK(counter(caller, "probes") >= counter(caller, "probe_responses"));
+  // Both counters keep growing, so the smaller one must be read first.
+  const auto responses = counter(caller, "probe_responses");
+  CHECK(counter(caller, "probes") >= responses);
   CHECK(counter(first_replica, "load_queries") + counter(second_replica, "load_queries") >= 5);
 }
 
