@@ -350,7 +350,7 @@ class sqlite_database final : public database {
         return error{code::unavailable,
                      path +
                          " was deleted or replaced while the store was open; to keep the latest saves, "
-                         "shut down all nodes gracefully before you start any"};
+                         "shut down all nodes gracefully before you start one or take a backup"};
     return {};
   }
 
