@@ -196,6 +196,31 @@ TEST_CASE("a socket reports the kernel's arrival time only if timestamps are ena
   CHECK(read_after(without_timestamps, 0ms) == 0ms);
 }
 
+TEST_CASE("data that arrives before its connection is accepted has the kernel's arrival time") {
+  const auto listening = listen_tcp(*parse_endpoint("127.0.0.1:0")).value();
+  // Any other socket on this machine could enable the timestamps, so also check the option itself.
+  int enabled = 0;
+  socklen_t size = sizeof enabled;
+  REQUIRE(::getsockopt(listening.fd.get(), SOL_SOCKET, SO_TIMESTAMPNS, &enabled, &size) == 0);
+  REQUIRE(enabled == 1);
+  const auto age_of_early_data = [&] {
+    const auto client = begin_connect(listening.bound).value();
+    pollfd ready{listening.fd.get(), POLLIN, 0};
+    REQUIRE(::poll(&ready, 1, 10'000) == 1);
+    REQUIRE(::write(client.get(), "frame", 5) == 5);
+    std::this_thread::sleep_for(20ms);
+    const owned_fd accepted(::accept(listening.fd.get(), nullptr, nullptr));
+    tcp_transport_socket transport(accepted.get(), tcp_transport_socket::state::connected,
+                                   tcp_transport_socket::timestamps::enabled);
+    std::array<std::byte, 64> bytes{};
+    REQUIRE(transport.read(bytes).bytes == 5);
+    REQUIRE(transport.arrival_time() != 0ms);
+    return runtime::wall_age(transport.arrival_time());
+  };
+  // Linux enables the timestamps after a short delay.
+  for (int attempt = 1; age_of_early_data() < 20ms; ++attempt) REQUIRE(attempt < 500);
+}
+
 TEST_CASE("frames of all sizes arrive intact over an encrypting transport") {
   loop_fixture fixture;
   connection_pair pair(fixture, {}, xor_cipher_factory());

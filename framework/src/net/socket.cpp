@@ -105,6 +105,10 @@ int owned_fd::release() { return std::exchange(fd_, -1); }
 result<listening_socket> listen_tcp(const endpoint& address) {
   auto fd = bind_socket(SOCK_STREAM, address);
   if (!fd) return fd.error();
+  // Linux records arrival times only while some socket asks for them. Ask now, so that a request also has
+  // one if it arrives before its connection is accepted.
+  const int enabled = 1;
+  (void)::setsockopt(fd->get(), SOL_SOCKET, SO_TIMESTAMPNS, &enabled, sizeof enabled);
   if (::listen(fd->get(), SOMAXCONN) != 0) return listen_error(address, errno);
   const auto bound = local_endpoint(fd->get());
   if (!bound) return bound.error();
