@@ -10,6 +10,10 @@ interface Counter $Troupe.service("docs.Counter") $Troupe.virtualActor $Troupe.t
   expire @2 (name :Text $Troupe.affinityKey, seconds :UInt32) -> ();
 }
 
+interface Website $Troupe.service("docs.Website") $Troupe.timeout("10s") {
+  visit @0 () -> (visits :Int64);
+}
+
 struct CounterState {
   sum @0 :Int64;
 }

@@ -48,6 +48,15 @@ class counter final : public CounterService {
   troupe::state<State> state_;
 };
 
+class website final : public WebsiteService {
+ public:
+  troupe::task<std::int64_t> visit(troupe::context& ctx) override {
+    const std::string key(ctx.metadata("idempotency-key"));
+    const auto sum = co_await ctx.client<Counter>().add(ctx, "visits", 1).metadata("idempotency-key", key);
+    co_return sum.value();
+  }
+};
+
 class order final : public OrderService {
  public:
   using State = OrderState;
@@ -146,6 +155,17 @@ TEST_CASE("virtual actors: every acknowledged call and message takes effect once
     for (int i = 0; i < 100 && read_sum(counters, "sent") < placed; ++i) sim.wait(5s);
     sim.wait(5s);
     sim.check(read_sum(counters, "sent") == placed, "each committed message takes effect once");
+  });
+}
+
+TEST_CASE("virtual actors: a service passes its caller's idempotency key on") {
+  run_simulation(1, [](simulation& sim) {
+    sim.host<counter>(2);
+    const auto site = sim.host<website>(2);
+    for (int i = 0; i < 4; ++i)
+      sim.check(site.visit().metadata("idempotency-key", "1").wait().value() == 1, "a key counts once");
+    for (const int visits : {2, 3})
+      sim.check(site.visit().wait().value() == visits, "each call without a key counts");
   });
 }
 
