@@ -30,6 +30,7 @@ std::vector<hotel_id> database::filter_available(std::vector<hotel_id> ids, stay
 }
 
 std::optional<std::uint32_t> database::book(const std::string& reference, hotel_id id, stay nights) {
+  if (reference.find('\0') != std::string::npos) throw database_error("a reference must not contain NUL");
   const auto rooms = query("book", {reference, std::to_string(id), std::to_string(nights.check_in),
                                     std::to_string(nights.check_out)});
   if (rooms.empty()) return std::nullopt;
