@@ -25,7 +25,8 @@ class fake_collector {
   }
 
   std::string url() const { return "http://" + to_string(listener_.bound); }
-  /// Sets the HTTP status of later responses. Requests are stored only while the status is 200.
+  /// Sets the HTTP status of later responses. Requests are stored only while the status is 200. The status
+  /// 429 asks the client to wait for 30 s.
   void set_response_status(int status) { status_ = status; }
 
   std::vector<std::string> bodies() {
@@ -83,8 +84,9 @@ class fake_collector {
       bodies_.push_back(request.starts_with("POST /v1/traces HTTP/1.1\r\n") ? request.substr(body_offset())
                                                                             : "{}");
     }
-    const auto response =
-        "HTTP/1.1 " + std::to_string(status) + " So\r\nConnection: close\r\nContent-Length: 2\r\n\r\n{}";
+    const auto response = "HTTP/1.1 " + std::to_string(status) + " So\r\n" +
+                          (status == 429 ? "Retry-After: 30\r\n" : "") +
+                          "Connection: close\r\nContent-Length: 2\r\n\r\n{}";
     (void)::send(peer, response.data(), response.size(), MSG_NOSIGNAL);
   }
 

@@ -75,6 +75,38 @@ TEST_CASE("full batches wake the exporter, but do not shorten its backoff") {
   CHECK((status == 200 ? reads >= 20 : reads <= 2));
 }
 
+TEST_CASE("the exporter waits for as long as the collector asks") {
+  fake_collector collector;
+  collector.set_response_status(429);
+  std::atomic<int> reads{0};
+  trace_export_settings settings = settings_for(collector.url());
+  settings.collect_spans = [&reads](const telemetry::span_position&, auto on_ready) {
+    ++reads;
+    on_ready([] { return telemetry::span_batch{.spans = {span()}}; });
+  };
+  const trace_export exporter(settings);
+  std::this_thread::sleep_for(2500ms);
+  CHECK(reads <= 1);
+}
+
+TEST_CASE("the exporter logs a failure again only if its status changes") {
+  fake_collector collector;
+  trace_export_settings settings = settings_for(collector.url());
+  settings.collect_spans = [&collector](const telemetry::span_position& since, auto on_ready) {
+    collector.set_response_status(since.custom_spans < 2 ? 500 : 401);
+    telemetry::span_batch batch{.spans = {span()}, .next_position = since};
+    if (since.custom_spans < 4) ++batch.next_position.custom_spans;
+    on_ready([batch] { return batch; });
+  };
+  std::string log;
+  settings.warn = [&log](const std::string& line) { log += line; };
+  trace_export(settings).stop(1min);
+  for (const auto* const text : {"HTTP status 500", "HTTP status 401"}) {
+    CHECK(log.find(text) != std::string::npos);
+    CHECK(log.find(text) == log.rfind(text));
+  }
+}
+
 TEST_CASE("a collector that hangs delays a shutdown only for the given time") {
   const auto silent = net::listen_tcp(parse_endpoint("127.0.0.1:0").value()).value();
   trace_export_settings settings = settings_for("http://" + to_string(silent.bound));

@@ -2,9 +2,11 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <future>
 #include <optional>
+#include <set>
 #include <sstream>
 #include <string>
 
@@ -16,6 +18,7 @@
 #include "exporters/otlp.hpp"
 #include "exporters/span_collector.hpp"
 #include "gateway/http.hpp"
+#include "metadata.troupe.hpp"
 #include "scratch_directory.hpp"
 
 using namespace troupe;
@@ -99,6 +102,26 @@ TEST_CASE_FIXTURE(tracing_fixture,
   REQUIRE(bench.echo("the last").parent_trace(sampled_trace).wait());
   server.reset();
   CHECK(collector.spans().size() == 4);
+}
+
+TEST_CASE_FIXTURE(tracing_fixture, "a call that waits for a store does not export a span for each poll") {
+  struct loans final : guides::metadata::LoansService {
+    explicit loans(const actor_key&) {}
+    task<> borrow(context&, std::string) override { co_return; }
+  };
+  const scratch_directory directory;
+  const std::string file = directory.path() / "a.db";
+  const auto deleted_store = open_store(file);
+  std::filesystem::remove(file);
+  server->host_virtual<loans>({}, deleted_store);
+  CHECK(!server->client<guides::metadata::Loans>().borrow("ann").timeout(3s).wait());
+  server.reset();
+  std::set<std::string> ids;
+  for (const auto& span : collector.spans()) {
+    CHECK(span.at("kind") != 2);
+    CHECK(ids.insert(span.at("spanId").get<std::string>()).second);
+  }
+  CHECK(!ids.empty());
 }
 
 TEST_CASE_FIXTURE(tracing_fixture, "every span is either exported or counted in a warning") {
@@ -206,6 +229,7 @@ TEST_CASE("a draining node rejects new calls but still serves probes, serves met
 
 TEST_CASE("the default OTLP path is appended to a collector URL that has no path") {
   CHECK(telemetry::traces_url("http://otel:4318") == "http://otel:4318/v1/traces");
+  CHECK(telemetry::traces_url("http://otel/?key=1") == "http://otel/v1/traces?key=1");
   CHECK(telemetry::traces_url("https://otel/") == "https://otel/v1/traces");
   CHECK(telemetry::traces_url("http://otel/api/traces") == "http://otel/api/traces");
 }

@@ -30,7 +30,8 @@ troupe_add_test(gateway
     ../exporters/metrics_test.cpp
     ../exporters/trace_export_test.cpp
     ../exporters/traces_test.cpp
-  LINKS troupe_test_schemas troupe_static_gateway nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL nghttp2::nghttp2
+  LINKS troupe_test_schemas troupe_static_gateway troupe_static_sqlite
+    nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL nghttp2::nghttp2
   SECONDS 180)
 troupe_add_idl(troupe_test_gateway
   ../guides/authentication.capnp ../guides/custom_metrics.capnp ../guides/metadata.capnp portal.capnp public_api.capnp)

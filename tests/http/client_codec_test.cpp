@@ -34,6 +34,15 @@ TEST_CASE("a request names its host, and gets the default port of its scheme") {
     CHECK_FALSE_MESSAGE(encode_request({url}), url);
 }
 
+TEST_CASE("Retry-After is read only if it has a number of seconds") {
+  const auto parse = [](const std::string& value) {
+    return parse_in_pieces(ok_line + "retry-after: " + value + "\r\n\r\n", 1000).value().retry_after;
+  };
+  CHECK(parse("20") == 20s);
+  for (const std::string value : {"", "-1", "99999999999", "Fri, 31 Dec 1999 23:59:59 GMT"})
+    CHECK(parse(value) == 0s);
+}
+
 TEST_CASE("a response is parsed in any framing and in pieces of any size") {
   for (const std::size_t piece_size : {1, 2, 3, 7, 1000}) {
     for (const auto& bytes : {ok_line + "Content-Length: 10\r\n\r\n0123456789", ok_line + "\r\n0123456789",

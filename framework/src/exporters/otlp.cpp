@@ -73,9 +73,10 @@ std::string encode_otlp(const std::vector<span>& spans, const span_origin& origi
 }
 
 std::string traces_url(const std::string& url) {
-  const auto parts = parse_http_url(url);
+  const auto base = without_query(url);
+  const auto parts = parse_http_url(base);
   if (!parts || parts->target.size() > 1) return url;
-  return std::string(parts->origin) + "/v1/traces";
+  return std::string(parts->origin) + "/v1/traces" + url.substr(base.size());
 }
 
 }  // namespace troupe::telemetry

@@ -21,7 +21,7 @@ constexpr duration export_interval = 1s;
 constexpr duration max_backoff = 30s;
 constexpr duration drop_report_interval = 60s;
 constexpr duration cancellation_check_interval = 20ms;
-constexpr std::size_t max_collector_response_bytes = 64u << 10;
+constexpr std::size_t max_collector_response_bytes = 4u << 20;
 
 /// Returns true for the statuses that the OTLP specification defines as retryable.
 bool is_retryable(unsigned status) {
@@ -129,14 +129,16 @@ void trace_export::record_outcome(const outcome& attempt, const span_batch& batc
     move_past(batch);
     if (has_failed) unreported_drops_ += batch.spans.size();
   } else {
-    delay_ = std::exchange(is_retrying_, true) ? std::min(2 * delay_, max_backoff) : export_interval;
+    const auto backoff = std::exchange(is_retrying_, true) ? 2 * delay_ : export_interval;
+    delay_ = std::min(std::max(backoff, attempt.retry_after), max_backoff);
   }
   const std::string collector(without_query(url_));  // the query may hold an API key
-  if (has_failed != is_failing_)
+  const auto failure_status = has_failed ? std::optional(attempt.status) : std::nullopt;
+  if (failure_status != failure_status_)
     settings_.warn(has_failed ? "cannot export traces to the collector at " + collector + ": " +
                                     escape_log_entry(attempt.error_message)
                               : "resumed exporting traces to the collector at " + collector);
-  is_failing_ = has_failed;
+  failure_status_ = failure_status;
 }
 
 trace_export::outcome trace_export::post(std::string body) const {
@@ -148,7 +150,9 @@ trace_export::outcome trace_export::post(std::string body) const {
   // The response could repeat a secret header, so quote it only if no headers are set.
   const auto quoted = settings_.headers.empty() ? " " + response->body.substr(0, 200) : "";
   return {.is_final = !is_retryable(response->status),
-          .error_message = "HTTP status " + std::to_string(response->status) + quoted};
+          .error_message = "HTTP status " + std::to_string(response->status) + quoted,
+          .status = response->status,
+          .retry_after = response->retry_after};
 }
 
 }  // namespace troupe::telemetry

@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <thread>
@@ -50,6 +51,8 @@ class trace_export {
   struct outcome {
     bool is_final = false;  // true if the collector accepted or permanently rejected the batch
     std::string error_message{};
+    unsigned status = 0;  // 0 if there was no valid response
+    duration retry_after{0};
   };
 
   void run();
@@ -68,7 +71,7 @@ class trace_export {
   /// Logs the spans that were dropped since the last report, if there are any.
   void report_dropped_spans();
   /// Moves on to the next batch if `attempt` is final, and otherwise increases the retry delay. Logs a
-  /// warning when exports start or stop failing.
+  /// warning when exports start or stop failing, or fail with another HTTP status.
   void record_outcome(const outcome& attempt, const span_batch& batch);
 
   const trace_export_settings settings_;
@@ -79,7 +82,7 @@ class trace_export {
   // Only the thread uses these members.
   span_position cursor_;
   duration delay_;
-  bool is_failing_ = false;   // true if the last export failed; an outage is logged only once
+  std::optional<unsigned> failure_status_;  // the status of the last export, if it failed
   bool is_retrying_ = false;  // true if `delay_` is a backoff before the same spans are read again
   std::uint64_t unreported_drops_ = 0;
   time_point next_drop_report_{};

@@ -52,6 +52,14 @@ void record_metrics(const incoming_request& request, hosted_service& service, co
   caller.total_duration += elapsed;
 }
 
+/// Returns false also if a handler returned the request unexecuted for a retry, as the host of a virtual
+/// actor does. A caller that waits for the actor's owner resends such a request many times under one span id.
+bool was_handled(incoming_request& request) {
+  if (!request.was_completed()) return false;
+  const auto failure = request.failed() ? request.reply().failed() : std::nullopt;
+  return !failure || failure->is_final || rpc::may_have_executed(failure->outcome);
+}
+
 /// Tells each of `observers` that `request` has completed, and removes the observers that have been
 /// destroyed.
 void notify_observers(std::vector<std::weak_ptr<request_observer>>& observers, incoming_request& request,
@@ -281,7 +289,7 @@ void request_dispatcher::record_response(incoming_request& request,
 
 void request_dispatcher::record_status(incoming_request& request, code status) {
   auto& service = *request.dispatch.service;
-  if (request.was_completed() && !observers_.empty()) notify_observers(observers_, request, status);
+  if (!observers_.empty() && was_handled(request)) notify_observers(observers_, request, status);
   const auto guard = service.lock();
   record_metrics(request, service, status);
   if (request.has_stream() && status != code::ok && status != code::cancelled)

@@ -3,6 +3,9 @@
 #include <boost/beast/http/error.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
+#include <charconv>
+#include <chrono>
+#include <cstdint>
 #include <utility>
 
 #include <troupe/endpoint.hpp>
@@ -20,6 +23,12 @@ constexpr std::size_t max_response_header_bytes = 32u << 10;
 error response_too_large(const char* part, std::size_t max_bytes) {
   return {code::resource_exhausted,
           std::string("the response's ") + part + " exceeds " + format_bytes(max_bytes)};
+}
+
+duration parse_retry_after(boost::beast::string_view header) {
+  std::uint32_t seconds = 0;
+  std::from_chars(header.data(), header.data() + header.size(), seconds);
+  return std::chrono::seconds(seconds);
 }
 
 }  // namespace
@@ -79,8 +88,9 @@ result<std::optional<received_response>> response_parser::parse(std::string_view
   if (outcome == beast_error::body_limit) return response_too_large("body", max_body_bytes_);
   if (outcome && outcome != beast_error::need_more && outcome != beast_error::header_limit)
     return error{code::unavailable, "the response is not valid HTTP/1.1 (" + outcome.message() + ")"};
-  if (state_->is_done())
-    return std::optional(received_response{state_->get().result_int(), std::move(state_->get().body())});
+  if (auto& response = state_->get(); state_->is_done())
+    return std::optional(received_response{response.result_int(), std::move(response.body()),
+                                           parse_retry_after(response["Retry-After"])});
   if (outcome == beast_error::header_limit || unparsed_.size() > max_response_header_bytes)
     return response_too_large("header", max_response_header_bytes);
   return std::optional<received_response>();

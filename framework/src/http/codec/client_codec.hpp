@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include <troupe/result.hpp>
+#include <troupe/time.hpp>
 
 #include "base/key_value_list.hpp"
 
@@ -25,6 +26,7 @@ struct outgoing_request {
 struct received_response {
   unsigned status = 0;
   std::string body;
+  duration retry_after{0};  // 0 unless the header Retry-After has a number of seconds
 };
 
 struct encoded_request {
