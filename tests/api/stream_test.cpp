@@ -392,14 +392,16 @@ TEST_CASE("for_each reads a stream until it ends or fails or the callback throws
 }
 
 TEST_CASE("an oversized item fails only its own stream") {
-  feed_pair nodes;
+  auto options = lab::options_of("server");
+  options.connections.max_message_size = 2u << 20;
+  feed_pair nodes({}, options);
   for (const auto* reading_node : {&nodes.reader, &nodes.server}) {
     const auto feed = reading_node->client<feed::Feed>();
     auto other = feed.odd("wait").wait();
-    auto numbers = feed.count(3, 70u << 20).wait();
+    auto numbers = feed.count(3, 3u << 20).wait();
     const auto received = read_all(numbers);
     CHECK(received.error_code == code::resource_exhausted);
-    CHECK(received.error_message.starts_with("the stream item size is 70.0 MiB, over the limit of 64 MiB"));
+    CHECK(received.error_message.starts_with("the stream item size is 3.0 MiB, over the limit of 2 MiB"));
     nodes.state->release = true;
     CHECK_FALSE(other.next().wait());
     nodes.state->release = false;

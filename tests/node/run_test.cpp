@@ -81,9 +81,11 @@ class slow_starter final : public lab::AideService {
   duration delay_;
 };
 
+/// The frames are large, so that the real stack overflows before ThreadSanitizer's shadow stack does.
 [[gnu::noinline]] int recurse_forever(int depth) {
-  const volatile int next = depth + 1;
-  return next < 0 ? 0 : recurse_forever(next) + next;
+  volatile int frame[128] = {};
+  frame[depth % 128] = depth;
+  return frame[0] < 0 ? 0 : recurse_forever(depth + 1) + frame[0];
 }
 
 /// Aborts at the point that the request's text names.
