@@ -10,10 +10,6 @@ interface Counter $Troupe.service("docs.Counter") $Troupe.virtualActor $Troupe.t
   expire @2 (name :Text $Troupe.affinityKey, seconds :UInt32) -> ();
 }
 
-interface Website $Troupe.service("docs.Website") $Troupe.timeout("10s") {
-  visit @0 () -> (visits :Int64);
-}
-
 struct CounterState {
   sum @0 :Int64;
 }
@@ -33,4 +29,8 @@ interface Order $Troupe.service("docs.Order") $Troupe.virtualActor $Troupe.timeo
 struct OrderState {
   timesPlaced @0 :UInt32;
   isCharging @1 :Bool;
+}
+
+interface Website $Troupe.service("docs.Website") $Troupe.timeout("10s") {
+  visit @0 () -> (visits :Int64);
 }
