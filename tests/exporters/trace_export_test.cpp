@@ -24,6 +24,13 @@ trace_export_settings settings_for(std::string url) {
           .warn = [](const std::string&) {}};
 }
 
+span_source one_span_per_read(std::atomic<int>& reads) {
+  return [&reads](const telemetry::span_position&, auto on_ready) {
+    ++reads;
+    on_ready([] { return telemetry::span_batch{.spans = {span()}}; });
+  };
+}
+
 TEST_CASE("an attribute that is not finite is exported as Protobuf's JSON mapping requires") {
   using limits = std::numeric_limits<double>;
   for (const auto& [number, text] : {std::pair(limits::quiet_NaN(), "NaN"),
@@ -61,10 +68,7 @@ TEST_CASE("full batches wake the exporter, but do not shorten its backoff") {
   collector.set_response_status(status);
   std::atomic<int> reads{0};
   trace_export_settings settings = settings_for(collector.url());
-  settings.collect_spans = [&reads](const telemetry::span_position&, auto on_ready) {
-    ++reads;
-    on_ready([] { return telemetry::span_batch{.spans = {span()}}; });
-  };
+  settings.collect_spans = one_span_per_read(reads);
   const trace_export exporter(settings);
   // The exporter's timer alone would need 20 s for these reads.
   const auto end = std::chrono::steady_clock::now() + (status == 200 ? 15s : 1s);
@@ -80,10 +84,7 @@ TEST_CASE("the exporter waits for as long as the collector asks") {
   collector.set_response_status(429);
   std::atomic<int> reads{0};
   trace_export_settings settings = settings_for(collector.url());
-  settings.collect_spans = [&reads](const telemetry::span_position&, auto on_ready) {
-    ++reads;
-    on_ready([] { return telemetry::span_batch{.spans = {span()}}; });
-  };
+  settings.collect_spans = one_span_per_read(reads);
   const trace_export exporter(settings);
   std::this_thread::sleep_for(2500ms);
   CHECK(reads <= 1);

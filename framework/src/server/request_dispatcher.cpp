@@ -52,8 +52,8 @@ void record_metrics(const incoming_request& request, hosted_service& service, co
   caller.total_duration += elapsed;
 }
 
-/// Returns false also if a handler returned the request unexecuted for a retry, as the host of a virtual
-/// actor does. A caller that waits for the actor's owner resends such a request many times under one span id.
+/// Returns true if a handler completed the request and did not send it back unexecuted for a retry. While a
+/// virtual actor has no owner, its host sends the same request back many times, under one span id.
 bool was_handled(incoming_request& request) {
   if (!request.was_completed()) return false;
   const auto failure = request.failed() ? request.reply().failed() : std::nullopt;
