@@ -9,8 +9,8 @@ project(troupe VERSION 0.1.0 LANGUAGES CXX
 
 option(TROUPE_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_EXAMPLES "Build the examples and the demo" ${PROJECT_IS_TOP_LEVEL})
-option(TROUPE_BENCHMARKS "Add the target `benchmarks`; see tools/bench" OFF)
-option(TROUPE_FUZZ "Add the target `fuzzers` (requires clang); see tools/checks/fuzz" OFF)
+option(TROUPE_BENCHMARKS "Add the target `benchmarks`; see tools/dev/bench" OFF)
+option(TROUPE_FUZZ "Add the target `fuzzers` (requires clang); see tools/dev/checks/fuzz" OFF)
 option(TROUPE_TOOLS "Build the troupe command" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_INSTALL "Generate install rules and Debian packaging rules" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_WERROR "Treat warnings as errors" OFF)
@@ -36,7 +36,7 @@ find_package(tsl-robin-map REQUIRED)
 # Dependencies of the optional components.
 find_package(prometheus-cpp QUIET)
 find_package(cjose QUIET)
-file(GLOB unpacked_boost build/unpacked/libboost*-dev/usr)  # See tools/lib/build.bash.
+file(GLOB unpacked_boost build/unpacked/libboost*-dev/usr)  # See tools/dev/lib/build.bash.
 find_package(Boost 1.81 CONFIG QUIET PATHS ${unpacked_boost})
 find_package(nghttp2 QUIET)
 find_package(Protobuf 3.21 QUIET)
@@ -51,11 +51,11 @@ if(TROUPE_TOOLS OR TROUPE_EXAMPLES OR TROUPE_TESTS OR TROUPE_BENCHMARKS)
 endif()
 
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
-# Installed files go into libtroupe-dev unless their rule names another COMPONENT. See tools/packaging/debian.cmake.
+# Installed files go into libtroupe-dev unless their rule names another COMPONENT. See tools/dev/packaging/debian.cmake.
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 
 # Defines troupe_add_idl, which is also installed for downstream projects.
-include("${PROJECT_SOURCE_DIR}/tools/capnpc-troupe/TroupeAddIdl.cmake")
+include("${PROJECT_SOURCE_DIR}/tools/codegen/capnpc-troupe/TroupeAddIdl.cmake")
 
 # In a unity build, each target is one translation unit, so that it parses headers and instantiates templates only once.
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
@@ -82,5 +82,5 @@ endif()
 
 if(TROUPE_INSTALL)
   include("${PROJECT_SOURCE_DIR}/framework/cmake/install.cmake")
-  include("${PROJECT_SOURCE_DIR}/tools/packaging/debian.cmake")
+  include("${PROJECT_SOURCE_DIR}/tools/dev/packaging/debian.cmake")
 endif()

@@ -14,11 +14,11 @@ include(TroupeModules)
 troupe_add_modules("${CMAKE_CURRENT_SOURCE_DIR}/layers.txt")
 
 # Every call passes through these modules.
-troupe_optimize_fully(troupe_admission troupe_api troupe_balancing troupe_net troupe_router troupe_router_core
+troupe_optimize_fully(troupe_admission troupe_api troupe_balancing troupe_net troupe_router troupe_router_calls
   troupe_server troupe_wire)
 # These modules are not on the hot path of a call.
-troupe_optimize_lightly(troupe_admin troupe_cluster_view troupe_config troupe_membership troupe_membership_codec
-  troupe_membership_swim troupe_node troupe_os troupe_security troupe_logging troupe_storage)
+troupe_optimize_lightly(troupe_node_admin troupe_node_admin_cluster_view troupe_node_config troupe_membership troupe_membership_codec troupe_membership_encryption
+  troupe_membership_swim troupe_node troupe_base_os troupe_net_security troupe_node_logging troupe_virtual_actors_storage)
 
 # These modules all include Cap'n Proto and spdlog. Those on the call path are left out, because GCC optimizes the
 # functions of a precompiled header at the level at which it was compiled.
@@ -27,11 +27,11 @@ if(CMAKE_UNITY_BUILD)
     HEADERS <capnp/capability.h> <capnp/dynamic.h> <capnp/message.h>
       <spdlog/logger.h> <deque> <future> <map> <optional> <ranges> <set> <span> <variant>
     LINKS CapnProto::capnp spdlog::spdlog)
-  set(precompiled_modules runtime virtual_actors reflection protobuf gateway capnp_rpc frontends
+  set(precompiled_modules actors virtual_actors reflection gateway_protobuf gateway capnp_rpc frontends
     dashboard testing)
   # GCC 13 and later reject a header that was precompiled at another optimization level.
   if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-    list(APPEND precompiled_modules admin config membership node exporters logging)
+    list(APPEND precompiled_modules node_admin node_config membership node monitoring node_logging)
   endif()
   foreach(module IN LISTS precompiled_modules)
     if(TARGET troupe_${module})
@@ -68,7 +68,7 @@ function(troupe_add_builtin_service target schema)
     VERBATIM)
   troupe_add_generated_sources(${target} ${schema}_stubs ${outputs})
 endfunction()
-troupe_add_builtin_service(troupe_admin admin troupe.hpp troupe.cpp)
+troupe_add_builtin_service(troupe_node_admin admin troupe.hpp troupe.cpp)
 troupe_add_builtin_service(troupe_virtual_actors job troupe.hpp troupe.cpp capnp.h capnp.c++)
 troupe_add_builtin_service(troupe_virtual_actors topics troupe.hpp troupe.cpp capnp.h capnp.c++)
 set(public_stubs admin.troupe.hpp topics.troupe.hpp topics.capnp.h)
@@ -77,7 +77,7 @@ troupe_install(FILES ${public_stubs} DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/tr
 
 if(TARGET troupe_frontends)
   # The dashboard's static files are embedded, so that the library needs no data files at run time.
-  set(dashboard "${CMAKE_CURRENT_SOURCE_DIR}/src/dashboard")
+  set(dashboard "${CMAKE_CURRENT_SOURCE_DIR}/components/dashboard")
   file(GLOB dashboard_files CONFIGURE_DEPENDS "${dashboard}/static/*")
   if(TROUPE_CHART_JS)
     configure_file("${TROUPE_CHART_JS}" chart.min.js COPYONLY)
@@ -97,16 +97,16 @@ if(TARGET troupe_frontends)
     SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
   # KJ inspects vtables to trace promises, which triggers this GCC warning.
   target_compile_options(troupe_capnp_rpc PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds>)
-  troupe_optimize_lightly(troupe_exporters troupe_dashboard_core)
+  troupe_optimize_lightly(troupe_monitoring troupe_dashboard_core)
 endif()
 
-troupe_add_component(gateway MODULES frontends capnp_rpc dashboard dashboard_core gateway exporters http http_codec protobuf
+troupe_add_component(gateway MODULES frontends capnp_rpc dashboard dashboard_core gateway monitoring http http_codec gateway_protobuf
   LINKS prometheus-cpp::core cjose::cjose OpenSSL::SSL
     Boost::headers nghttp2::nghttp2 protobuf::libprotobuf ZLIB::ZLIB)
-troupe_add_component(sqlite MODULES storage_sqlite LINKS SQLite::SQLite3)
-troupe_add_component(postgres MODULES storage_postgres LINKS PostgreSQL::PostgreSQL)
+troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite LINKS SQLite::SQLite3)
+troupe_add_component(postgres MODULES virtual_actors_storage_postgres LINKS PostgreSQL::PostgreSQL)
 troupe_add_component(testing MODULES testing)
-troupe_add_component(caf MODULES caf_interop LINKS CAF::core)
+troupe_add_component(caf MODULES caf LINKS CAF::core)
 # troupe/caf.hpp includes CAF, so the programs that use it need CAF too.
 target_link_libraries(troupe_static_caf INTERFACE CAF::core)
 if(TROUPE_INSTALL)

@@ -1,15 +1,18 @@
-# There is one doctest program per module of framework/src, plus the end-to-end tests. Each program is one CTest test.
+# There is one doctest program per module of the framework, plus the end-to-end tests. Each program is one CTest test.
 # To run one, use `tools/test -R router`.
 find_package(doctest REQUIRED)
-include(TroupeTests.cmake)
+include(support/TroupeTests.cmake)
 
 foreach(directory
-    schemas base rpc streaming security membership/swim balancing router/retry sharding router/core
-    admission storage wire net http runtime router server membership api values virtual_actors reflection gateway
-    node event_loops testing protobuf gateway/openapi dashboard/core virtual_actors/push virtual_actors/popular
-    interceptors guides examples tools simulation layering checks setup budget end_to_end/exhaustion end_to_end/cluster
-    end_to_end/partition end_to_end/pods end_to_end/package end_to_end/documentation end_to_end/page end_to_end/interop
-    attach compatibility reported)
+    support/schemas core/base core/base/rpc core/wire core/wire/streaming core/wire/values core/admission core/balancing
+    core/net/security core/net core/actors core/router/retry core/router/calls core/router core/membership/swim
+    core/membership core/server core/api core/api/interceptors core/node core/node/event_loops core/node/exhaustion
+    core/budget components/virtual_actors/sharding components/virtual_actors/storage components/virtual_actors
+    components/virtual_actors/push components/virtual_actors/popular components/reflection components/http
+    components/gateway components/gateway/protobuf components/gateway/openapi components/dashboard/core
+    components/testing tools tools/attach tools/dev/checks tools/dev/checks/layering tools/dev/setup guides examples
+    simulation end_to_end/cluster end_to_end/partition end_to_end/pods end_to_end/package end_to_end/documentation
+    end_to_end/page end_to_end/interop compatibility reported)
   add_subdirectory(${directory})
 endforeach()
 

@@ -13,7 +13,7 @@ write_basic_package_version_file("${PROJECT_BINARY_DIR}/troupeConfigVersion.cmak
 install(FILES
   "${PROJECT_BINARY_DIR}/troupeConfig.cmake"
   "${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake"
-  "${PROJECT_SOURCE_DIR}/tools/capnpc-troupe/TroupeAddIdl.cmake"
+  "${PROJECT_SOURCE_DIR}/tools/codegen/capnpc-troupe/TroupeAddIdl.cmake"
   DESTINATION "${config_dir}")
 install(FILES "${CMAKE_CURRENT_LIST_DIR}/FindCAF.cmake" DESTINATION "${config_dir}/caf")
 install(FILES "${CMAKE_CURRENT_LIST_DIR}/once/FindCapnProto.cmake" DESTINATION "${config_dir}/once")

@@ -5,7 +5,7 @@
 #
 # A `Packet` fills one UDP datagram. It is a single-segment Cap'n Proto message in the standard stream framing,
 # unpacked and with no other header. A `Sync` is one message on a connection between two nodes. If the cluster has a
-# key, each message of either kind is encrypted separately, in the format of framework/src/security/packet_aead.hpp.
+# key, each message of either kind is encrypted separately, in the format of framework/core/membership/encryption/packet_aead.hpp.
 #
 # A receiver checks `protocol` and `cluster` first, and drops the message if either differs from its own. All other
 # fields are untrusted. If a string or list exceeds the bound given below, the whole message is dropped.

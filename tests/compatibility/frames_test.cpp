@@ -1,5 +1,5 @@
 // Tests that this version understands the frames that each version has recorded.
-#include "wire/frames.hpp"
+#include "core/wire/frames.hpp"
 
 #include <algorithm>
 #include <array>
@@ -9,9 +9,9 @@
 
 #include <doctest/doctest.h>
 
+#include "base/rpc/load_metrics.hpp"
 #include "compatibility/recorded_messages.hpp"
-#include "rpc/load_metrics.hpp"
-#include "wire/chunk_helpers.hpp"
+#include "core/wire/chunk_helpers.hpp"
 #include "wire/chunks.hpp"
 
 namespace compatibility::frames {

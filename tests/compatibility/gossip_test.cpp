@@ -13,13 +13,13 @@
 #include <unistd.h>
 
 #include "compatibility/recorded_messages.hpp"
-#include "config/traffic_policy_file.hpp"
+#include "core/net/security/keys_fixture.hpp"
 #include "membership/codec/gossip_codec.hpp"
+#include "membership/encryption/packet_aead.hpp"
 #include "net/socket.hpp"
 #include "net/tcp_transport_socket.hpp"
 #include "net/tls_transport_socket.hpp"
-#include "security/keys_fixture.hpp"
-#include "security/packet_aead.hpp"
+#include "node/config/traffic_policy_file.hpp"
 
 namespace compatibility::gossip {
 

@@ -21,8 +21,8 @@
 
 #include "account.troupe.hpp"
 #include "compatibility/fixtures.hpp"
-#include "scratch_directory.hpp"
-#include "storage/postgres_fixture.hpp"
+#include "components/virtual_actors/storage/postgres_fixture.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace compatibility {
 

@@ -1,4 +1,4 @@
-# Fuzzers for the code that parses untrusted input, enabled by TROUPE_FUZZ. Use tools/checks/fuzz to build and run them.
+# Fuzzers for the code that parses untrusted input, enabled by TROUPE_FUZZ. Use tools/dev/checks/fuzz to build and run them.
 # They are not registered with CTest because they run until they are stopped.
 #
 # Some fuzzers compile sources of a module directly, because linking the module would pull in most other modules.
@@ -8,7 +8,7 @@ add_custom_target(fuzzers)
 # Builds fuzz_<name> from <name>_fuzz.cpp. Its seeds are in corpus/<name>.
 function(troupe_add_fuzzer name)
   troupe_add_tool(fuzz_${name}
-    SOURCES ${name}_fuzz.cpp LINKS troupe_membership_codec troupe_security ${ARGN})
+    SOURCES ${name}_fuzz.cpp LINKS troupe_membership_codec troupe_membership_encryption ${ARGN})
   target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
   add_dependencies(fuzzers fuzz_${name})
 endfunction()
@@ -16,19 +16,19 @@ endfunction()
 foreach(name frame packet sealed sync telemetry)
   troupe_add_fuzzer(${name})
 endforeach()
-troupe_add_fuzzer(authorization troupe_security_authorization)
+troupe_add_fuzzer(authorization troupe_server_authorization)
 target_include_directories(fuzz_authorization PRIVATE "${PROJECT_SOURCE_DIR}/tests")
 troupe_add_fuzzer(client)
-target_sources(fuzz_client PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/membership/inbound_streams.cpp")
+target_sources(fuzz_client PRIVATE "${PROJECT_SOURCE_DIR}/framework/core/membership/inbound_streams.cpp")
 troupe_add_fuzzer(handshake troupe_net)
 troupe_add_fuzzer(http troupe_http_codec)
 target_include_directories(fuzz_http PRIVATE "${PROJECT_SOURCE_DIR}/tests")
 troupe_add_fuzzer(jwt nlohmann_json::nlohmann_json spdlog::spdlog cjose::cjose OpenSSL::Crypto)
-foreach(part config/jwt_options gateway/jwt/jwt_verifier gateway/jwt/key_set)
-  target_sources(fuzz_jwt PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/${part}.cpp")
+foreach(part core/node/config/jwt_options components/gateway/jwt/jwt_verifier components/gateway/jwt/key_set)
+  target_sources(fuzz_jwt PRIVATE "${PROJECT_SOURCE_DIR}/framework/${part}.cpp")
 endforeach()
 target_include_directories(fuzz_jwt PRIVATE "${PROJECT_SOURCE_DIR}/tests")
-troupe_add_fuzzer(traffic_policy troupe_config)
+troupe_add_fuzzer(traffic_policy troupe_node_config)
 troupe_add_fuzzer(record troupe_virtual_actors)
 # Clang 14 cannot compile coroutines with this check.
 foreach(target troupe_api troupe_virtual_actors fuzz_record)
@@ -36,44 +36,44 @@ foreach(target troupe_api troupe_virtual_actors fuzz_record)
 endforeach()
 # Compile these sources directly, because linking their modules would pull in most other modules.
 troupe_add_fuzzer(status troupe_dashboard_core troupe_admission nlohmann_json::nlohmann_json)
-target_sources(fuzz_status PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/admin/status_reader.cpp")
+target_sources(fuzz_status PRIVATE "${PROJECT_SOURCE_DIR}/framework/core/node/admin/status_reader.cpp")
 target_include_directories(fuzz_status PRIVATE "${PROJECT_SOURCE_DIR}/tests")
 troupe_add_fuzzer(recording spdlog::spdlog)
 target_compile_definitions(fuzz_recording PRIVATE TROUPE_RECORDING_HEAD="${CMAKE_CURRENT_SOURCE_DIR}/recording_head")
-target_include_directories(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/lib")
-target_sources(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/lib/traffic/recording.cpp")
+target_include_directories(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/troupe")
+target_sources(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/troupe/load/recording.cpp")
 troupe_add_fuzzer(schema nlohmann_json::nlohmann_json spdlog::spdlog)
 foreach(part exposed_service http/openapi http/openapi_schemas)
-  target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/gateway/${part}.cpp")
+  target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/components/gateway/${part}.cpp")
 endforeach()
 foreach(part json json_document json_encoder)
-  target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/reflection/${part}.cpp")
+  target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/components/reflection/${part}.cpp")
 endforeach()
-foreach(part interface_view json_mapping schema_node_validation schema_nodes schema_text schema_type_validation
+foreach(part interface_view json_mapping schema_node_validation schema_text schema_type_validation
     redaction standard_forms)
   foreach(fuzzer fuzz_recording fuzz_schema)
-    target_sources(${fuzzer} PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/reflection/${part}.cpp")
+    target_sources(${fuzzer} PRIVATE "${PROJECT_SOURCE_DIR}/framework/components/reflection/${part}.cpp")
   endforeach()
 endforeach()
 
 # The schemas have no services, so their code needs only the codec.
-troupe_add_fuzzer(value troupe_values troupe_idl)
-troupe_add_idl(fuzz_value ../values/schemas/common.capnp ../values/schemas/legacy.capnp ../values/schemas/sample.capnp)
+troupe_add_fuzzer(value troupe_wire_values troupe_idl)
+troupe_add_idl(fuzz_value ../core/wire/values/schemas/common.capnp ../core/wire/values/schemas/legacy.capnp ../core/wire/values/schemas/sample.capnp)
 
 troupe_add_fuzzer(protobuf nlohmann_json::nlohmann_json spdlog::spdlog idl_import)
-file(GLOB protobuf_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/framework/src/protobuf/*.cpp")
+file(GLOB protobuf_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/framework/components/gateway/protobuf/*.cpp")
 foreach(fuzzer fuzz_protobuf fuzz_schema)
   target_sources(${fuzzer} PRIVATE ${protobuf_sources})
   target_link_libraries(${fuzzer} PRIVATE protobuf::libprotobuf)
 endforeach()
-foreach(part interface_view json_document json_mapping schema_node_validation schema_nodes schema_text
+foreach(part interface_view json_document json_mapping schema_node_validation schema_text
     schema_type_validation standard_forms)
-  target_sources(fuzz_protobuf PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/reflection/${part}.cpp")
+  target_sources(fuzz_protobuf PRIVATE "${PROJECT_SOURCE_DIR}/framework/components/reflection/${part}.cpp")
 endforeach()
-target_sources(fuzz_protobuf PRIVATE ../reflection/random_schema.cpp ../reflection/random_value.cpp)
+target_sources(fuzz_protobuf PRIVATE ../components/reflection/random_schema.cpp ../components/reflection/random_value.cpp)
 target_include_directories(fuzz_protobuf PRIVATE "${PROJECT_SOURCE_DIR}/tests")
 target_compile_definitions(fuzz_protobuf PRIVATE
-  PROTOS_DIR="${PROJECT_SOURCE_DIR}/tests/protobuf/protos"
+  PROTOS_DIR="${PROJECT_SOURCE_DIR}/tests/components/gateway/protobuf/protos"
   TROUPE_IDL_DIR="${PROJECT_SOURCE_DIR}/idl" CAPNP_INCLUDE_DIRECTORY="${CAPNP_INCLUDE_DIRECTORY}")
 
 troupe_add_tool(fuzz_seeds SOURCES seeds.cpp LINKS troupe_membership_codec troupe_net)

@@ -6,8 +6,8 @@
 
 #include <fuzzer/FuzzedDataProvider.h>
 
+#include "core/server/authorization/reference_authorization.hpp"
 #include "expect.hpp"
-#include "security/authorization/reference_authorization.hpp"
 #include "wire/call.hpp"
 #include "wire/frame.hpp"
 

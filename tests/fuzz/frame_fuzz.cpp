@@ -17,9 +17,9 @@
 #include <troupe/call.capnp.h>
 #include <troupe/gossip.capnp.h>
 
+#include "base/rpc/load_metrics.hpp"
 #include "expect.hpp"
 #include "membership/codec/gossip_codec.hpp"
-#include "rpc/load_metrics.hpp"
 #include "wire/call.hpp"
 #include "wire/control_frames.hpp"
 #include "wire/frame.hpp"

@@ -4,10 +4,10 @@
 #include <string>
 #include <string_view>
 
+#include "components/http/session_driver.hpp"
 #include "expect.hpp"
 #include "http/codec/gzip.hpp"
 #include "http/codec/uri.hpp"
-#include "http/session_driver.hpp"
 
 namespace {
 

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <string_view>
 
+#include "components/gateway/jwt/test_issuer.hpp"
 #include "expect.hpp"
 #include "gateway/jwt/jwt_verifier.hpp"
-#include "gateway/jwt/test_issuer.hpp"
 
 using namespace troupe;
 

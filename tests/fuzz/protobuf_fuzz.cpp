@@ -13,11 +13,11 @@
 #include <capnp/message.h>
 #include <google/protobuf/stubs/logging.h>
 
+#include "components/gateway/protobuf/echo_methods.hpp"
+#include "components/gateway/protobuf/imported_service.hpp"
+#include "components/reflection/random_schema.hpp"
 #include "expect.hpp"
-#include "protobuf/echo_methods.hpp"
-#include "protobuf/imported_service.hpp"
-#include "protobuf/service_mapping.hpp"
-#include "reflection/random_schema.hpp"
+#include "gateway/protobuf/service_mapping.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/layout_converter.hpp"
 

@@ -10,7 +10,7 @@
 #include <kj/io.h>
 #include <sys/mman.h>
 
-#include "traffic/recording.hpp"
+#include "load/recording.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
   const kj::AutoCloseFd file(::memfd_create("recording", 0));

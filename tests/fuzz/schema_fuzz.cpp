@@ -3,7 +3,7 @@
 // unprintable text afterwards, and the JSON decoder must accept what the encoder writes.
 //
 // The seed corpus consists of the `Admin.describe` responses for the interfaces in
-// tests/schemas/desk.capnp, and for `Inventory` in tests/schemas/catalog.capnp.
+// tests/support/schemas/desk.capnp, and for `Inventory` in tests/support/schemas/catalog.capnp.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -19,12 +19,12 @@
 #include "base/escape.hpp"
 #include "expect.hpp"
 #include "gateway/http/openapi.hpp"
-#include "protobuf/service_mapping.hpp"
+#include "gateway/protobuf/service_mapping.hpp"
 #include "reflection/json_document.hpp"
 #include "reflection/redaction.hpp"
-#include "reflection/schema_nodes.hpp"
 #include "reflection/schema_text.hpp"
 #include "wire/kj_errors.hpp"
+#include "wire/schema_nodes.hpp"
 
 namespace {
 

@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "expect.hpp"
-#include "security/packet_aead.hpp"
+#include "membership/encryption/packet_aead.hpp"
 
 namespace {
 

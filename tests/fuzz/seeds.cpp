@@ -18,13 +18,13 @@
 #include <troupe/admin.capnp.h>
 #include <troupe/call.capnp.h>
 
+#include "core/wire/chunk_helpers.hpp"
+#include "core/wire/forged_message.hpp"
 #include "gossip_fixture.hpp"
 #include "net/tls_transport_socket.hpp"
 #include "wire/call.hpp"
-#include "wire/chunk_helpers.hpp"
 #include "wire/chunks.hpp"
 #include "wire/control_frames.hpp"
-#include "wire/forged_message.hpp"
 #include "wire/frame.hpp"
 #include "wire/hello.hpp"
 #include "wire/stream.hpp"

@@ -7,9 +7,9 @@
 
 #include <capnp/serialize.h>
 
-#include "admin/status_reader.hpp"
-#include "dashboard/core/fake_cluster.hpp"
+#include "components/dashboard/core/fake_cluster.hpp"
 #include "expect.hpp"
+#include "node/admin/status_reader.hpp"
 #include "wire/kj_errors.hpp"
 
 namespace {

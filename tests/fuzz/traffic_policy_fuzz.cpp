@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "config/traffic_policy_file.hpp"
 #include "expect.hpp"
+#include "node/config/traffic_policy_file.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace troupe;

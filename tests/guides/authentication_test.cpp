@@ -1,5 +1,5 @@
 // Checks the claims in framework/docs/guides/authentication.md that need no gateway. For the others, see
-// tests/gateway/end_user_test.cpp.
+// tests/components/gateway/end_user_test.cpp.
 #include <functional>
 #include <string>
 

@@ -1,4 +1,4 @@
-// The code of framework/docs/guides/background-work.md. tests/testing/lifecycle_test.cpp tests the
+// The code of framework/docs/guides/background-work.md. tests/components/testing/lifecycle_test.cpp tests the
 // page's other claims.
 #include <chrono>
 #include <cstdint>

@@ -5,7 +5,7 @@
 
 #include <troupe/troupe.hpp>
 
-#include "../scratch_directory.hpp"
+#include "../support/scratch_directory.hpp"
 
 namespace guides::configuration {
 

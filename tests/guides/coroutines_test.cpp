@@ -1,5 +1,5 @@
-// Checks the code and the claims in framework/docs/guides/coroutines.md. tests/api/waits_test.cpp covers the
-// corner cases.
+// Checks the code and the claims in framework/docs/guides/coroutines.md. tests/core/api/waits_test.cpp covers
+// the corner cases.
 #include <numeric>
 #include <optional>
 #include <string>

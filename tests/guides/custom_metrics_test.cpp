@@ -1,5 +1,5 @@
 // Tests the metrics code in framework/docs/guides/custom-metrics.md. The code for spans needs a
-// collector, so it is in tests/exporters/custom_spans_test.cpp.
+// collector, so it is in tests/components/monitoring/custom_spans_test.cpp.
 #include <cstdint>
 #include <string>
 

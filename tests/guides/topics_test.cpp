@@ -1,4 +1,5 @@
-// The code of framework/docs/guides/topics.md. The tests in tests/virtual_actors/push check its other claims.
+// The code of framework/docs/guides/topics.md. The tests in tests/components/virtual_actors/push check its
+// other claims.
 #include <cstdint>
 #include <string>
 

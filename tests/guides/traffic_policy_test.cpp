@@ -12,8 +12,8 @@
 #include <troupe/testing/simulation.hpp>
 #include <troupe/troupe.hpp>
 
-#include "contains.hpp"
-#include "scratch_directory.hpp"
+#include "support/contains.hpp"
+#include "support/scratch_directory.hpp"
 #include "traffic_policy.troupe.hpp"
 
 namespace guides::traffic_policy {

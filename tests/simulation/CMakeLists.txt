@@ -4,7 +4,7 @@ troupe_add_test(simulation
     membership_test.cpp
     policy_replication_test.cpp
     routing_test.cpp
-  LINKS troupe_simulator troupe_router_core troupe_membership_swim
+  LINKS troupe_simulator troupe_router_calls troupe_membership_swim
   LABEL long OPTIMIZED SECONDS 180)
 
 # Tests of the simulator itself: its queues must match queueing theory, its baseline policies must match their papers,
@@ -39,7 +39,7 @@ troupe_add_test(call_graph
   LABEL long SECONDS 900)
 troupe_add_idl(troupe_test_call_graph call_graph.capnp)
 
-# The simulator's command line, which `tools/bench sim` runs.
+# The simulator's command line, which `tools/dev/bench sim` runs.
 add_test(NAME sim_balance COMMAND troupe_sim balance control --quick)
 add_test(NAME sim_membership COMMAND troupe_sim membership --schedules 1)
 foreach(name sim_balance sim_membership)

@@ -12,7 +12,7 @@
 #include <troupe/troupe.hpp>
 
 #include "call_graph.troupe.hpp"
-#include "config/options.hpp"
+#include "node/config/options.hpp"
 #include "testing/simulated_kernel.hpp"
 
 namespace troupe::call_graph {

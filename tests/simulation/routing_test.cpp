@@ -6,7 +6,7 @@
 // direction.
 //
 // The tests check traffic shares, failures and latencies with wide margins. Precise comparisons are left to
-// tools/simulator.
+// tools/dev/simulator.
 #include <algorithm>
 #include <deque>
 #include <functional>
@@ -19,7 +19,7 @@
 #include <troupe/random.hpp>
 
 #include "admission/request_times.hpp"
-#include "router/core/router_core.hpp"
+#include "router/calls/router_core.hpp"
 
 namespace {
 

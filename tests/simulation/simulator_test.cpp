@@ -10,7 +10,7 @@
 
 #include <doctest/doctest.h>
 
-#include "chart/chart.hpp"
+#include "load/chart.hpp"
 #include "simulation_helpers.hpp"
 
 using namespace troupe;

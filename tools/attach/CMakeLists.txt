@@ -8,7 +8,7 @@ add_library(attach_core STATIC
   core/request_metadata.cpp
   core/server_status.cpp)
 target_include_directories(attach_core PUBLIC "${PROJECT_SOURCE_DIR}/tools")
-target_link_libraries(attach_core PUBLIC troupe_rpc protobuf::libprotobuf PRIVATE CapnProto::kj nghttp2::nghttp2)
+target_link_libraries(attach_core PUBLIC troupe_base_rpc protobuf::libprotobuf PRIVATE CapnProto::kj nghttp2::nghttp2)
 troupe_set_warnings(attach_core)
 
 if(NOT TROUPE_GRPC)

@@ -7,8 +7,8 @@
 
 #include <troupe/combinators.hpp>
 
+#include "actors/clock.hpp"
 #include "core/request_metadata.hpp"
-#include "runtime/clock.hpp"
 #include "server/incoming_request.hpp"
 #include "server/service_queue.hpp"
 

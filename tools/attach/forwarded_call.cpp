@@ -11,7 +11,7 @@
 
 #include <troupe/combinators.hpp>
 
-#include "runtime/clock.hpp"
+#include "actors/clock.hpp"
 #include "server/incoming_request.hpp"
 #include "wire/message.hpp"
 

@@ -8,9 +8,9 @@
 #include <troupe/context.hpp>
 #include <troupe/streams.hpp>
 
+#include "actors/rate_limited_logger.hpp"
 #include "core/server_status.hpp"
 #include "grpc_client.hpp"
-#include "runtime/rate_limited_logger.hpp"
 #include "service_schema.hpp"
 
 namespace troupe::attach {

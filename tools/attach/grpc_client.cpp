@@ -4,11 +4,11 @@
 #include <stdexcept>
 #include <utility>
 
+#include "actors/clock.hpp"
+#include "base/os/thread.hpp"
+#include "base/rpc/metadata.hpp"
 #include "core/server_status.hpp"
-#include "idl_import/schema_parser.hpp"
-#include "os/thread.hpp"
-#include "rpc/metadata.hpp"
-#include "runtime/clock.hpp"
+#include "import_proto/schema_parser.hpp"
 
 namespace troupe::attach {
 

@@ -13,10 +13,10 @@
 
 #include <troupe/node.hpp>
 
-#include "admin/managed_node.hpp"
-#include "grpc_locks.hpp"
+#include "actors/blocking.hpp"
+#include "attach/grpc_locks.hpp"
 #include "local_cluster/free_ports.hpp"
-#include "runtime/blocking.hpp"
+#include "node/admin/managed_node.hpp"
 #include "server_monitor.hpp"
 #include "trailer_relay.hpp"
 

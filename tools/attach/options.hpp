@@ -7,7 +7,7 @@
 
 #include <troupe/time.hpp>
 
-#include "idl_import/import_options.hpp"
+#include "import_proto/import_options.hpp"
 
 namespace troupe::attach {
 

@@ -3,9 +3,9 @@
 #include <set>
 #include <utility>
 
+#include "actors/clock.hpp"
 #include "core/wire_fields.hpp"
-#include "protobuf/grpc_messages.hpp"
-#include "runtime/clock.hpp"
+#include "gateway/protobuf/grpc_messages.hpp"
 
 namespace troupe::attach {
 

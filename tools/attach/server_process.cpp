@@ -3,7 +3,7 @@
 #include <csignal>
 #include <utility>
 
-#include "runtime/blocking.hpp"
+#include "actors/blocking.hpp"
 
 namespace troupe::attach {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "admin/managed_node.hpp"
-#include "idl_import/load_services.hpp"
+#include "import_proto/load_services.hpp"
+#include "node/admin/managed_node.hpp"
 
 namespace troupe::attach {
 

@@ -9,9 +9,9 @@
 
 #include "base/glob.hpp"
 #include "core/wire_fields.hpp"
-#include "reflection/schema_nodes.hpp"
-#include "security/authorization/authorization_policy.hpp"
+#include "server/authorization/authorization_policy.hpp"
 #include "wire/annotations.hpp"
+#include "wire/schema_nodes.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::attach {

@@ -12,9 +12,9 @@
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/result.hpp>
 
-#include "idl_import/proto_set.hpp"
+#include "gateway/protobuf/service_mapping.hpp"
+#include "import_proto/proto_set.hpp"
 #include "options.hpp"
-#include "protobuf/service_mapping.hpp"
 
 namespace troupe::attach {
 

@@ -16,10 +16,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "actors/blocking.hpp"
+#include "actors/clock.hpp"
+#include "base/os/thread.hpp"
 #include "core/header_scanner.hpp"
-#include "os/thread.hpp"
-#include "runtime/blocking.hpp"
-#include "runtime/clock.hpp"
 
 namespace troupe::attach {
 

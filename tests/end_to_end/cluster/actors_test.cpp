@@ -2,8 +2,8 @@
 #include <doctest/doctest.h>
 
 #include "cli_fixture.hpp"
-#include "runtime/eventually.hpp"
-#include "storage/postgres_fixture.hpp"
+#include "components/virtual_actors/storage/postgres_fixture.hpp"
+#include "core/actors/eventually.hpp"
 
 TEST_CASE("a virtual actor survives the loss of its node and a restart of the cluster") {
   const cli_fixture cli;

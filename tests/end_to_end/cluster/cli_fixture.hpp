@@ -11,8 +11,8 @@
 #include <doctest/doctest.h>
 #include <sys/wait.h>
 
-#include "contains.hpp"
-#include "scratch_directory.hpp"
+#include "support/contains.hpp"
+#include "support/scratch_directory.hpp"
 
 using json = nlohmann::ordered_json;
 

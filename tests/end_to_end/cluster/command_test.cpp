@@ -18,7 +18,7 @@
 #include <troupe/troupe.hpp>
 
 #include "cli_fixture.hpp"
-#include "gateway/http.hpp"
+#include "components/gateway/http.hpp"
 #include "store.troupe.hpp"
 
 namespace {

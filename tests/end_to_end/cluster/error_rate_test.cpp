@@ -7,9 +7,9 @@
 
 #include <doctest/doctest.h>
 
+#include "actors/blocking.hpp"
 #include "cli_fixture.hpp"
-#include "gateway/http.hpp"
-#include "runtime/blocking.hpp"
+#include "components/gateway/http.hpp"
 
 namespace error_rate_test {
 

@@ -7,7 +7,7 @@
 #include <troupe/endpoint.hpp>
 
 #include "cli_fixture.hpp"
-#include "gateway/http.hpp"
+#include "components/gateway/http.hpp"
 
 TEST_CASE("up exposes all methods and prints a notice unless the cluster file sets gateway.expose") {
   for (const bool is_restricted : {false, true}) {

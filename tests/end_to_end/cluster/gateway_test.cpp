@@ -13,9 +13,9 @@
 #include <troupe/gateway.capnp.h>
 #include <troupe/node.hpp>
 
+#include "components/gateway/http.hpp"
 #include "end_to_end/cluster/cli_fixture.hpp"
 #include "end_to_end/cluster/running_example.hpp"
-#include "gateway/http.hpp"
 #include "hello.troupe.hpp"
 
 namespace {

@@ -5,9 +5,9 @@
 
 #include <doctest/doctest.h>
 
+#include "actors/blocking.hpp"
 #include "cli_fixture.hpp"
-#include "gateway/http.hpp"
-#include "runtime/blocking.hpp"
+#include "components/gateway/http.hpp"
 
 TEST_CASE("graph finds the critical path from the entry service to a slow leaf service") {
   const cli_fixture cli;

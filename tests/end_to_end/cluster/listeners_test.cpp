@@ -22,11 +22,11 @@
 #include <troupe/gateway.capnp.h>
 #include <troupe/node.hpp>
 
+#include "components/gateway/http.hpp"
 #include "end_to_end/cluster/running_example.hpp"
-#include "gateway/http.hpp"
 #include "hello.troupe.hpp"
 #include "net/unix_socket.hpp"
-#include "scratch_directory.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace {
 

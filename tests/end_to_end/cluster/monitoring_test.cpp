@@ -13,12 +13,12 @@
 
 #include <doctest/doctest.h>
 
+#include "actors/blocking.hpp"
 #include "cli_fixture.hpp"
-#include "gateway/http.hpp"
+#include "components/gateway/http.hpp"
+#include "core/actors/eventually.hpp"
 #include "local_cluster/free_ports.hpp"
 #include "local_cluster/process.hpp"
-#include "runtime/blocking.hpp"
-#include "runtime/eventually.hpp"
 
 namespace {
 

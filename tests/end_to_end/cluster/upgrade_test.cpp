@@ -12,8 +12,8 @@
 #include <troupe/reflection/interface_view.hpp>
 
 #include "cli_fixture.hpp"
+#include "core/actors/eventually.hpp"
 #include "running_example.hpp"
-#include "runtime/eventually.hpp"
 #include "scripted_server.hpp"
 
 namespace troupe::test::upgrades {
@@ -115,7 +115,7 @@ breakages reported_breakages(const command_result& check_result) {
   const auto report = check_result.as_json();
   for (const auto& change : report.at("changes")) {
     const auto kind = change.at("breaks").get<std::string>();
-    if (kind == "protobuf") continue;  // tests/protobuf covers these changes
+    if (kind == "protobuf") continue;  // tests/components/gateway/protobuf covers these changes
     for (const auto& party : change.at("affects").get<std::vector<std::string>>())
       reported.insert(kind == "source" ? kind : kind + " " + party.substr(0, party.find(' ')));
   }

@@ -1,8 +1,8 @@
 // Tests `troupe wait` with nodes that it cannot join or must not count.
 #include <local_cluster/free_ports.hpp>
 
-#include "api/lab.hpp"
 #include "cli_fixture.hpp"
+#include "core/api/lab.hpp"
 
 TEST_CASE("wait retries a node that has not started and reports it after the timeout") {
   const cli_fixture cli;

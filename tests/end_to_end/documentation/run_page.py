@@ -23,7 +23,7 @@ from pathlib import Path
 
 PROJECT = Path(__file__).resolve().parents[3]
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(PROJECT / "tools/checks"))
+sys.path.insert(0, str(PROJECT / "tools/dev/checks"))
 import code_blocks
 
 ISOLATE = ["unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "--map-current-user", "--keep-caps"]

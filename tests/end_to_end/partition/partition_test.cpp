@@ -14,7 +14,7 @@
 #include <troupe/node.hpp>
 
 #include "end_to_end/partition/private_network.hpp"
-#include "security/key.hpp"
+#include "net/security/key.hpp"
 
 namespace {
 

@@ -5,8 +5,8 @@
 #include <charconv>
 
 #include "base/key_value_list.hpp"
+#include "base/rpc/load_metrics.hpp"
 #include "gateway/http/base64.hpp"
-#include "rpc/load_metrics.hpp"
 #include "wire_fields.hpp"
 
 namespace troupe::attach {

@@ -3,7 +3,7 @@
 #include <cctype>
 
 #include "base/escape.hpp"
-#include "rpc/metadata.hpp"
+#include "base/rpc/metadata.hpp"
 
 namespace troupe::attach {
 

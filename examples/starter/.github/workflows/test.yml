@@ -15,7 +15,7 @@ jobs:
         run: |
           apt-get update && apt-get install -y git
           git clone --depth 1 "${TROUPE_GIT:?set this repository variable to the clone URL of Troupe}" /opt/troupe
-          . /opt/troupe/tools/lib/build.bash
+          . /opt/troupe/tools/dev/lib/build.bash
           install_packages
           configure -DTROUPE_TESTS=OFF -DTROUPE_EXAMPLES=OFF
           build

@@ -1,0 +1,153 @@
+#include "dashboard/cluster_monitor.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include <troupe/admin.troupe.hpp>
+#include <troupe/combinators.hpp>
+#include <troupe/timer.hpp>
+
+#include "actors/clock.hpp"
+#include "dashboard/core/problem_rules.hpp"
+#include "dashboard/core/views.hpp"
+#include "gateway/awaitables.hpp"
+#include "node/admin/status_reader.hpp"
+#include "router/outgoing_call.hpp"
+
+namespace troupe::dashboard {
+
+namespace {
+
+/// Gives the gateway's node time to join its cluster.
+constexpr duration first_poll_delay = 1s;
+/// Shorter than any poll interval.
+constexpr duration poll_timeout = 1500ms;
+constexpr std::size_t max_status_bytes = 4u << 20;
+
+result<void> check_status_size(std::size_t bytes) {
+  if (bytes <= max_status_bytes) return {};
+  return error{code::resource_exhausted, "the status has " + std::to_string(bytes) +
+                                             " bytes, but the limit is " + std::to_string(max_status_bytes)};
+}
+
+std::string describe_connectivity(const membership::gossip_actor::report& report) {
+  if (report.isolated) return "most members do not respond to the gateway's pings";
+  if (report.joined) return "";
+  return report.join_error ? report.join_error->message : "the gateway has not joined the cluster yet";
+}
+
+}  // namespace
+
+cluster_monitor::cluster_monitor(const gateway::node_interface& node) : node_(node), cluster_(node.cluster) {
+  loop_.post([this] {
+    tasks_ = std::make_unique<gateway::executor>(loop_, runtime::run_queue::make(loop_),
+                                                 node_.make_throttled_log());
+    tasks_->spawn(poll_forever());
+  });
+}
+
+cluster_monitor::~cluster_monitor() {
+  loop_.post([this] { tasks_ = nullptr; });
+  loop_.stop();
+}
+
+task<result<std::string>> cluster_monitor::render(std::string view,
+                                                  std::map<std::string, std::string> parameters) {
+  // Skip the work if the client has gone meanwhile, so that cancelled requests cannot keep the loop busy.
+  const auto is_awaited = std::make_shared<const bool>(true);
+  const auto rendering = gateway::await_callback<result<std::string>>([&](auto on_done) {
+    loop_.post([this, view, parameters, on_done, awaited = std::weak_ptr(is_awaited)] {
+      if (awaited.expired()) return;
+      on_done(render_view({history_, problems_, runtime::now(), clock_offset_, cluster_, node_.name}, view,
+                          parameters));
+    });
+  });
+  co_return co_await rendering;
+}
+
+void cluster_monitor::record_drain(std::string name) {
+  loop_.post([this, name = std::move(name), time = runtime::now()] {
+    history_.events().add_action(time, name, "", "requested a drain");
+  });
+}
+
+void cluster_monitor::record_unavailable_call(std::string service) {
+  loop_.post([this, service = std::move(service)] {
+    if (unavailable_calls_.size() < max_services) ++unavailable_calls_[service];
+  });
+}
+
+task<> cluster_monitor::poll_forever() {
+  co_await sleep(first_poll_delay);
+  for (;;) {
+    co_await poll_cluster();
+    co_await sleep(std::max<duration>(history_.now() + history_.poll_interval() - runtime::now(), 1ms));
+  }
+}
+
+task<poll_result> cluster_monitor::read_membership() {
+  const auto reading_events = gateway::await_callback<membership::gossip_actor::event_page>(
+      [this](auto on_done) { node_.read_membership_events(last_event_, std::move(on_done)); });
+  auto page = co_await reading_events;
+  last_event_ = page.last_sequence;
+  const auto inspecting = gateway::await_callback<membership::gossip_actor::report>(node_.inspect_membership);
+  auto report = co_await inspecting;
+  cluster_ = report.cluster;
+  poll_result poll;
+  poll.time = runtime::now();
+  poll.events = std::move(page.events);
+  poll.connectivity_problem = describe_connectivity(report);
+  poll.gateway = node_.name;
+  poll.members = std::move(report.members);
+  poll.unavailable_calls = std::exchange(unavailable_calls_, {});
+  // The failure of a seed that is a member is out of date, or is reported as that member's.
+  for (const auto& [address, failure] : report.seed_failures)
+    if (std::ranges::find(poll.members, address, &membership::member::address) == poll.members.end())
+      poll.unreachable_seeds.push_back(to_string(address) + ": " + failure.message);
+  co_return poll;
+}
+
+task<> cluster_monitor::poll_cluster() {
+  auto poll = co_await read_membership();
+  std::vector<std::string> names;
+  std::vector<task<result<node_status>>> requests;
+  for (const auto& member : poll.members) {
+    if (member.state != membership::state::alive && member.state != membership::state::suspect) continue;
+    names.push_back(member.name);
+    requests.push_back(fetch_status(member.id.node));
+  }
+  auto all_requests = when_all(std::move(requests));
+  auto statuses = co_await std::move(all_requests);
+  for (std::size_t i = 0; i < names.size(); ++i) poll.statuses.emplace(names[i], std::move(statuses[i]));
+
+  // Follow only real changes of the wall clock, so that the page can identify an entry by its time.
+  const auto offset = runtime::wall_time() - runtime::now().time_since_epoch();
+  if (std::chrono::abs(offset - clock_offset_) > 1s) clock_offset_ = offset;
+  history_.add_poll(std::move(poll));
+  problems_.update(find_problems(history_), history_.now());
+}
+
+task<result<node_status>> cluster_monitor::fetch_status(node_id node) const {
+  // The call is built without the generated stub, which cannot set `is_recorded`.
+  const auto& interface = admin::AdminService::descriptor();
+  const auto& method = *std::ranges::find(interface.methods, "status", &method_descriptor::name);
+  auto outgoing = router::outgoing_call::make();
+  outgoing->init({interface.service, method.interface_id, method.ordinal}, method.name);
+  outgoing->params().initAs<admin::Admin::StatusParams>();
+  outgoing->spec.traits = method.traits;
+  outgoing->spec.is_recorded = false;
+  call<admin::Admin::StatusResults> request({std::move(outgoing), node_.channel});
+  gateway::cancellable_call sending(
+      std::move(request).to_node(node).timeout(poll_timeout).limit_memory(check_status_size));
+  const auto response = co_await sending;
+  if (!response) {
+    // Further sentences give advice for the application's own calls.
+    auto reason = response.error().message.substr(0, response.error().message.find(". "));
+    if (reason.ends_with('.')) reason.pop_back();
+    co_return error{response.error().code, std::move(reason)};
+  }
+  co_return read_status(*response, runtime::now());
+}
+
+}  // namespace troupe::dashboard

@@ -1,0 +1,198 @@
+#include "gateway/http/body_reader.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <troupe/combinators.hpp>
+
+#include "actors/clock.hpp"
+#include "gateway/http/base64.hpp"
+#include "http/codec/gzip.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+request_failure invalid_base64() {
+  return error{code::invalid_argument, "the request body is not valid base64"};
+}
+
+/// Removes the complete groups of four characters from `text`, and returns their bytes.
+std::string take_base64_groups(std::string& text) {
+  const auto complete_size = text.size() / 4 * 4;
+  std::string bytes;
+  for (std::size_t begin = 0; begin < complete_size;) {
+    const auto padding = text.find('=', begin);
+    const auto end = padding < complete_size ? (padding / 4 + 1) * 4 : complete_size;
+    const auto part = decode_base64(text.substr(begin, end - begin));
+    if (!part) throw invalid_base64();
+    bytes += *part;
+    begin = end;
+  }
+  text.erase(0, complete_size);
+  return bytes;
+}
+
+}  // namespace
+
+std::string_view body_reader::peek() {
+  auto& exchange = request_.exchange();
+  if (!is_base64_) return exchange.peek_body();
+  if (decoded_offset_ == decoded_.size()) {
+    const auto text = exchange.peek_body();
+    undecoded_ += text;
+    consume_received(text.size());
+    decoded_ = take_base64_groups(undecoded_);
+    decoded_offset_ = 0;
+    if (!undecoded_.empty() && exchange.is_body_complete()) throw invalid_base64();
+  }
+  return std::string_view(decoded_).substr(decoded_offset_);
+}
+
+void body_reader::consume(std::size_t size) {
+  if (is_base64_)
+    decoded_offset_ += size;
+  else
+    consume_received(size);
+}
+
+void body_reader::consume_received(std::size_t size) {
+  auto& exchange = request_.exchange();
+  exchange.consume(size);
+  if (has_one_message_ || request_.head().version != http::version::http_2) return;
+  const auto now = runtime::now();
+  if (!window_) window_.emplace(request_.account().memory, now);
+  if (window_->on_consumed(size, now)) exchange.widen_window(window_->size());
+}
+
+time_point body_reader::next_deadline() const { return runtime::now() + config_.body_timeout; }
+
+task<bool> body_reader::wait_for_input(time_point deadline) {
+  while (peek().empty()) {
+    if (request_.exchange().is_body_complete()) co_return false;
+    auto limited = with_timeout(deadline - runtime::now(), request_.body_arrived.wait());
+    const auto arrived = co_await std::move(limited);
+    if (!arrived)
+      throw request_failure(408, {code::deadline_exceeded, "the request body did not arrive within " +
+                                                               format_duration(config_.body_timeout)});
+  }
+  co_return true;
+}
+
+task<> body_reader::fill(std::string& buffer, std::size_t size, std::optional<time_point>& deadline) {
+  while (buffer.size() < size) {
+    if (const auto part = peek().substr(0, size - buffer.size()); !part.empty()) {
+      buffer += part;
+      consume(part.size());
+      continue;
+    }
+    if (request_.exchange().is_body_complete()) co_return;
+    if (!deadline) deadline = next_deadline();
+    co_await wait_for_input(*deadline);
+  }
+}
+
+task<> body_reader::reserve_message(std::size_t bytes) {
+  if (bytes > max_uncounted_bytes && large_message_check_) {
+    const auto check = std::exchange(large_message_check_, nullptr);
+    co_await check();
+  }
+  succeed_or_fail(reserve(*request_.memory(), bytes, "the request was not read"));
+}
+
+// Memory is reserved only after the first 32 KiB have arrived, so that a client cannot tie it up just by
+// declaring a large size.
+task<std::string> body_reader::read_reserved(std::size_t size, bool is_size_known) {
+  std::string message;
+  std::optional<time_point> deadline;  // most bodies arrive with their headers, and need none
+  auto capacity = std::min(size, max_uncounted_bytes);
+  while (true) {
+    co_await fill(message, capacity, deadline);
+    if (message.size() < capacity || capacity == size) co_return message;
+    capacity = is_size_known ? size : std::min(size, 2 * capacity);
+    co_await reserve_message(capacity);
+    if (has_one_message_) request_.exchange().widen_window(size);
+    message.reserve(capacity);
+  }
+}
+
+request_failure body_reader::too_large() const {
+  return {413,
+          {code::resource_exhausted,
+           "the request body, or one of its messages, exceeds " + std::to_string(max_message_bytes_) +
+               " bytes" + (max_message_bytes_ == config_.max_body_bytes ? " (gateway.max_body_bytes)" : "")}};
+}
+
+task<std::string> body_reader::read_all() {
+  const auto length = request_.head().content_length;
+  if (length > max_message_bytes_) throw too_large();
+  auto body = co_await read_reserved(length.value_or(max_message_bytes_ + 1), length.has_value());
+  if (body.size() > max_message_bytes_) throw too_large();
+  co_return body;
+}
+
+task<std::string> body_reader::read_exactly(std::size_t size) {
+  if (size > max_message_bytes_) throw too_large();
+  auto message = co_await read_reserved(size, true);
+  if (message.size() < size)
+    throw request_failure(error{code::invalid_argument, "the request body ends in the middle of a message"});
+  co_return message;
+}
+
+task<std::string> body_reader::read_prefix(std::size_t size) {
+  std::string prefix;
+  std::optional<time_point> deadline;
+  co_await fill(prefix, size, deadline);
+  co_return prefix;
+}
+
+task<std::string> body_reader::read_some() {
+  constexpr std::size_t max_chunk_bytes = 64u << 10;
+  co_await wait_for_input(next_deadline());
+  std::string chunk(peek().substr(0, max_chunk_bytes));
+  consume(chunk.size());
+  co_return chunk;
+}
+
+task<std::optional<std::string>> body_reader::read_line() {
+  std::string line;
+  while (true) {
+    const bool has_input = co_await wait_for_input(next_deadline());
+    if (!has_input && line.empty()) co_return std::nullopt;
+    if (!has_input) co_return line;  // the last line may lack a newline
+    const auto input = peek();
+    const auto part = input.substr(0, input.find('\n'));
+    const bool is_complete = part.size() < input.size();
+    line += part;
+    consume(part.size() + (is_complete ? 1 : 0));
+    if (line.size() > max_message_bytes_) throw too_large();
+    succeed_or_fail(reserve(*request_.memory(), line.capacity(), stream_cancelled));
+    if (is_complete) co_return line;
+  }
+}
+
+task<result<std::string>> body_reader::decompress_within(message_ptr compressed, std::size_t max_bytes) {
+  const auto bytes = compressed->size() + max_bytes;
+  co_await reserve_message(bytes);
+  co_await request_.yield_if_busy();
+  auto decompressing = request_.convert(bytes, [compressed, max_bytes, reserved = request_.memory()] {
+    return http::gunzip(*compressed, max_bytes);
+  });
+  co_return co_await std::move(decompressing);
+}
+
+task<std::string> body_reader::decompress(std::string compressed) {
+  const auto input = std::make_shared<const std::string>(std::move(compressed));
+  is_compressed_ = true;
+  // The size that the data declares is wrong if the data is forged, or consists of several gzip members.
+  for (auto max_bytes = std::min(http::declared_gunzip_size(*input), max_message_bytes_);;
+       max_bytes = max_message_bytes_) {
+    auto decompressing = decompress_within(input, max_bytes);
+    auto message = co_await std::move(decompressing);
+    if (message || message.error().code != code::resource_exhausted)
+      co_return value_or_fail(std::move(message));
+    if (max_bytes == max_message_bytes_) throw too_large();
+  }
+}
+
+}  // namespace troupe::gateway

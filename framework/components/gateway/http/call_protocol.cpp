@@ -1,0 +1,75 @@
+#include "gateway/http/call_protocol.hpp"
+
+#include <algorithm>
+
+#include "gateway/grpc/framed_protocol.hpp"
+#include "gateway/http/base64.hpp"
+#include "gateway/http/json_protocol.hpp"
+#include "gateway/http/request_headers.hpp"
+#include "gateway/protobuf/grpc_messages.hpp"
+#include "http/codec/uri.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+/// Distinguishes a unary Connect call from a JSON API call. The name usually decides, because a name in a
+/// schema starts in lowercase and has no underscores. A method in a .proto file may have such a name too.
+bool is_connect_call(const client_request& request, std::string_view method, std::string_view media_type) {
+  if (method[0] < 'a' || method[0] > 'z' || method.find('_') != std::string_view::npos) return true;
+  if (!request.is_read())
+    return media_type == "application/proto" || !request.header("connect-protocol-version").empty();
+  const auto query = http::parse_query(request.head().target);
+  return query && std::ranges::any_of(*query, [](const auto& parameter) {
+           return parameter.first == "connect" ||
+                  (parameter.first == "encoding" && parameter.second == "proto");
+         });
+}
+
+}  // namespace
+
+void call_protocol::fail(const request_failure& failure) {
+  if (request_.outcome().has_ended) return;
+  request_.outcome().error_code = failure.cause.code;
+  request_.renew_memory();
+  if (!request_.is_admitted() && !request_.admit(slot::other)) return request_.refuse();
+  request_.exchange().allow_stalls(false);
+  send_failure(failure);
+}
+
+reply call_protocol::make_json_error(request_failure failure) {
+  const auto is_details = [](const auto& entry) { return entry.first == status_details_trailer; };
+  if (const auto found = std::ranges::find_if(metadata.trailers, is_details);
+      found != metadata.trailers.end())
+    failure.details = protobuf::decode_status_details(found->second);
+  std::erase_if(metadata.trailers, is_details);
+  // A Connect client gets only the details that the handler has set.
+  if (protobuf_encoding()) failure.lists_attempts = false;
+  return error_reply(failure);
+}
+
+void add_metadata(http::header_list& headers, const metadata_list& entries, const std::string& prefix) {
+  for (const auto& [key, value] : entries)
+    headers.add(prefix + key, rpc::is_binary_key(key) ? encode_unpadded_base64(value) : value);
+}
+
+bool call_protocol::is_gzip_declared(std::string_view name) const {
+  const auto compression = http::to_lower(request_.header(name));
+  if (compression.empty() || compression == "identity") return false;
+  if (compression == "gzip") return true;
+  throw request_failure(415, {code::unimplemented, "unsupported " + std::string(name) + " '" + compression +
+                                                       "'; use gzip, or send the request uncompressed"});
+}
+
+std::unique_ptr<call_protocol> select_protocol(client_request& request, std::string_view path,
+                                               const options& config) {
+  auto media_type = media_type_of(request.head().headers);
+  if (request.head().method == "POST")
+    if (auto framed = make_framed_protocol(request, media_type, config)) return framed;
+  if (const auto target = parse_method_path(path);
+      target && is_connect_call(request, target->method, media_type))
+    return std::make_unique<connect_unary_protocol>(request, std::move(media_type), config);
+  return std::make_unique<json_protocol>(request, std::move(media_type), config);
+}
+
+}  // namespace troupe::gateway

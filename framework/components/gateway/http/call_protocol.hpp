@@ -1,0 +1,87 @@
+// How a call's messages and its status travel in one HTTP request and response. The implementations are:
+//
+//   json_protocol.hpp     Troupe's JSON API, and Connect's unary calls
+//   framed_protocol.hpp   gRPC, gRPC-Web, and Connect's streaming calls
+//
+// Everything else about a call is the same in all protocols, and is in proxied_call.hpp.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <troupe/task.hpp>
+
+#include "base/rpc/metadata.hpp"
+#include "gateway/http/body_reader.hpp"
+#include "gateway/http/client_request.hpp"
+#include "gateway/http/message_codec.hpp"
+#include "gateway/http/message_framing.hpp"
+#include "gateway/http/reply.hpp"
+
+namespace troupe::gateway {
+
+/// The functions that check or read the request throw `request_failure` if it is invalid.
+class call_protocol {
+ public:
+  virtual ~call_protocol() = default;
+
+  /// Returns the encoding of the protobuf messages, or nullopt for Troupe's JSON API.
+  virtual std::optional<protobuf::encoding> protobuf_encoding() const = 0;
+  /// Checks that the request's HTTP method and headers suit `method`, and returns the codec for its messages.
+  virtual codec_ptr select_codec(const service_ptr& service, const reflection::method_view& method) = 0;
+  /// Returns false if `start_stream` and `read_item` must not be used.
+  virtual bool supports_streams() const = 0;
+
+  /// Reads the only request message of a method that takes no stream.
+  virtual task<message_ptr> read_request() = 0;
+  /// Reads the message with the other parameters of a method that takes a stream.
+  virtual task<message_ptr> read_stream_params(const reflection::method_view& method) = 0;
+  /// Reads the next message of the request stream. Returns null at the end.
+  virtual task<message_ptr> read_item() = 0;
+  body_reader& body() { return body_; }
+
+  /// The handler's headers and trailers. Set each list before the part of the response that carries it.
+  rpc::response_metadata metadata;
+
+  /// Returns how to prepare a message for `respond` or `write`.
+  virtual message_framing framing() const = 0;
+  /// Sends the only response message, and ends the call successfully.
+  virtual void respond(response_message message) = 0;
+  virtual void start_stream() = 0;
+  /// Sends the headers ahead of `respond`, if the protocol's HTTP status does not depend on the outcome.
+  virtual void send_early_headers() {}
+  void write(response_message message) { request_.write(std::move(message.bytes)); }
+  /// Writes something that clients ignore, if the protocol has such a thing, so that proxies keep an idle
+  /// stream open.
+  virtual void write_keepalive() {}
+  /// Ends the stream successfully.
+  virtual void finish() = 0;
+  /// Ends the call with an error, whether or not a stream has started. Does nothing if the call has ended.
+  void fail(const request_failure& failure);
+
+ protected:
+  /// The arguments must outlive this object.
+  call_protocol(client_request& request, const options& config) : request_(request), body_(request, config) {}
+
+  virtual void send_failure(const request_failure& failure) = 0;
+  /// Returns `failure` as JSON. Moves the error details, if there are any, from the trailers into it.
+  reply make_json_error(request_failure failure);
+  /// Returns true if the header `name` declares gzip. Throws `request_failure` for another compression.
+  bool is_gzip_declared(std::string_view name) const;
+
+  client_request& request_;
+  body_reader body_;
+};
+
+/// Appends `entries` to `headers`, with `prefix` before each key and with binary values in base64.
+void add_metadata(http::header_list& headers, const metadata_list& entries, const std::string& prefix = "");
+
+/// Returns the protocol that a request for `path` uses. For a request that is not a call, that is the JSON
+/// API, so that its errors are JSON.
+std::unique_ptr<call_protocol> select_protocol(client_request& request, std::string_view path,
+                                               const options& config);
+
+}  // namespace troupe::gateway

@@ -1,0 +1,72 @@
+// Decides who sent an HTTP request. The first of these that applies decides:
+//
+//   1. a bearer token from the tokens file, which identifies a client or an operator
+//   2. a JWT, in the Authorization header or in the configured cookie, which identifies an end user
+//   3. the application's authenticator, if it returns an end user or an error
+//   4. the client's certificate, or else the principal "anonymous" if that is allowed
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <troupe/authenticator.hpp>
+
+#include "gateway/client_authenticator.hpp"
+#include "gateway/custom_authenticator.hpp"
+#include "gateway/executor.hpp"
+#include "gateway/http/client_request.hpp"
+#include "gateway/jwt/jwt_authenticator.hpp"
+#include "gateway/node_interface.hpp"
+#include "node/config/gateway_options.hpp"
+
+namespace troupe::gateway {
+
+/// The authenticated sender of an HTTP request.
+struct http_caller {
+  std::string principal;  // "user:SUBJECT", "client:NAME", "operator:NAME" or "anonymous"
+  std::optional<end_user> user = {};
+  metadata_list metadata = {};    // overrides the client's metadata
+  time_point expires_at = never;  // the time at which the caller's streams end
+};
+
+/// Thread-safe. Its tasks may run on any `executor`.
+class http_authenticator {
+ public:
+  /// The references must outlive this object. Throws `std::runtime_error` if a configured file is invalid.
+  http_authenticator(const options& config, const node_interface& node, client_authenticator& clients);
+
+  /// Starts keeping the JWT keys up to date. Call it once, on the event loop of `tasks`.
+  void start(executor& tasks);
+  /// Returns `unavailable` if JWTs are configured and their keys have not been loaded yet.
+  result<void> check_ready() const { return jwt_ ? jwt_->check_ready() : result<void>(); }
+  /// Returns true if a cookie could authenticate a request that has no Authorization header.
+  bool reads_cookies() const { return !config_.jwt.cookie.empty() || config_.authenticator != nullptr; }
+
+  /// `path` is the request's normalized path. The arguments must outlive the task.
+  /// Errors: `unauthenticated`; `unavailable`; `resource_exhausted`; any error of the application's
+  /// authenticator.
+  task<result<http_caller>> authenticate(client_request& source, std::string_view path,
+                                         const credentials& presented);
+  /// Returns true if `caller` was authenticated by a token from the tokens file.
+  bool is_revocable(const credentials& presented, const http_caller& caller) const {
+    return !caller.user && !config_.tokens.empty() && !presented.authorization.empty();
+  }
+  /// See `client_authenticator::wait_until_revoked`.
+  task<> wait_until_revoked(const credentials& presented, const http_caller& caller) {
+    return clients_.wait_until_revoked(presented, caller.principal);
+  }
+
+ private:
+  /// Returns the request's JWT, or an empty string if the request should be authenticated in another way.
+  std::string_view find_jwt(const authentication_request& request) const;
+  /// Falls back to the client's other credentials if `outcome` has no user.
+  result<http_caller> to_caller(result<authentication> outcome, const credentials& presented);
+
+  const options& config_;
+  client_authenticator& clients_;
+  std::optional<jwt_authenticator> jwt_;
+  custom_authenticator custom_;
+};
+
+}  // namespace troupe::gateway

@@ -1,0 +1,360 @@
+#include "gateway/http/proxied_call.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include <capnp/message.h>
+
+#include <troupe/combinators.hpp>
+#include <troupe/timer.hpp>
+
+#include "actors/clock.hpp"
+#include "base/os/free_memory.hpp"
+#include "gateway/awaitables.hpp"
+#include "reflection/stream_position.hpp"
+#include "wire/streaming/flow_control.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+/// Proxies typically close a connection that has been idle for a minute.
+constexpr duration keepalive_interval = 15s;
+
+task<> fail_at(time_point time, code status, const char* message) {
+  co_await sleep(time - runtime::now());
+  throw request_failure(error{status, message});
+}
+
+task<> fail_when_draining(const async_event& draining) {
+  auto is_set = draining.wait();
+  co_await is_set;
+  throw request_failure(
+      error{code::unavailable, "this gateway is shutting down; resume the stream at another gateway"});
+}
+
+}  // namespace
+
+/// A message builder whose first segment is inline, so that small messages need no further allocation.
+struct proxied_call::decoded_message {
+  capnp::AnyPointer::Reader root() { return builder.getRoot<capnp::AnyPointer>().asReader(); }
+  capnp::DynamicStruct::Reader as(capnp::StructSchema schema) {
+    return root().getAs<capnp::DynamicStruct>(schema);
+  }
+  std::size_t bytes() { return builder.sizeInWords() * sizeof(capnp::word); }
+
+  std::array<capnp::word, 64> scratch{};
+  capnp::MallocMessageBuilder builder{kj::arrayPtr(scratch.data(), scratch.size())};
+};
+
+proxied_call::proxied_call(client_request& request, call_protocol& protocol, call_spec spec,
+                           const options& config, const async_event& draining)
+    : request_(request),
+      protocol_(protocol),
+      spec_(std::move(spec)),
+      method_(spec_.codec->method()),
+      config_(config),
+      draining_(draining) {
+  spec_.cluster_client.set_client_deadline(client_deadline());
+}
+
+// --- All call types ------------------------------------------------------------------------------------
+
+task<proxied_call::decoded_ptr> proxied_call::read_params() {
+  auto message = spec_.params;
+  if (!message) {
+    auto reading = method_.param_item_type ? protocol_.read_stream_params(method_) : protocol_.read_request();
+    message = co_await std::move(reading);
+  }
+  // The items of a request stream are read only after a replica has authorized the call.
+  protocol_.body().check_before_large_message(nullptr);
+  co_await request_.yield_if_busy();
+  auto params = std::make_shared<decoded_message>();
+  const auto root = params->builder.initRoot<capnp::DynamicStruct>(method_.params);
+  auto decoding =
+      request_.convert(protocol_.body().decoding_cost(*message),
+                       [codec = spec_.codec, message, params, root, reserved = request_.memory()] {
+                         return codec->decode_params(*message, root);
+                       });
+  const auto decoded = co_await std::move(decoding);
+  succeed_or_fail(decoded);
+  if (method_.resume_fields && !spec_.options.last_event_id.empty())
+    succeed_or_fail(reflection::fill_position(method_, spec_.options.last_event_id, root));
+  co_return params;
+}
+
+duration proxied_call::remaining_timeout() const {
+  if (!spec_.options.timeout) return spec_.cluster_client.timeout_of(method_.info);
+  const auto remaining =
+      request_.arrived_at() + std::min(*spec_.options.timeout, config_.max_timeout) - runtime::now();
+  if (remaining > duration::zero()) return remaining;
+  throw request_failure(
+      error{code::deadline_exceeded,
+            "the timeout expired before the gateway had read the request; the call was not executed"});
+}
+
+time_point proxied_call::client_deadline() const {
+  return spec_.options.timeout && protocol_.protobuf_encoding()
+             ? request_.arrived_at() + *spec_.options.timeout
+             : never;
+}
+
+template <class Call>
+Call proxied_call::apply_options(Call unsent_call) const {
+  if (spec_.node) unsent_call = std::move(unsent_call).to_node(spec_.node);
+  if (spec_.options.trace) unsent_call = std::move(unsent_call).parent_trace(spec_.options.trace);
+  if (spec_.user) unsent_call = std::move(unsent_call).as_user(*spec_.user);
+  return std::move(unsent_call).metadata(spec_.options.metadata);
+}
+
+request_failure proxied_call::to_failure(const call_error& cause) const {
+  return {spec_.errors.apply(cause), spec_.codec->encode_details(cause)};
+}
+
+task<response_message> proxied_call::encode_message(std::size_t message_bytes, encoder encode) {
+  const auto framing = protocol_.framing();
+  // Even a small message can have a large encoding, so the attempt on the event loop has a low limit.
+  if (message_bytes <= max_bytes_on_event_loop) {
+    co_await request_.yield_if_busy();
+    if (auto small = encode(2 * max_bytes_on_event_loop)) co_return framing.apply(*std::move(small));
+  }
+  auto job = request_.run_on_pool(
+      [framing, encode = std::move(encode), message_bytes]() -> result<response_message> {
+        os::release_free_memory_before_copying(message_bytes);
+        auto encoded = encode(max_encoded_bytes);
+        if (!encoded) return encoded.error();
+        return framing.apply(*std::move(encoded));
+      });
+  auto large = co_await std::move(job);
+  if (!large) throw request_failure(spec_.errors.apply(large.error()));
+  co_return *std::move(large);
+}
+
+task<> proxied_call::respond(raw_response outcome) {
+  copy_metadata(outcome);
+  if (!outcome) co_return protocol_.fail(to_failure(outcome.error()));
+  auto encoding =
+      encode_message(outcome.message_bytes(),
+                     [codec = spec_.codec, outcome, reserved = request_.memory()](std::size_t max_bytes) {
+                       return codec->encode_results(*outcome, max_bytes);
+                     });
+  auto message = co_await std::move(encoding);
+  succeed_or_fail(reserve(*request_.memory(), message.bytes.size(), response_dropped));
+  protocol_.respond(std::move(message));
+}
+
+// --- Unary calls ---------------------------------------------------------------------------------------
+
+task<> proxied_call::run_unary() {
+  auto params = co_await read_params();
+  succeed_or_fail(reserve(*request_.memory(), params->bytes(), call_not_executed));
+  auto sending = send_within(request_.memory(),
+                             apply_options(spec_.cluster_client.start(method_, params->as(method_.params)))
+                                 .timeout(remaining_timeout()));
+  params = nullptr;
+  auto outcome = co_await std::move(sending);
+  if (!outcome) co_return protocol_.fail(outcome.error());
+  auto responding = respond(*std::move(outcome));
+  co_await std::move(responding);
+}
+
+// --- Streams -------------------------------------------------------------------------------------------
+
+task<> proxied_call::run_stream() {
+  succeed_or_fail(request_.admit(spec_.stream_slot));
+  auto tasks = watch_stream();
+  tasks.push_back(open_and_forward_streams());
+  auto first_to_end = when_any(std::move(tasks));
+  (void)co_await std::move(first_to_end);
+}
+
+std::vector<task<>> proxied_call::watch_stream() {
+  std::vector<task<>> watchers;
+  if (method_.result_item_type) {
+    watchers.push_back(fail_when_draining(draining_));
+    watchers.push_back(send_keepalives());
+  }
+  if (spec_.credentials_expire_at != never)
+    watchers.push_back(fail_at(spec_.credentials_expire_at, code::unauthenticated,
+                               "the credentials have expired; resume the stream with new ones"));
+  // The router's timeout applies only until the stream opens.
+  if (client_deadline() != never)
+    watchers.push_back(fail_at(client_deadline(), code::deadline_exceeded, "the call timed out"));
+  return watchers;
+}
+
+task<> proxied_call::send_keepalives() {
+  while (true) {
+    const auto previous_bytes = request_.outcome().body_bytes;
+    co_await sleep(keepalive_interval);
+    if (request_.has_response_started() && request_.outcome().body_bytes == previous_bytes)
+      protocol_.write_keepalive();
+  }
+}
+
+task<> proxied_call::open_and_forward_streams() {
+  auto params = co_await read_params();
+  // The router and the serving node each keep a copy of the parameters and metadata while the stream is open.
+  constexpr std::size_t stream_overhead = 5u << 10, entry_overhead = 64;
+  auto bytes = stream_overhead + params->bytes() + (spec_.user ? spec_.user->bytes() : 0);
+  for (const auto& entry : spec_.options.metadata)
+    bytes += entry_overhead + entry.first.size() + entry.second.size();
+  if (!method_.param_item_type) request_.memory()->resize(0);
+  permit retained(request_.account().retained_memory);
+  if (!retained.try_resize(bytes)) throw request_failure(buffers_full_error(bytes, call_not_executed));
+  auto forwarding = !method_.result_item_type  ? run_upload(std::move(params))
+                    : !method_.param_item_type ? run_server_stream(std::move(params))
+                                               : run_bidi(std::move(params));
+  co_await std::move(forwarding);
+}
+
+task<> proxied_call::run_upload(decoded_ptr params) {
+  // The response has its own reservation, because it may arrive while the request is still being read.
+  const auto response_memory = request_.new_memory();
+  auto admit = [weak_memory = std::weak_ptr(response_memory)](std::size_t bytes) {
+    const auto memory = weak_memory.lock();
+    return memory ? reserve_response(*memory, bytes) : buffers_full_error(bytes, response_dropped);
+  };
+  cancellable_call opening(
+      apply_options(spec_.cluster_client.start_upload(method_, params->as(method_.params)))
+          .timeout(remaining_timeout())
+          .limit_memory(admit));
+  params = nullptr;
+  auto stream = co_await opening;
+  auto first_to_end =
+      when_any(stream.receive_response(), forward_early_headers(stream), forward_request_items(stream));
+  auto outcome = co_await std::move(first_to_end);
+  response_memory->resize(0);
+  request_.renew_memory();
+  succeed_or_fail(reserve_response(*request_.memory(), std::get<0>(outcome).message_bytes()));
+  auto responding = respond(std::get<0>(std::move(outcome)));
+  co_await std::move(responding);
+}
+
+task<> proxied_call::run_server_stream(decoded_ptr params) {
+  const auto memory =
+      std::make_shared<stream_memory>(request_.account().memory, method_.resume_fields.has_value());
+  cancellable_call opening(apply_options(spec_.cluster_client.start_stream(
+                                             method_, params->as(method_.params), memory->admission()))
+                               .timeout(remaining_timeout())
+                               .limit_memory(memory->partial_admission()));
+  params = nullptr;
+  auto stream = co_await opening;
+  auto forwarding = forward_response(stream, memory);
+  co_await std::move(forwarding);
+}
+
+task<> proxied_call::run_bidi(decoded_ptr params) {
+  const auto memory = std::make_shared<stream_memory>(request_.account().memory, false);
+  cancellable_call opening(
+      apply_options(spec_.cluster_client.start_bidi(method_, params->as(method_.params), memory->admission()))
+          .timeout(remaining_timeout())
+          .limit_memory(memory->partial_admission()));
+  params = nullptr;
+  auto stream = co_await opening;
+  auto first_to_end = when_any(forward_response(stream, memory), forward_request_items(stream));
+  (void)co_await std::move(first_to_end);
+}
+
+template <class Stream>
+task<> proxied_call::forward_request_items(Stream& stream) {
+  permit memory(request_.account().memory);
+  std::size_t sent_bytes = 0;
+  for (bool is_open = true, is_first = true; is_open; is_first = false) {
+    const auto message = co_await protocol_.read_item();
+    if (!message) break;
+    co_await request_.yield_if_busy();
+    const auto item = std::make_shared<decoded_message>();
+    auto decoding = request_.convert(
+        protocol_.body().decoding_cost(*message),
+        [codec = spec_.codec, message, is_first, item, reserved = request_.memory()] {
+          return codec->decode_item(*message, is_first, item->builder.getRoot<capnp::AnyPointer>());
+        });
+    auto has_item = co_await std::move(decoding);
+    if (!value_or_fail(std::move(has_item))) continue;
+    // The router keeps the items, for a retry, until they fill the first window.
+    const bool keeps_all = method_.info.traits.idempotency != rpc::idempotency::none &&
+                           sent_bytes < streaming::stream_window::default_initial_size;
+    const auto bytes = (keeps_all ? sent_bytes : 0) + item->bytes();
+    succeed_or_fail(reserve(memory, bytes, stream_cancelled));
+    sent_bytes += item->bytes();
+    auto sending = stream.send(item->root());
+    is_open = co_await sending;
+    if (!keeps_all) memory.resize(0);
+  }
+  stream.close_send();
+  co_await std::suspend_always();
+}
+
+task<> proxied_call::forward_early_headers(upload<capnp::AnyPointer, capnp::AnyPointer>& stream) {
+  auto waiting = stream.wait_for_headers();
+  const bool has_headers = co_await waiting;
+  protocol_.metadata.headers = stream.headers();
+  if (has_headers) protocol_.send_early_headers();
+  co_await std::suspend_always();
+}
+
+task<> proxied_call::forward_response(item_stream& stream, std::shared_ptr<stream_memory> memory) {
+  std::optional<request_failure> failure;
+  try {
+    auto forwarding = forward_response_items(stream, std::move(memory));
+    co_await std::move(forwarding);
+  } catch (const call_failed& failed) {
+    failure = to_failure(failed.error());
+  }
+  copy_metadata(stream);
+  failure ? protocol_.fail(*failure) : protocol_.finish();
+}
+
+task<> proxied_call::forward_response_items(item_stream& stream, std::shared_ptr<stream_memory> memory) {
+  if (!stream) throw call_failed(stream.error());
+  const auto head_bytes = stream.message_bytes();
+  memory->add_head(head_bytes);
+  auto waiting = stream.wait_for_headers();
+  const bool has_headers = co_await waiting;
+  if (!has_headers) {
+    auto end = stream.next();  // throws if the stream has failed, before the response has started
+    (void)co_await end;
+  }
+  protocol_.metadata.headers = stream.headers();
+  protocol_.start_stream();
+  request_.exchange().allow_stalls(true);
+  if (method_.has_result_values()) {
+    auto writing =
+        write_message(*memory, head_bytes, head_bytes,
+                      [codec = spec_.codec, head = raw_response(static_cast<const raw_response&>(stream)),
+                       memory](std::size_t max_bytes) { return codec->encode_results(*head, max_bytes); });
+    co_await std::move(writing);
+  }
+  while (request_.head().method != "HEAD") {
+    co_await request_.wait_for_output();
+    (void)memory->try_resize_output(head_bytes);  // shrinking always succeeds
+    auto next = stream.next();
+    auto received = co_await next;
+    if (!received) break;
+    const auto bytes = received.message_bytes();
+    auto writing =
+        write_message(*memory, head_bytes, bytes,
+                      [codec = spec_.codec,
+                       item = std::make_shared<const stream_item<capnp::AnyPointer>>(std::move(received)),
+                       memory](std::size_t max_bytes) { return codec->encode_item(**item, max_bytes); });
+    co_await std::move(writing);
+    memory->release_item(bytes);
+  }
+}
+
+task<> proxied_call::write_message(stream_memory& memory, std::size_t retained_bytes,
+                                   std::size_t message_bytes, encoder encode) {
+  const auto reserve_output = [&](std::size_t bytes) {
+    if (!memory.try_resize_output(retained_bytes + bytes))
+      throw request_failure(buffers_full_error(bytes, stream_cancelled));
+  };
+  reserve_output(message_bytes);  // avoids encoding a message that cannot fit
+  auto encoding = encode_message(message_bytes, std::move(encode));
+  auto message = co_await std::move(encoding);
+  reserve_output(message.bytes.size());
+  protocol_.write(std::move(message));
+}
+
+}  // namespace troupe::gateway

@@ -1,0 +1,70 @@
+// Interprets the path and the headers of a request. The functions do no I/O.
+//
+// Sources: https://connectrpc.com/docs/protocol; "gRPC over HTTP2" in the gRPC repository; W3C Trace Context
+// and Baggage; "Server-sent events" in the HTML standard.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <troupe/endpoint.hpp>
+#include <troupe/metadata.hpp>
+#include <troupe/result.hpp>
+#include <troupe/time.hpp>
+#include <troupe/trace_context.hpp>
+
+#include "base/ip_range.hpp"
+#include "http/codec/message.hpp"
+#include "node/config/gateway_options.hpp"
+
+namespace troupe::gateway {
+
+struct method_path {
+  std::string_view service;
+  std::string_view method;
+};
+/// Splits "/SERVICE/METHOD". Returns nullopt for any other path.
+std::optional<method_path> parse_method_path(std::string_view path);
+
+/// Removes `prefix` from `path` if it consists of whole segments of `path`.
+std::string_view remove_path_prefix(std::string_view path, std::string_view prefix);
+
+/// Returns the type and subtype of the Content-Type header, in lowercase.
+std::string media_type_of(const http::header_list& headers);
+
+/// What a client can set for a call with headers.
+struct call_options {
+  std::optional<duration> timeout;  // grpc-timeout or Connect-Timeout-Ms; at most a year
+  metadata_list metadata;           // a key may occur several times
+  rpc::trace_context trace;         // traceparent
+  std::string last_event_id;        // the position after which a resumable stream continues
+};
+
+/// Whether a header that `gateway.allowed_metadata` lists is metadata without the prefix Troupe-Meta-.
+/// The form Troupe-Meta-KEY is always accepted, and so is a listed standard header such as Authorization.
+enum class plain_metadata : bool { ignored, accepted };
+
+/// Returns `invalid_argument` if a header is malformed, or sets metadata that clients may not set.
+result<call_options> parse_call_options(const http::header_list& headers, const options& config,
+                                        plain_metadata plain);
+
+/// Returns true if the lowercase header `name` sets metadata that `gateway.allowed_metadata` lists.
+bool is_metadata_header(std::string_view name, const options& config);
+
+/// Returns true if a Host header, such as "localhost:8080", holds an IP address, a name that cannot be in the
+/// public DNS, or one of `allowed_hosts`. In a DNS rebinding attack, it holds the attacker's domain instead.
+bool is_allowed_host(std::string_view host, const std::vector<std::string>& allowed_hosts);
+
+/// Returns the address of the client that sent a request through `peer`. Each proxy appends the address of
+/// its own client to X-Forwarded-For, so the last address that is not a trusted proxy is the first that a
+/// client cannot forge.
+endpoint find_client(const endpoint& peer, const http::header_list& headers,
+                     std::span<const ip_range> trusted_proxies);
+
+/// Removes and returns the last element of a comma-separated header value, without surrounding whitespace.
+std::string_view pop_last_element(std::string_view& list);
+
+}  // namespace troupe::gateway

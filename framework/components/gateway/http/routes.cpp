@@ -1,0 +1,341 @@
+#include "gateway/http/routes.hpp"
+
+#include <algorithm>
+#include <exception>
+#include <utility>
+#include <vector>
+
+#include <kj/common.h>
+
+#include <troupe/admin.troupe.hpp>
+#include <troupe/combinators.hpp>
+#include <troupe/principal.hpp>
+
+#include "base/did_you_mean.hpp"
+#include "base/escape.hpp"
+#include "base/method_names.hpp"
+#include "base/rpc/metadata.hpp"
+#include "gateway/awaitables.hpp"
+#include "gateway/grpc/server_reflection.hpp"
+#include "gateway/http/openapi.hpp"
+#include "gateway/http/proxied_call.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+/// The headers that a page of an allowed origin may send, in addition to the allowed metadata.
+constexpr const char* cors_request_headers =
+    "Authorization, Content-Type, Content-Encoding, Idempotency-Key, Last-Event-ID, traceparent, tracestate, "
+    "baggage, "
+    "Connect-Protocol-Version, Connect-Timeout-Ms, Connect-Content-Encoding, Connect-Accept-Encoding, "
+    "Grpc-Timeout, Grpc-Encoding, Grpc-Accept-Encoding, X-Grpc-Web, X-User-Agent";
+
+/// The longest time for which an unresponsive replica can delay a large request.
+constexpr duration access_check_timeout = 100ms;
+
+/// gRPC and Connect report an unknown service or method as `unimplemented`. They keep `not_found` for
+/// handlers.
+code unknown_method_code(bool is_protobuf) { return is_protobuf ? code::unimplemented : code::not_found; }
+
+const reflection::method_view* find_exposed(const exposed_service& service, std::string_view name,
+                                            bool is_grpc_name) {
+  return is_grpc_name ? service.find_by_grpc_name(name) : service.find(name);
+}
+
+task<> send_redirect(client_request& request, std::string location) {
+  http::header_list headers;
+  headers.add("location", std::move(location));
+  co_return request.send({307, ""}, std::move(headers));
+}
+
+}  // namespace
+
+call_routes::call_routes(const options& config, const node_interface& node, port_state& port,
+                         schema_cache& schemas, http_authenticator& authenticator,
+                         dashboard_backend* dashboard, const async_event& draining)
+    : config_(config),
+      node_(node),
+      schemas_(schemas),
+      authenticator_(authenticator),
+      draining_(draining),
+      log_error_(port.log_call_error),
+      limits_(port.limits),
+      dashboard_(dashboard),
+      health_(node, draining, &schemas, &authenticator, config.error_detail),
+      admin_(config, node, dashboard, draining) {}
+
+task<> call_routes::serve(client_request& request, call_protocol& protocol, std::string_view path) {
+  if (const auto origin = request.header("origin"); is_allowed_origin(origin))
+    request.allow_origin(origin, uses_cookies());
+  check_host(request);
+  if (request.head().method == "OPTIONS") return send_preflight(request);
+  if (health_endpoints::is_health_check(path)) return health_.serve_health_check(request, protocol, path);
+  if (dashboard_ == nullptr) return serve_protected(request, protocol, path);
+  // The dashboard's URLs are relative, so its address must end with a slash.
+  if (path == config_.path_prefix) return send_redirect(request, config_.path_prefix + "/");
+  if (!dashboard_->is_file_path(path)) return serve_protected(request, protocol, path);
+  if (!request.is_read())
+    throw request_failure(405, {code::unimplemented, "the dashboard accepts only GET and HEAD requests"});
+  succeed_or_fail(request.admit(slot::other));
+  return request.compress_and_send(dashboard_->read_file(path));
+}
+
+void call_routes::check_host(const client_request& request) const {
+  // HTTPS needs no check, because the client verifies the host name against the gateway's certificate. Only
+  // HTTP/1.0 may omit the header, which browsers never do.
+  const auto& host = request.head().authority;
+  if (!config_.certificate.empty() || host.empty() || is_allowed_host(host, config_.allowed_hosts)) return;
+  // A page that reaches the gateway under its own name has none of the gateway's credentials.
+  if (config_.allow_plaintext && config_.requires_credentials() && config_.allowed_hosts.empty()) return;
+  throw request_failure(421,
+                        {code::permission_denied, "this gateway does not serve the host '" + host +
+                                                      "'; to allow it, add it to gateway.allowed_hosts"});
+}
+
+bool call_routes::is_allowed_origin(std::string_view origin) const {
+  return std::ranges::find(config_.cors_origins, origin) != config_.cors_origins.end();
+}
+
+bool call_routes::uses_cookies() const {
+  return authenticator_.reads_cookies() || is_metadata_header("cookie", config_);
+}
+
+void call_routes::check_origin(const client_request& request) const {
+  // A browser presents its client certificate and its cookies even if another site's page sent the request.
+  // Checking the origin prevents cross-site request forgery.
+  const auto origin = request.header("origin");
+  if (origin.empty() || is_allowed_origin(origin)) return;
+  const bool may_use_cookie = uses_cookies() && !request.header("cookie").empty();
+  if (request.connection().certificate_principal.empty() && !may_use_cookie && !config_.is_outbound) return;
+  // A gateway without a certificate may be behind a proxy that serves HTTPS.
+  const auto& host = request.head().authority;
+  if (origin == "https://" + host || (config_.certificate.empty() && origin == "http://" + host)) return;
+  throw request_failure(error{code::permission_denied,
+                              "cross-origin requests from " + std::string(origin) +
+                                  " are not allowed; to allow them, add the origin to gateway.cors_origins"});
+}
+
+task<> call_routes::send_preflight(client_request& request) const {
+  std::string allowed = cors_request_headers;
+  const auto requested = http::to_lower(request.header("access-control-request-headers"));
+  for (std::string_view remaining = requested; !remaining.empty();)
+    if (const auto name = pop_last_element(remaining); is_metadata_header(name, config_))
+      allowed.append(", ").append(name);
+  http::header_list headers;
+  headers.add("access-control-allow-methods", "GET, POST");
+  headers.add("access-control-allow-headers", std::move(allowed));
+  headers.add("access-control-max-age", "7200");
+  co_return request.send({204, ""}, std::move(headers));
+}
+
+task<> call_routes::serve_protected(client_request& request, call_protocol& protocol, std::string_view path) {
+  check_origin(request);
+  // A proxy might check one of the headers while the gateway used the other.
+  if (request.head().headers.count("authorization") > 1)
+    throw request_failure(
+        error{code::invalid_argument, "the request has several Authorization headers; send only one"});
+  const credentials presented{std::string(request.header("authorization")),
+                              request.connection().certificate_principal};
+  // An authenticator sees one path for each method, so that a rule for that path applies in all protocols.
+  std::string schema_path(path);
+  if (const auto target = parse_method_path(path);
+      target && protocol.protobuf_encoding() && !is_server_reflection(path))
+    schema_path.replace(path.size() - target->method.size(), target->method.size(),
+                        schema_method_name(target->method));
+  const auto caller = co_await authenticator_.authenticate(request, schema_path, presented);
+  if (!caller && caller.error().code == code::unauthenticated)
+    co_return co_await serve_unauthenticated(request, protocol, path, caller.error());
+  if (!caller) co_return protocol.fail(caller.error());
+  if (config_.access_log) request.outcome().principal = caller->principal;
+  if (const auto charged = request.charge_to(caller->principal); !charged)
+    co_return protocol.fail(charged.error());
+  auto serving = serve_authenticated(request, protocol, path, *caller);
+  if (!authenticator_.is_revocable(presented, *caller)) co_return co_await std::move(serving);
+  auto first_to_end = when_any(std::move(serving), authenticator_.wait_until_revoked(presented, *caller));
+  const auto ended = co_await std::move(first_to_end);
+  if (ended.index() == 1)
+    throw request_failure(error{code::unauthenticated, "the request's token was revoked"});
+}
+
+task<> call_routes::serve_unauthenticated(client_request& request, call_protocol& protocol,
+                                          std::string_view path, const error& denial) {
+  const auto target = parse_method_path(path);
+  if (!target) co_return protocol.fail(denial);
+  const http_caller caller{std::string(principal_kind::anonymous)};
+  auto looking_up = request.acquire(slot::authentication);
+  if (!looking_up) co_return protocol.fail(looking_up.error());
+  auto lookup = schemas_.find_anonymous(std::string(target->service),
+                                        error_filter(config_, caller.principal, log_error_));
+  auto service = value_or_fail(co_await std::move(lookup));
+  looking_up->resize(0);
+  const auto* const method =
+      service ? find_exposed(*service, target->method, protocol.protobuf_encoding().has_value()) : nullptr;
+  if (method == nullptr || !method->allows_anonymous) co_return protocol.fail(denial);
+  if (config_.access_log) request.outcome().principal = caller.principal;
+  auto serving = serve_call(request, protocol, path, caller, service);
+  if (method->param_item_type || method->result_item_type) co_return co_await std::move(serving);
+  auto limited = with_timeout(config_.unauthenticated_timeout, std::move(serving));
+  const auto in_time = co_await std::move(limited);
+  if (!in_time)
+    protocol.fail(error{code::deadline_exceeded, "a call without credentials must end within " +
+                                                     format_duration(config_.unauthenticated_timeout) +
+                                                     "; send credentials to get more time"});
+}
+
+task<> call_routes::serve_authenticated(client_request& request, call_protocol& protocol,
+                                        std::string_view path, const http_caller& caller) {
+  if (path == "/metrics" || path.starts_with("/api/")) {
+    succeed_or_fail(check_admin_access(config_, caller.principal));
+    return path == "/metrics" ? health_.serve_metrics(request)
+                              : admin_.serve(request, protocol, path, caller.principal);
+  }
+  if (path == "/openapi.json") return serve_openapi(request);
+  if (is_server_reflection(path)) return serve_reflection(request, protocol);
+  return serve_call(request, protocol, path, caller, nullptr);
+}
+
+task<> call_routes::serve_openapi(client_request& request) {
+  if (!request.admit(slot::other)) co_return request.refuse();
+  auto services = co_await schemas_.find_all();
+  const openapi_options described{
+      .path_prefix = config_.path_prefix,
+      .accepts_bearer_token = !config_.tokens.empty() || config_.authenticates_users(),
+      .cookie = config_.jwt.cookie,
+      .requires_client_certificate = !config_.client_ca.empty(),
+      .allows_anonymous = !config_.requires_credentials()};
+  auto generate = [services = std::move(services), described] {
+    return generate_openapi(services, described);
+  };
+  auto generating = request.run_on_pool(std::move(generate));
+  auto document = co_await std::move(generating);
+  auto sending = request.compress_and_send({200, std::move(document)});
+  co_await std::move(sending);
+}
+
+task<> call_routes::serve_reflection(client_request& request, call_protocol& protocol) {
+  succeed_or_fail(request.admit(slot::stream));
+  // Tools keep the stream open for as long as they run, which must not delay a shutdown.
+  auto first_to_end = when_any(draining_.wait(), serve_server_reflection(request, protocol, schemas_));
+  const auto ended = co_await std::move(first_to_end);
+  if (ended.index() == 0) throw request_failure(shutting_down_error());
+}
+
+task<> call_routes::serve_call(client_request& request, call_protocol& protocol, std::string_view path,
+                               const http_caller& caller, service_ptr service) {
+  const bool is_protobuf = protocol.protobuf_encoding().has_value();
+  if (!request.is_read() && request.head().method != "POST")
+    throw request_failure(
+        405, {code::unimplemented, "unsupported HTTP method; use POST, or GET for a read-only method"});
+  const auto target = parse_method_path(path);
+  if (!target)
+    throw request_failure(error{
+        unknown_method_code(is_protobuf),
+        "no route matches " + std::string(path) +
+            "; to call a method, POST its parameters as JSON to /SERVICE/METHOD, such as /shop.Cart/get"});
+  auto settings = value_or_fail(parse_call_options(
+      request.head().headers, config_, is_protobuf ? plain_metadata::accepted : plain_metadata::ignored));
+  rpc::override_metadata(settings.metadata, caller.metadata);
+  if (!config_.client_address_metadata.empty())
+    rpc::override_metadata(settings.metadata,
+                           {{config_.client_address_metadata, format_ip_address(request.client())}});
+
+  if (request.connection().rejects_calls) co_return protocol.fail(shutting_down_error());
+  if (const auto admitted = request.admit(slot::call); !admitted) co_return protocol.fail(admitted.error());
+
+  const error_filter errors(config_, caller.principal, log_error_);
+  const std::string service_name(target->service);
+  if (!service) service = schemas_.find_fresh(service_name);
+  if (!service) {
+    auto lookup = schemas_.find(service_name, errors);
+    auto found = co_await std::move(lookup);
+    if (!found && found.error().code == code::not_found)
+      throw request_failure(error{unknown_method_code(is_protobuf), found.error().message});
+    if (!found && found.error().code == code::unavailable && dashboard_ != nullptr)
+      dashboard_->record_unavailable_call(service_name);
+    service = value_or_fail(std::move(found));
+  }
+  const auto& method = find_method(*service, target->method, is_protobuf);
+  const load_shedder::call_times times{
+      request.arrived_at(), request.loop_delay,
+      std::min(settings.timeout.value_or(node_.cluster_client.timeout_of(method.info)), config_.max_timeout)};
+  if (shedder_.should_shed(times, runtime::now())) co_return protocol.fail(report_overload(times.loop_delay));
+  // Requests without credentials wait in a queue of their own, so their delay proves nothing.
+  const bool shows_overload =
+      !method.param_item_type && !method.result_item_type && !request.account().is_unauthenticated;
+  // A client that gives up destroys this coroutine, without an exception or a response.
+  const auto was_abandoned = [&] {
+    return std::uncaught_exceptions() == 0 && !request.has_response_started();
+  };
+  KJ_DEFER(if (shows_overload) shedder_.on_call_ended(times, was_abandoned(), runtime::now()));
+  if (!config_.is_outbound)
+    protocol.body().check_before_large_message([&] { return check_access(*service, method, caller); });
+  call_spec spec{
+      protocol.select_codec(service, method),
+      config_.is_outbound ? node_.cluster_client : node_.cluster_client.on_behalf_of(caller.principal),
+      errors,
+      std::move(settings),
+      caller.user,
+      caller.expires_at};
+  proxied_call forwarded(request, protocol, std::move(spec), config_, draining_);
+  co_await forwarded.run();
+}
+
+error call_routes::report_overload(duration loop_delay) const {
+  log_error_("rejected a call that waited " + format_duration(loop_delay) +
+             " for the event loop, because such calls are timing out; add gateways, or raise event_loops");
+  return {code::resource_exhausted,
+          "the gateway is overloaded; the call was not executed, so retry it later"};
+}
+
+task<> call_routes::check_access(const exposed_service& service, const reflection::method_view& method,
+                                 const http_caller& caller) {
+  auto query = client<admin::Admin>(node_.channel)
+                   .mayCall(caller.principal, service.service(), method.info.name)
+                   .to_node(service.replica())
+                   .timeout(access_check_timeout);
+  cancellable_call asking(caller.user ? std::move(query).as_user(*caller.user) : std::move(query));
+  const auto access = co_await asking;
+  if (!access || access->getAllowed()) co_return;
+  call_error denial;
+  denial.code =
+      caller.principal == principal_kind::anonymous ? code::unauthenticated : code::permission_denied;
+  denial.target = service.service() + "." + method.info.name;
+  denial.message = caller.principal + " may not call " + denial.target + ": " + access->getReason().cStr();
+  node_.log_denial("denied a request: " + escape_log_entry(denial.message));
+  throw request_failure(error_filter(config_, caller.principal, log_error_).apply(std::move(denial)), {});
+}
+
+const reflection::method_view& call_routes::find_method(const exposed_service& service, std::string_view name,
+                                                        bool is_grpc_name) {
+  const auto* const method = find_exposed(service, name, is_grpc_name);
+  if (method != nullptr && (!is_grpc_name || config_.authenticator == nullptr)) return *method;
+  const auto schema_name = is_grpc_name ? schema_method_name(name) : std::string(name);
+  if (method != nullptr && method->info.name == schema_name) return *method;
+  // The authenticator has seen the path of the other method.
+  if (method != nullptr)
+    throw request_failure(error{code::unimplemented,
+                                "the gateway's authenticator cannot tell " + std::string(name) +
+                                    " from a method of " + service.service() +
+                                    " whose name differs only in case or underscores; rename one of them"});
+  if (service.find(schema_name) == nullptr) schemas_.log_hidden(service.full_schema().find(schema_name));
+  std::vector<std::string> names;
+  for (const auto& exposed : service.methods())
+    names.push_back(is_grpc_name ? protobuf::grpc_method_name(exposed) : exposed.info.name);
+  throw request_failure(
+      error{unknown_method_code(is_grpc_name), service.service() + " has no method '" + std::string(name) +
+                                                   "'" + did_you_mean(name, {names.begin(), names.end()})});
+}
+
+task<> monitoring_routes::serve(client_request& request, call_protocol& protocol, std::string_view path) {
+  if (health_endpoints::is_health_check(path)) return health_.serve_health_check(request, protocol, path);
+  if (path == "/metrics") {
+    succeed_or_fail(request.charge_to(principal_kind::anonymous));  // this port requires no credentials
+    return health_.serve_metrics(request);
+  }
+  throw request_failure(error{
+      unknown_method_code(protocol.protobuf_encoding().has_value()),
+      "unknown path; this port serves only /metrics, /live, /ready, /ready/SERVICE and gRPC health checks"});
+}
+
+}  // namespace troupe::gateway

@@ -1,0 +1,98 @@
+// Routes the requests of the port `gateway.listen`.
+//
+// Health checks and the dashboard's static files are served without authentication. Every other request is
+// authenticated first, in the same way for all protocols. It then goes to a service's method, to
+// /openapi.json or gRPC server reflection, or to /metrics and the admin API.
+#pragma once
+
+#include <string_view>
+
+#include <troupe/synchronization.hpp>
+#include <troupe/task.hpp>
+
+#include "gateway/client_limits.hpp"
+#include "gateway/http/admin_api.hpp"
+#include "gateway/http/health_endpoints.hpp"
+#include "gateway/http/http_authenticator.hpp"
+#include "gateway/http/http_server.hpp"
+#include "gateway/load_shedder.hpp"
+#include "gateway/schema_cache.hpp"
+#include "net/event_loop.hpp"
+#include "node/config/gateway_options.hpp"
+
+namespace troupe::gateway {
+
+/// Must be used on one `executor`.
+class call_routes final : public http_routes {
+ public:
+  /// `dashboard` is null if the dashboard is disabled. The arguments must outlive this object.
+  call_routes(const options& config, const node_interface& node, port_state& port, schema_cache& schemas,
+              http_authenticator& authenticator, dashboard_backend* dashboard, const async_event& draining);
+
+  task<> serve(client_request& request, call_protocol& protocol, std::string_view path) override;
+  /// Returns true if no call or stream is in flight on any event loop.
+  bool is_idle() const { return limits_.is_idle(); }
+
+ private:
+  /// Throws if the Host header is not allowed. This prevents DNS rebinding attacks.
+  void check_host(const client_request& request) const;
+  bool is_allowed_origin(std::string_view origin) const;
+  /// Returns true if the gateway or its services may authenticate a request by its cookies.
+  bool uses_cookies() const;
+  /// Throws if a page of another site sent the request with the user's credentials.
+  void check_origin(const client_request& request) const;
+  task<> send_preflight(client_request& request) const;
+
+  task<> serve_protected(client_request& request, call_protocol& protocol, std::string_view path);
+  /// Serves the call if its method is marked as anonymous. Any other request gets `denial`, so that a client
+  /// without valid credentials cannot learn which methods exist.
+  task<> serve_unauthenticated(client_request& request, call_protocol& protocol, std::string_view path,
+                               const error& denial);
+  task<> serve_authenticated(client_request& request, call_protocol& protocol, std::string_view path,
+                             const http_caller& caller);
+  task<> serve_openapi(client_request& request);
+  task<> serve_reflection(client_request& request, call_protocol& protocol);
+  /// `service` is the schema if it has been looked up already, or else null.
+  task<> serve_call(client_request& request, call_protocol& protocol, std::string_view path,
+                    const http_caller& caller, service_ptr service);
+  /// Logs that a call is shed, and returns the error for its client.
+  error report_overload(duration loop_delay) const;
+  /// Asks a replica whether `caller` may call `method`, and throws if not. This only saves work, because the
+  /// node that executes the call checks again. It therefore succeeds if the replica does not respond.
+  task<> check_access(const exposed_service& service, const reflection::method_view& method,
+                      const http_caller& caller);
+  /// Throws if the method is hidden or does not exist.
+  const reflection::method_view& find_method(const exposed_service& service, std::string_view name,
+                                             bool is_grpc_name);
+
+  const options& config_;
+  const node_interface& node_;
+  schema_cache& schemas_;
+  http_authenticator& authenticator_;
+  const async_event& draining_;
+  const log_function log_error_;
+  const client_limits& limits_;
+  dashboard_backend* const dashboard_;
+  health_endpoints health_;
+  admin_api admin_;
+  load_shedder shedder_{[](time_point now) {
+    auto* const loop = net::event_loop::current();  // null if a call is destroyed after the loop has stopped
+    return loop != nullptr ? loop->busy_time(now) : duration::zero();
+  }};
+};
+
+/// The routes of the port `metrics_listen`: only health checks and metrics, without authentication.
+class monitoring_routes final : public http_routes {
+ public:
+  /// `authenticator` may be null. The arguments must outlive this object.
+  monitoring_routes(const node_interface& node, const http_authenticator* authenticator,
+                    const async_event& draining)
+      : health_(node, draining, nullptr, authenticator, error_detail_level::full) {}
+
+  task<> serve(client_request& request, call_protocol& protocol, std::string_view path) override;
+
+ private:
+  health_endpoints health_;
+};
+
+}  // namespace troupe::gateway

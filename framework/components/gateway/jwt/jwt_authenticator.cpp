@@ -1,0 +1,146 @@
+#include "gateway/jwt/jwt_authenticator.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+#include <stop_token>
+#include <utility>
+
+#include <kj/common.h>
+
+#include <troupe/combinators.hpp>
+#include <troupe/offload.hpp>
+#include <troupe/timer.hpp>
+
+#include "actors/clock.hpp"
+#include "base/escape.hpp"
+#include "base/url.hpp"
+#include "gateway/jwt/jwt_verifier.hpp"
+#include "net/security/private_file.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+constexpr duration min_key_load_interval = 1s;
+constexpr duration key_retry_interval = 5s;
+/// The time between fetches of a URL, which bounds how long a removed key stays valid.
+constexpr duration key_refresh_interval = 5min;
+constexpr duration key_download_timeout = 5s;
+constexpr std::size_t max_key_set_bytes = 1u << 20;
+
+result<std::string> download_keys(const http::client& client, const std::string& url,
+                                  const std::stop_token& stop) {
+  auto response = client.send({url, {{"User-Agent", "troupe"}}}, stop);
+  if (!response) return response.error();
+  if (response->status != 200)
+    return error{code::unavailable, "HTTP status " + std::to_string(response->status)};
+  return std::move(response->body);
+}
+
+bool has_unknown_key(const result<authentication>& outcome) {
+  return !outcome && outcome.error().code == code::not_found;
+}
+
+error keys_unavailable() {
+  return {code::unavailable, "the gateway cannot load the keys that verify JWTs; see its log"};
+}
+
+}  // namespace
+
+jwt_authenticator::jwt_authenticator(const jwt_options& config, const node_interface& node)
+    : config_(config), node_(node) {
+  if (parse_http_url(config.jwks))
+    client_.emplace(net::tls_client_config::read("").value(), key_download_timeout, max_key_set_bytes);
+  else if (const auto loaded = install_keys(read_key_file()); !loaded)
+    throw std::runtime_error(loaded.error().message);
+}
+
+task<> jwt_authenticator::run() {
+  while (true) {
+    const auto load = begin_load();
+    const auto text = co_await fetch_keys();
+    record_load(install_keys(text));
+    load.finished.set();
+    co_await sleep(min_key_load_interval);
+    auto pause = with_timeout(reload_delay() - min_key_load_interval, next_load().requested.wait());
+    (void)co_await std::move(pause);
+  }
+}
+
+std::shared_ptr<const key_set> jwt_authenticator::keys() const {
+  const std::lock_guard lock(mutex_);
+  return keys_;
+}
+
+jwt_authenticator::key_load jwt_authenticator::next_load() const {
+  const std::lock_guard lock(mutex_);
+  return next_load_;
+}
+
+jwt_authenticator::key_load jwt_authenticator::begin_load() {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(next_load_, key_load());
+}
+
+duration jwt_authenticator::reload_delay() const {
+  if (!client_ || keys()->empty()) return min_key_load_interval;
+  return is_failing_ ? key_retry_interval : key_refresh_interval;
+}
+
+result<std::string> jwt_authenticator::read_key_file() const {
+  return security::read_trusted_file("the key file", config_.jwks);
+}
+
+task<result<std::string>> jwt_authenticator::fetch_keys() {
+  if (!client_) co_return read_key_file();
+  std::stop_source cancellation;
+  KJ_DEFER(cancellation.request_stop());  // A stopping node waits for its threads.
+  try {
+    auto downloading = on_thread(download_keys, *client_, config_.jwks, cancellation.get_token());
+    co_return co_await std::move(downloading);
+  } catch (const application_error& no_thread) {
+    co_return error{no_thread.code(), no_thread.what()};
+  }
+}
+
+result<void> jwt_authenticator::install_keys(const result<std::string>& text) {
+  if (text && !keys()->empty() && *text == keys_text_) return {};
+  auto parsed = text ? key_set::parse(*text) : text.error();
+  if (!parsed)  // The URL's query is left out, because it may hold a secret.
+    return {parsed.error().code, "cannot load the JWT keys from " + std::string(without_query(config_.jwks)) +
+                                     " (gateway.jwt.jwks): " + escape_log_entry(parsed.error().message)};
+  keys_text_ = *text;
+  const std::lock_guard lock(mutex_);
+  keys_ = std::make_shared<const key_set>(*std::move(parsed));
+  return {};
+}
+
+void jwt_authenticator::record_load(const result<void>& outcome) {
+  if (is_failing_.exchange(!outcome) == !outcome) return;
+  if (outcome) return node_.warn("loaded the JWT keys after an earlier failure");
+  node_.warn(outcome.error().message + (keys()->empty() ? "; the gateway is not ready until it can"
+                                                        : "; the previous keys stay in use"));
+}
+
+result<void> jwt_authenticator::check_ready() const {
+  if (!keys()->empty()) return {};
+  return {code::unavailable, "the gateway has not loaded the keys that verify JWTs (gateway.jwt.jwks)"};
+}
+
+std::optional<result<authentication>> jwt_authenticator::authenticate_with_known_keys(
+    const std::string& token) const {
+  auto outcome = verify_jwt(token, *keys(), config_, runtime::wall_time());
+  if (has_unknown_key(outcome)) return std::nullopt;
+  return outcome;
+}
+
+task<result<authentication>> jwt_authenticator::authenticate_after_key_load(std::string token) {
+  const auto load = next_load();
+  load.requested.set();
+  co_await load.finished.wait();
+  auto outcome = verify_jwt(token, *keys(), config_, runtime::wall_time());
+  if (!has_unknown_key(outcome)) co_return outcome;
+  co_return is_failing_ ? keys_unavailable() : error{code::unauthenticated, outcome.error().message};
+}
+
+}  // namespace troupe::gateway

@@ -1,0 +1,80 @@
+// What the encoder and the decoder of messages have in common.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <type_traits>
+
+#include <google/protobuf/wire_format_lite.h>
+
+#include <troupe/result.hpp>
+
+#include "gateway/protobuf/proto_file.hpp"
+#include "wire/kj_errors.hpp"
+
+namespace troupe::protobuf {
+
+using wire_format = google::protobuf::internal::WireFormatLite;
+
+/// The limit on nested messages. It equals the default of libprotobuf's parser.
+inline constexpr std::size_t max_message_depth = 100;
+
+/// Returns the wire type of one value. Values of all wire types but `WIRETYPE_LENGTH_DELIMITED` can be
+/// packed.
+wire_format::WireType wire_type_of(const value_type& type);
+
+/// Thrown for a value that cannot be converted.
+struct conversion_failure {
+  std::string reason;
+};
+
+/// The location of a value in a message, such as "order.lines[1].name". It is formatted only for an error.
+struct value_path {
+  const value_path* parent = nullptr;
+  std::string_view name{};             // empty for the whole message
+  std::optional<std::size_t> index{};  // set instead of `name` for an element of a repeated field
+
+  /// Throws `conversion_failure` with the path, followed by `problem`.
+  [[noreturn]] void fail(const std::string& problem) const;
+  [[noreturn]] void fail_unset() const { fail("is a required field, but is not set"); }
+  /// Fails unless `text`, the value at this path, is valid UTF-8.
+  void require_utf8(std::string_view text) const;
+};
+
+/// Counts one level of nested messages for as long as it exists.
+class nesting_guard {
+ public:
+  /// Throws `conversion_failure` if `depth` is already `max_message_depth`.
+  explicit nesting_guard(std::size_t& depth) : depth_(depth) {
+    if (depth_ == max_message_depth)
+      throw conversion_failure{"messages are nested more than " + std::to_string(max_message_depth) +
+                               " levels deep"};
+    ++depth_;
+  }
+  nesting_guard(const nesting_guard&) = delete;
+  nesting_guard& operator=(const nesting_guard&) = delete;
+  ~nesting_guard() { --depth_; }
+
+ private:
+  std::size_t& depth_;
+};
+
+/// Returns the value of `convert`, or an error with the code `status` if it throws `conversion_failure` or
+/// `kj::Exception`.
+template <class Convert>
+auto catch_failures(code status, const Convert& convert) -> result<decltype(convert())> {
+  try {
+    if constexpr (std::is_void_v<decltype(convert())>)
+      return convert(), result<void>();
+    else
+      return convert();
+  } catch (const conversion_failure& failure) {
+    return error{status, failure.reason};
+  } catch (const kj::Exception& failure) {
+    return error{status, wire::describe_exception(failure)};
+  }
+}
+
+}  // namespace troupe::protobuf

@@ -1,0 +1,406 @@
+// A protobuf field can occur many times and in any order, but a Cap'n Proto list must be allocated at its
+// final size, and an overwritten value stays in the message as garbage. The decoder therefore first indexes
+// the records of a message without descending into them, and then sets each field once.
+#include "gateway/protobuf/decoder.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <google/protobuf/io/coded_stream.h>
+
+#include "gateway/protobuf/conversion.hpp"
+#include "reflection/schema_text.hpp"
+#include "wire/annotations.hpp"
+
+namespace troupe::protobuf {
+
+namespace {
+
+using coded_input = google::protobuf::io::CodedInputStream;
+
+/// One occurrence of a field in a message. The payload is the encoded value without its tag and length, or
+/// several values if they are packed. A record takes at least 2 bytes of input, and 12 bytes here.
+struct field_record {
+  std::uint32_t field;   // an index into `proto_type::fields`, or `unknown_field`
+  std::uint32_t offset;  // of the payload in the input
+  std::uint32_t size;
+
+  friend auto operator<=>(const field_record&, const field_record&) = default;
+};
+using record_span = std::span<const field_record>;
+/// Marks the record of an unknown field. Its payload includes the tag.
+constexpr std::uint32_t unknown_field = std::numeric_limits<std::uint32_t>::max();
+
+// --- Targets: adapters that give fields, list elements and stream items one interface -------------------
+
+struct field_target {
+  capnp::DynamicStruct::Builder parent;
+  capnp::StructSchema::Field field;
+
+  void set(const capnp::DynamicValue::Reader& value) { parent.set(field, value); }
+  capnp::DynamicValue::Builder init(capnp::uint size) { return parent.init(field, size); }
+  capnp::DynamicValue::Builder init_struct() { return parent.init(field); }
+};
+
+struct element_target {
+  capnp::DynamicList::Builder list;
+  capnp::uint index;
+
+  void set(const capnp::DynamicValue::Reader& value) { list.set(index, value); }
+  capnp::DynamicValue::Builder init(capnp::uint size) { return list.init(index, size); }
+  capnp::DynamicValue::Builder init_struct() { return list[index]; }
+};
+
+struct item_target {
+  capnp::AnyPointer::Builder pointer;
+  capnp::Type item_type;
+
+  capnp::DynamicValue::Builder init(capnp::uint size) {
+    if (item_type.isText()) return pointer.initAs<capnp::Text>(size);
+    if (item_type.isData()) return pointer.initAs<capnp::Data>(size);
+    return pointer.initAs<capnp::DynamicList>(item_type.asList(), size);
+  }
+  capnp::DynamicValue::Builder init_struct() {
+    return pointer.initAs<capnp::DynamicStruct>(item_type.asStruct());
+  }
+};
+
+/// Initializes a `$Troupe.wrapper` or a `Troupe.Map`, and returns its only field.
+template <class Target>
+field_target init_only_field(Target target) {
+  auto parent = target.init_struct().template as<capnp::DynamicStruct>();
+  return {parent, parent.getSchema().getFields()[0]};
+}
+
+// --- Scalars -------------------------------------------------------------------------------------------
+
+[[noreturn]] void fail_malformed(const value_path& path) {
+  path.fail("is truncated or is not in protobuf's wire format");
+}
+
+[[noreturn]] void fail_wrong_wire_type(const proto_field& field, wire_format::WireType received,
+                                       const value_path& message) {
+  constexpr std::array names = {"varint", "fixed64", "length-delimited", "group", "group", "fixed32"};
+  value_path{&message, field.name}.fail(
+      std::string("has the wire type ") + names.at(received) + ", but the service expects " +
+      type_text(field.type) + " for field " + std::to_string(field.number) +
+      "; if the client has its own .proto file, generate the schema from it with `troupe idl import`");
+}
+
+std::uint64_t read_bits(coded_input& input, wire_format::WireType wire_type, const value_path& path) {
+  std::uint64_t bits = 0;
+  std::uint32_t low_bits = 0;
+  const bool is_complete = wire_type == wire_format::WIRETYPE_VARINT    ? input.ReadVarint64(&bits)
+                           : wire_type == wire_format::WIRETYPE_FIXED64 ? input.ReadLittleEndian64(&bits)
+                                                                        : input.ReadLittleEndian32(&low_bits);
+  if (!is_complete) fail_malformed(path);
+  return bits | low_bits;
+}
+
+template <class Narrow>
+Narrow narrow_integer(std::int64_t number, capnp::Type type, const value_path& path) {
+  using limits = std::numeric_limits<Narrow>;
+  if (!std::in_range<Narrow>(number))
+    path.fail("is " + std::to_string(number) + ", but " + reflection::type_name(type) + " holds only " +
+              std::to_string(limits::min()) + " to " + std::to_string(limits::max()));
+  return static_cast<Narrow>(number);
+}
+
+capnp::DynamicValue::Reader to_scalar(std::uint64_t bits, capnp::Type type, const value_path& path) {
+  // Protobuf truncates a varint to the width of its field.
+  const auto as_int32 = static_cast<std::int32_t>(bits);
+  const auto as_uint32 = static_cast<std::uint32_t>(bits);
+  switch (type.which()) {
+    case capnp::schema::Type::BOOL:
+      return bits != 0;
+    case capnp::schema::Type::INT8:
+      return narrow_integer<std::int8_t>(as_int32, type, path);
+    case capnp::schema::Type::INT16:
+      return narrow_integer<std::int16_t>(as_int32, type, path);
+    case capnp::schema::Type::INT32:
+      return as_int32;
+    case capnp::schema::Type::INT64:
+      return static_cast<std::int64_t>(bits);
+    case capnp::schema::Type::UINT8:
+      return narrow_integer<std::uint8_t>(as_uint32, type, path);
+    case capnp::schema::Type::UINT16:
+      return narrow_integer<std::uint16_t>(as_uint32, type, path);
+    case capnp::schema::Type::UINT32:
+      return as_uint32;
+    case capnp::schema::Type::FLOAT32:
+      return wire_format::DecodeFloat(as_uint32);
+    case capnp::schema::Type::FLOAT64:
+      return wire_format::DecodeDouble(bits);
+    case capnp::schema::Type::ENUM:
+      return capnp::DynamicEnum(type.asEnum(), narrow_integer<std::uint16_t>(as_int32, type, path));
+    default:
+      return bits;
+  }
+}
+
+/// Reads one number, Bool or enum.
+template <class Target>
+void read_scalar(const value_type& type, coded_input& input, Target target, const value_path& path) {
+  auto bits = read_bits(input, wire_type_of(type), path);
+  if (type.integers == integer_encoding::zigzag)
+    bits = static_cast<std::uint64_t>(
+        wire_format::ZigZagDecode64(type.source.isInt32() ? static_cast<std::uint32_t>(bits) : bits));
+  const auto value = to_scalar(bits, type.source, path);
+  if constexpr (requires { target.set(value); })  // A stream item is always wrapped.
+    if (!type.is_wrapped) return target.set(value);
+  init_only_field(target).set(value);
+}
+
+// --- Messages ------------------------------------------------------------------------------------------
+
+/// Reads one message. Its functions throw `conversion_failure` or `kj::Exception`.
+class message_decoder {
+ public:
+  explicit message_decoder(std::string_view input)
+      : input_(input),
+        max_struct_bytes_(base_bytes + std::clamp(usual_growth_bytes, 16 * input.size(), 64 * input.size())) {
+    if (!std::in_range<int>(input.size())) throw conversion_failure{"the message has 2 GiB or more"};
+    whole_input_.size = static_cast<std::uint32_t>(input.size());
+  }
+
+  void read_root(const proto_type& type, capnp::DynamicStruct::Builder output) {
+    read_struct(type, {&whole_input_, 1}, output, {});
+  }
+
+  bool read_item(const proto_type& type, const proto_field& stream, capnp::AnyPointer::Builder item) {
+    const nesting_guard guard(depth_);
+    auto& records = index_records(type, {&whole_input_, 1}, {});
+    std::erase_if(records, [&](const field_record& record) { return &type.fields[record.field] != &stream; });
+    if (records.empty()) return false;
+    read_value(stream.type, records, item_target{item, *wire::item_type(stream.source)},
+               {nullptr, stream.name});
+    return true;
+  }
+
+ private:
+  // Only structs need a limit, because two bytes allocate a whole struct of any size. Every other value takes
+  // at most 8 times the size of its encoding. Messages with many fields, of which few are set, grow the most.
+  static constexpr std::size_t base_bytes = 8u << 20;
+  static constexpr std::size_t usual_growth_bytes = 64u << 20;
+
+  std::string_view payload_of(const field_record& record) const {
+    return input_.substr(record.offset, record.size);
+  }
+
+  coded_input open(const field_record& record) const {
+    return coded_input(reinterpret_cast<const std::uint8_t*>(input_.data()) + record.offset,
+                       static_cast<int>(record.size));
+  }
+
+  static bool is_at_end(const coded_input& input, const field_record& record) {
+    return input.CurrentPosition() == static_cast<int>(record.size);
+  }
+
+  /// Returns the records of a message, sorted by field and then by position. They stay valid until the next
+  /// call at this depth. The message is the concatenation of `parts`, because protobuf merges the occurrences
+  /// of a singular message field.
+  std::vector<field_record>& index_records(const proto_type& type, record_span parts,
+                                           const value_path& path) {
+    auto& records = records_by_depth_[depth_ - 1];
+    records.clear();
+    for (const auto& part : parts) index_part(type, part, records, path);
+    remove_replaced_members(type, records);
+    if (!std::ranges::is_sorted(records)) std::ranges::sort(records);
+    return records;
+  }
+
+  void index_part(const proto_type& type, const field_record& part, std::vector<field_record>& records,
+                  const value_path& path) const {
+    auto input = open(part);
+    const auto position = [&] { return static_cast<std::uint32_t>(input.CurrentPosition()); };
+    while (!is_at_end(input, part)) {
+      const auto tag_start = position();
+      const auto tag = input.ReadTagNoLastTag();
+      const auto number = static_cast<std::uint32_t>(wire_format::GetTagFieldNumber(tag));
+      const auto wire_type = wire_format::GetTagWireType(tag);
+      if (number == 0) fail_malformed(path);
+      const bool is_delimited = wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED;
+      const auto length = is_delimited ? read_bits(input, wire_format::WIRETYPE_VARINT, path) : 0;
+      const auto start = position();
+      const bool is_complete = is_delimited
+                                   ? length <= part.size - start && input.Skip(static_cast<int>(length))
+                                   : wire_format::SkipField(&input, tag);
+      if (!is_complete) fail_malformed(path);
+      const auto* field = type.find_field(number);
+      if (field != nullptr &&
+          (wire_type == wire_type_of(field->type) || (is_delimited && field->label == field_label::repeated)))
+        records.push_back({static_cast<std::uint32_t>(field - type.fields.data()), part.offset + start,
+                           position() - start});
+      else if (field != nullptr && !type.is_imported)
+        fail_wrong_wire_type(*field, wire_type, path);
+      else if (type.unknown_fields)
+        records.push_back({unknown_field, part.offset + tag_start, position() - tag_start});
+    }
+  }
+
+  /// Removes the records of oneof members that a later record of another member replaces.
+  void remove_replaced_members(const proto_type& type, std::vector<field_record>& records) {
+    const auto first_kept = [&](const field_record& record) -> field_record* {
+      if (record.field == unknown_field || type.fields[record.field].label != field_label::oneof_member)
+        return nullptr;
+      const auto index = type.fields[record.field].oneof_index;
+      if (index >= first_kept_members_.size()) first_kept_members_.resize(index + 1, {unknown_field, 0, 0});
+      return &first_kept_members_[index];
+    };
+    first_kept_members_.clear();
+    for (const auto& record : records)
+      if (auto* kept = first_kept(record); kept != nullptr && kept->field != record.field) *kept = record;
+    if (first_kept_members_.empty()) return;
+    std::erase_if(records, [&](const field_record& record) {
+      const auto* kept = first_kept(record);
+      return kept != nullptr && record.offset < kept->offset;
+    });
+  }
+
+  void read_struct(const proto_type& type, record_span parts, capnp::DynamicStruct::Builder output,
+                   const value_path& path) {
+    const nesting_guard guard(depth_);
+    const auto& records = index_records(type, parts, path);
+    if (type.has_required_fields) check_required_fields(type, records, path);
+    for (auto first = records.begin(); first != records.end();) {
+      const auto end = std::find_if(first, records.end(),
+                                    [&](const field_record& record) { return record.field != first->field; });
+      if (first->field == unknown_field)
+        read_unknown_fields({first, end}, {output, *type.unknown_fields});
+      else if (const auto& field = type.fields[first->field]; !field.is_stream)
+        read_field(field, {first, end}, output, {&path, field.name});
+      first = end;
+    }
+  }
+
+  static void check_required_fields(const proto_type& type, record_span records, const value_path& path) {
+    for (std::uint32_t i = 0; i < type.fields.size(); ++i)
+      if (type.fields[i].is_required && !std::ranges::binary_search(records, i, {}, &field_record::field))
+        value_path{&path, type.fields[i].name}.fail_unset();
+  }
+
+  void read_unknown_fields(record_span records, field_target target) const {
+    capnp::uint size = 0;
+    for (const auto& record : records) size += record.size;
+    auto* next = target.init(size).as<capnp::Data>().asChars().begin();
+    for (const auto& record : records) next = std::ranges::copy(payload_of(record), next).out;
+  }
+
+  void read_field(const proto_field& field, record_span records, capnp::DynamicStruct::Builder parent,
+                  const value_path& path) {
+    if (field.named_union) parent = parent.get(*field.named_union).as<capnp::DynamicStruct>();
+    field_target target{parent, field.source};
+    if (field.label == field_label::repeated) return read_repeated(field, records, target, path);
+    if (field.type.is_message() && field.type.named->kind == proto_type::form::optional_member) {
+      parent.clear(field.source);  // Selects the member even if its value is absent.
+      return read_struct(*field.type.named, records, parent, path);
+    }
+    if (field.type.source.isVoid()) target.set(capnp::VOID);
+    read_value(field.type, records, target, path);
+  }
+
+  /// Reads a singular field, or one element of a repeated field that cannot be packed.
+  template <class Target>
+  void read_value(const value_type& type, record_span records, Target target, const value_path& path) {
+    if (wire_type_of(type) != wire_format::WIRETYPE_LENGTH_DELIMITED) {
+      auto input = open(records.back());
+      return read_scalar(type, input, target, path);
+    }
+    if (type.named != nullptr && type.named->has_struct_fields()) {
+      if (!path.index) reserve_structs(*type.named, 1, path);  // `read_list` has counted its elements.
+      return read_struct(*type.named, records, target.init_struct().template as<capnp::DynamicStruct>(),
+                         path);
+    }
+    if (type.named != nullptr) {  // a list wrapper, a map wrapper or Void
+      const nesting_guard guard(depth_);
+      const auto& elements = index_records(*type.named, records, path);
+      if (!type.source.isVoid()) read_repeated(type.named->fields.front(), elements, target, path);
+      return;
+    }
+    const auto bytes = payload_of(records.back());
+    if (type.source.isText() && type.requires_utf8) path.require_utf8(bytes);
+    auto blob = target.init(records.back().size);
+    if (type.source.isText())
+      std::ranges::copy(bytes, blob.template as<capnp::Text>().begin());
+    else
+      std::ranges::copy(bytes, blob.template as<capnp::Data>().asChars().begin());
+  }
+
+  /// Reads a list or a map. A map keeps entries that have the same key, because only the last one counts.
+  template <class Target>
+  void read_repeated(const proto_field& field, record_span records, Target target, const value_path& path) {
+    if (field.map_entry != nullptr) return read_list(field.type, records, init_only_field(target), path);
+    read_list(field.type, records, target, path);
+  }
+
+  template <class Target>
+  void read_list(const value_type& element, record_span records, Target target, const value_path& path) {
+    const auto wire_type = wire_type_of(element);
+    std::size_t count = 0;
+    for (const auto& record : records) count += count_values(record, wire_type);
+    if (element.source.isStruct()) reserve_structs(*element.named, count, path);
+    element_target next{target.init(static_cast<capnp::uint>(count)).template as<capnp::DynamicList>(), 0};
+    for (const auto& record : records) {
+      if (wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED) {
+        read_value(element, {&record, 1}, next, {&path, {}, next.index});
+        ++next.index;
+        continue;
+      }
+      for (auto input = open(record); !is_at_end(input, record); ++next.index)
+        read_scalar(element, input, next, {&path, {}, next.index});
+    }
+  }
+
+  /// Returns the number of complete values in a record of a repeated field.
+  std::size_t count_values(const field_record& record, wire_format::WireType wire_type) const {
+    if (wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED) return 1;
+    if (wire_type == wire_format::WIRETYPE_FIXED32) return record.size / sizeof(std::uint32_t);
+    if (wire_type == wire_format::WIRETYPE_FIXED64) return record.size / sizeof(std::uint64_t);
+    const auto ends_varint = [](char byte) { return static_cast<unsigned char>(byte) < 0x80; };
+    return static_cast<std::size_t>(std::ranges::count_if(payload_of(record), ends_varint));
+  }
+
+  /// Counts `count` structs toward the limit. Call this before allocating them.
+  void reserve_structs(const proto_type& type, std::size_t count, const value_path& path) {
+    struct_bytes_ += count * type.struct_bytes;
+    if (struct_bytes_ > max_struct_bytes_)
+      path.fail("would make the message larger than " + std::to_string(max_struct_bytes_) +
+                " bytes, the limit for input of this length; send fewer elements in one request");
+  }
+
+  std::string_view input_;
+  field_record whole_input_{};
+  std::size_t max_struct_bytes_;
+  std::size_t struct_bytes_ = 0;
+  std::size_t depth_ = 0;
+  // These are reused, so that a list of messages needs no allocation for each element.
+  std::array<std::vector<field_record>, max_message_depth> records_by_depth_;
+  std::vector<field_record> first_kept_members_;  // by `proto_field::oneof_index`
+};
+
+}  // namespace
+
+result<void> decode_struct(const proto_type& type, std::string_view message,
+                           capnp::DynamicStruct::Builder output) {
+  return catch_failures(code::invalid_argument, [&] { message_decoder(message).read_root(type, output); });
+}
+
+void init_default_item(capnp::Type type, capnp::AnyPointer::Builder item) {
+  item_target target{item, type};
+  type.isStruct() ? target.init_struct() : target.init(0);
+}
+
+result<bool> decode_stream_item(const proto_type& type, const proto_field& stream, std::string_view message,
+                                capnp::AnyPointer::Builder item) {
+  return catch_failures(code::invalid_argument,
+                        [&] { return message_decoder(message).read_item(type, stream, item); });
+}
+
+}  // namespace troupe::protobuf

@@ -1,0 +1,275 @@
+#include "gateway/protobuf/descriptor.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+#include <google/protobuf/util/json_util.h>
+#include <google/protobuf/util/type_resolver_util.h>
+
+#include <troupe/method_traits.hpp>
+
+#include "base/utf8.hpp"
+#include "gateway/protobuf/conversion.hpp"
+#include "gateway/protobuf/encoder.hpp"
+#include "reflection/json_document.hpp"
+
+namespace troupe::protobuf {
+
+namespace {
+
+namespace pb = google::protobuf;
+
+// --- Descriptors ---------------------------------------------------------------------------------------
+
+pb::FieldDescriptorProto::Type descriptor_type(const value_type& type) {
+  if (type.named != nullptr)
+    return type.named->is_enum() ? pb::FieldDescriptorProto::TYPE_ENUM
+                                 : pb::FieldDescriptorProto::TYPE_MESSAGE;
+  const auto name = type_text(type);
+  auto candidate = 1;
+  while (name != pb::FieldDescriptor::TypeName(static_cast<pb::FieldDescriptor::Type>(candidate)))
+    ++candidate;
+  return static_cast<pb::FieldDescriptorProto::Type>(candidate);
+}
+
+void describe_message(const proto_file& file, const proto_type& type, pb::DescriptorProto& descriptor);
+
+void describe_field(const proto_file& file, const proto_field& field, pb::DescriptorProto& message) {
+  auto& descriptor = *message.add_field();
+  descriptor.set_name(field.name);
+  descriptor.set_json_name(field.json_name);
+  descriptor.set_number(static_cast<int>(field.number));
+  descriptor.set_label(field.label == field_label::repeated ? pb::FieldDescriptorProto::LABEL_REPEATED
+                                                            : pb::FieldDescriptorProto::LABEL_OPTIONAL);
+  descriptor.set_type(descriptor_type(field.type));
+  if (field.type.named != nullptr) descriptor.set_type_name("." + file.qualify(field.type.named->name));
+  if (field.map_entry != nullptr) describe_message(file, *field.map_entry, *message.add_nested_type());
+  if (field.label == field_label::oneof_member) descriptor.set_oneof_index(0);
+  if (field.label != field_label::optional) return;
+  // A descriptor represents an optional field as the only member of a "synthetic" oneof.
+  descriptor.set_proto3_optional(true);
+  descriptor.set_oneof_index(message.oneof_decl_size());
+  message.add_oneof_decl()->set_name("_" + field.name);
+}
+
+void describe_enum(const proto_type& type, pb::EnumDescriptorProto& descriptor) {
+  descriptor.set_name(type.short_name());
+  for (const auto& name : type.values) {
+    auto& value = *descriptor.add_value();
+    value.set_name(name);
+    value.set_number(descriptor.value_size() - 1);
+  }
+}
+
+void describe_message(const proto_file& file, const proto_type& type, pb::DescriptorProto& descriptor) {
+  descriptor.set_name(type.short_name());
+  if (type.kind == proto_type::form::map_entry) descriptor.mutable_options()->set_map_entry(true);
+  if (!type.oneof_name.empty()) descriptor.add_oneof_decl()->set_name(type.oneof_name);
+  for (const auto* field : type.declared_fields()) describe_field(file, *field, descriptor);
+  for (const auto* nested : type.nested) {
+    if (nested->is_enum())
+      describe_enum(*nested, *descriptor.add_enum_type());
+    else
+      describe_message(file, *nested, *descriptor.add_nested_type());
+  }
+}
+
+void describe_method(const proto_file& file, const proto_method& method,
+                     pb::MethodDescriptorProto& descriptor) {
+  descriptor.set_name(method.name);
+  descriptor.set_input_type("." + file.qualify(method.request->name));
+  descriptor.set_output_type("." + file.qualify(method.response->name));
+  if (method.request_item != nullptr) descriptor.set_client_streaming(true);
+  if (method.response_item != nullptr) descriptor.set_server_streaming(true);
+  if (const auto level = method.source->info.traits.idempotency; level != rpc::idempotency::none)
+    descriptor.mutable_options()->set_idempotency_level(level == rpc::idempotency::read_only
+                                                            ? pb::MethodOptions::NO_SIDE_EFFECTS
+                                                            : pb::MethodOptions::IDEMPOTENT);
+}
+
+pb::FileDescriptorProto describe_file(const proto_file& file) {
+  pb::FileDescriptorProto descriptor;
+  descriptor.set_name(file.name);
+  descriptor.set_syntax("proto3");
+  if (!file.package.empty()) descriptor.set_package(file.package);
+  for (const auto* type : file.top_level) describe_message(file, *type, *descriptor.add_message_type());
+  auto& service = *descriptor.add_service();
+  service.set_name(file.service);
+  for (const auto& method : file.methods) describe_method(file, method, *service.add_method());
+  return descriptor;
+}
+
+/// Keeps the first error, which libprotobuf would otherwise write to stderr.
+struct first_descriptor_error : pb::DescriptorPool::ErrorCollector {
+  void AddError(const std::string&, const std::string& element, const pb::Message*, ErrorLocation,
+                const std::string& message) override {
+    if (text.empty()) text = element + ": " + message;
+  }
+
+  std::string text;
+};
+
+// --- JSON ----------------------------------------------------------------------------------------------
+
+constexpr const char* type_url_host = "type.googleapis.com";
+
+/// libprotobuf's messages quote the input, which may be long or unprintable.
+std::string printable_message(const pb::util::Status& status) {
+  constexpr std::size_t max_bytes = 512;
+  return to_printable_utf8({status.message().data(), status.message().size()}, max_bytes);
+}
+
+/// libprotobuf needs this check, because it accepts text that is not JSON and does not limit nested arrays.
+result<void> require_json_message(const proto_type& type, std::string_view json) {
+  const auto document = reflection::json_document::parse(json);
+  if (!document) return document.error();
+  // Well-known types such as Timestamp have other forms.
+  if (!document->root().is_object() && !type.name.starts_with("google.protobuf."))
+    return error{code::invalid_argument, "the message must be a JSON object"};
+  return {};
+}
+
+/// Replaces the number -0 in valid JSON with -0.0. libprotobuf writes negative zero as -0, but reads that as
+/// the integer 0.
+std::string spell_out_negative_zeros(std::string_view json) {
+  std::string text;
+  std::size_t copied = 0;
+  bool in_string = json.starts_with('"');
+  for (std::size_t i = 1; i + 2 < json.size(); ++i) {
+    if (json[i] == '"') in_string = !in_string;
+    if (json[i] == '\\') ++i;
+    if (in_string || json[i] != '-' || json[i + 1] != '0') continue;
+    const bool is_exponent = json[i - 1] == 'e' || json[i - 1] == 'E';
+    if (is_exponent || json[i + 2] == '.' || json[i + 2] == 'e' || json[i + 2] == 'E') continue;
+    text.append(json.substr(copied, i + 2 - copied)).append(".0");
+    copied = i + 2;
+  }
+  return text.append(json.substr(copied));
+}
+
+constexpr std::string_view any_type_name = "google.protobuf.Any";
+
+/// Returns false if `message` is malformed, or has more than `levels` levels of messages. The content of an
+/// Any counts as 8 levels, because libprotobuf's JSON printer copies it. The printer has no limit across an
+/// Any.
+bool is_shallow_enough(const pb::Descriptor& type, std::string_view message, int levels) {
+  constexpr int levels_of_any = 8;
+  pb::io::CodedInputStream input(reinterpret_cast<const std::uint8_t*>(message.data()),
+                                 static_cast<int>(message.size()));
+  std::array<std::string_view, 2> url_and_value;
+  while (const auto tag = input.ReadTag()) {
+    const auto number = wire_format::GetTagFieldNumber(tag);
+    if (wire_format::GetTagWireType(tag) != wire_format::WIRETYPE_LENGTH_DELIMITED) {
+      if (!wire_format::SkipField(&input, tag)) return false;
+      continue;
+    }
+    int size = 0;
+    if (!input.ReadVarintSizeAsInt(&size) || !input.Skip(size)) return false;
+    const auto payload = message.substr(static_cast<std::size_t>(input.CurrentPosition() - size),
+                                        static_cast<std::size_t>(size));
+    if (number == 1 || number == 2) url_and_value[static_cast<std::size_t>(number - 1)] = payload;
+    const auto* field = type.FindFieldByNumber(number);
+    if (field != nullptr && field->message_type() != nullptr &&
+        (levels <= 0 || !is_shallow_enough(*field->message_type(), payload, levels - 1)))
+      return false;
+  }
+  if (!input.ConsumedEntireMessage()) return false;
+  if (type.full_name() != any_type_name) return true;
+  const auto [url, value] = url_and_value;
+  const auto* content =
+      type.file()->pool()->FindMessageTypeByName(std::string(url.substr(url.rfind('/') + 1)));
+  return content == nullptr || (levels > 0 && is_shallow_enough(*content, value, levels - levels_of_any));
+}
+
+/// Collects output in a string, and discards all of it that follows the first `max_bytes`.
+struct bounded_output : pb::io::CopyingOutputStream {
+  explicit bounded_output(std::size_t limit) : max_bytes(limit) {}
+
+  bool Write(const void* bytes, int size) override {
+    overflowed = overflowed || static_cast<std::size_t>(size) > max_bytes - text.size();
+    if (!overflowed) text.append(static_cast<const char*>(bytes), static_cast<std::size_t>(size));
+    return !overflowed;
+  }
+
+  std::size_t max_bytes;
+  std::string text;
+  bool overflowed = false;
+};
+
+}  // namespace
+
+descriptor_set::descriptor_set(const std::string& scope)
+    : url_prefix_(std::string(type_url_host) + "/" + scope),
+      resolver_(pb::util::NewTypeResolverForDescriptorPool(type_url_host, &pool_)) {}
+
+result<void> descriptor_set::add_file(const pb::FileDescriptorProto& file) {
+  first_descriptor_error failure;
+  if (pool_.BuildFileCollectingErrors(file, &failure) == nullptr)
+    return error{code::invalid_argument, "libprotobuf rejects " + file.name() + ": " + failure.text};
+  files_.push_back(file.SerializeAsString());
+  return {};
+}
+
+result<std::shared_ptr<const descriptor_set>> descriptor_set::create(const proto_file& file) {
+  const std::shared_ptr<descriptor_set> set(new descriptor_set(file.qualify("")));
+  if (const auto added = set->add_file(describe_file(file)); !added) return added.error();
+  return std::shared_ptr<const descriptor_set>(set);
+}
+
+result<std::shared_ptr<const descriptor_set>> descriptor_set::load(std::string_view file_descriptor_set) {
+  pb::FileDescriptorSet embedded;
+  if (!embedded.ParsePartialFromArray(file_descriptor_set.data(),
+                                      static_cast<int>(file_descriptor_set.size())) ||
+      !embedded.IsInitialized())
+    return error{code::invalid_argument, "its descriptors are malformed; run `troupe idl import` again"};
+  const std::shared_ptr<descriptor_set> set(new descriptor_set(""));
+  set->pool_
+      .AllowUnknownDependencies();  // A server's reflection may lack the files that only define options.
+  for (const auto& file : embedded.file())
+    if (const auto added = set->add_file(file); !added) return added.error();
+  set->has_any_ = set->pool_.FindMessageTypeByName(std::string(any_type_name)) != nullptr;
+  // An Any may hold a well-known type that no file imports.
+  for (const std::string stem : {"duration", "empty", "field_mask", "struct", "timestamp", "wrappers"}) {
+    const auto* built_in =
+        pb::DescriptorPool::generated_pool()->FindFileByName("google/protobuf/" + stem + ".proto");
+    if (!set->has_any_ || built_in == nullptr || set->pool_.FindFileByName(built_in->name()) != nullptr)
+      continue;
+    pb::FileDescriptorProto file;
+    built_in->CopyTo(&file);
+    (void)set->add_file(file);  // This fails only if another file defines the same types.
+  }
+  return std::shared_ptr<const descriptor_set>(set);
+}
+
+result<std::string> descriptor_set::json_to_binary(const proto_type& type, std::string_view json) const {
+  if (const auto checked = require_json_message(type, json); !checked) return checked.error();
+  pb::util::JsonParseOptions options;
+  options.ignore_unknown_fields = true;
+  std::string binary;
+  const auto status = pb::util::JsonToBinaryString(resolver_.get(), url_prefix_ + type.name,
+                                                   spell_out_negative_zeros(json), &binary, options);
+  if (!status.ok()) return error{code::invalid_argument, printable_message(status)};
+  return binary;
+}
+
+result<std::string> descriptor_set::binary_to_json(const proto_type& type, const std::string& binary,
+                                                   std::size_t max_bytes) const {
+  constexpr int max_levels = 100;
+  if (has_any_ && !is_shallow_enough(*pool_.FindMessageTypeByName(type.name), binary, max_levels))
+    return error{code::data_loss,
+                 "the content of an Any is malformed or nested too deeply; use the binary encoding"};
+  const pb::LogSilencer silencer;  // libprotobuf would warn about each invalid value of a well-known type
+  pb::io::ArrayInputStream input(binary.data(), static_cast<int>(binary.size()));
+  bounded_output output(max_bytes);
+  pb::io::CopyingOutputStreamAdaptor stream(&output);
+  const auto status = pb::util::BinaryToJsonStream(resolver_.get(), url_prefix_ + type.name, &input, &stream);
+  if (!stream.Flush()) return error{code::data_loss, too_large_reason(max_bytes)};
+  if (!status.ok()) return error{code::data_loss, printable_message(status)};
+  return std::move(output.text);
+}
+
+}  // namespace troupe::protobuf

@@ -1,0 +1,247 @@
+#include <algorithm>
+#include <set>
+
+#include <kj/exception.h>
+
+#include <troupe/actor_key.hpp>
+#include <troupe/reflection/interface_view.hpp>
+
+#include "base/escape.hpp"
+#include "reflection/schema_text.hpp"
+#include "reflection/schema_validation.hpp"
+#include "wire/annotations.hpp"
+#include "wire/kj_errors.hpp"
+#include "wire/layout.hpp"
+#include "wire/marked_field.hpp"
+#include "wire/schema_nodes.hpp"
+#include "wire/text.hpp"
+
+namespace troupe::reflection {
+
+namespace {
+
+std::optional<capnp::StructSchema::Field> find_annotated_field(const wire::known_annotation& annotation,
+                                                               capnp::StructSchema type) {
+  for (const auto field : type.getFields())
+    if (wire::find_annotation(field.getProto().getAnnotations(), annotation.id)) return field;
+  return std::nullopt;
+}
+
+constexpr std::size_t max_field_depth = 64;  // Cap'n Proto's default nesting limit
+
+/// REQUIRES: `path` is not empty.
+capnp::DynamicValue::Reader read_path(capnp::DynamicStruct::Reader parent,
+                                      const std::vector<capnp::StructSchema::Field>& path) {
+  for (std::size_t i = 0; i + 1 < path.size(); ++i) parent = parent.get(path[i]).as<capnp::DynamicStruct>();
+  return parent.get(path.back());
+}
+
+/// Returns true if the field `key` can serve as the affinity key (the value that calls are routed by): it
+/// must be present in every message, and must not be a list or a capability. The code generator enforces this
+/// too, but a peer's schema is untrusted.
+bool is_usable_key(const wire::marked_field& key) {
+  const auto type = key.path.back().getType();
+  return !key.in_union && key.path.size() <= max_field_depth && !type.isInterface() && !type.isList();
+}
+
+/// Reads `$Troupe.expose`. A repeated annotation, or a value of the wrong type, counts as false.
+std::optional<bool> read_expose(wire::annotation_list annotations) {
+  const auto value = wire::find_annotation(annotations, wire::expose_annotation.id);
+  if (!value) return std::nullopt;
+  return value->isBool() && value->getBool() && !wire::is_repeated(annotations, wire::expose_annotation.id);
+}
+
+/// Returns whether `$Troupe.allow` lists "anonymous", or nullopt if there is no such annotation.
+std::optional<bool> read_allows_anonymous(wire::annotation_list annotations) {
+  const auto value = wire::find_annotation(annotations, wire::allow_annotation.id);
+  if (!value) return std::nullopt;
+  return value->isText() && !wire::is_repeated(annotations, wire::allow_annotation.id) &&
+         (" " + std::string(value->getText().cStr()) + " ").find(" anonymous ") != std::string::npos;
+}
+
+void read_proto_origin(capnp::InterfaceSchema::Method declared, method_view& method) {
+  const auto descriptors = wire::find_annotation(
+      declared.getContainingInterface().getProto().getAnnotations(), wire::proto_descriptors_annotation.id);
+  if (!descriptors || !descriptors->isData()) return;
+  method.proto_descriptors = wire::bytes_of(descriptors->getData());
+  method.proto_name =
+      wire::text_annotation(declared.getProto().getAnnotations(), wire::proto_name_annotation.id)
+          .value_or("");
+}
+
+/// Hides the methods that an interface with `$Troupe.expose(false)` inherits, directly or indirectly.
+/// `is_hidden` is true if such an interface extends `interface`. `seen` holds the arguments of earlier calls.
+void hide_inherited_methods(capnp::InterfaceSchema interface, bool is_hidden,
+                            std::vector<method_view>& methods,
+                            std::set<std::pair<std::uint64_t, bool>>& seen) {
+  const auto node = interface.getProto();
+  if (!seen.emplace(node.getId(), is_hidden).second) return;
+  if (is_hidden)
+    for (auto& method : methods)
+      if (method.info.interface_id == node.getId()) method.expose = false;
+  const bool hides_bases = is_hidden || !read_expose(node.getAnnotations()).value_or(true);
+  for (const auto base : interface.getSuperclasses())
+    hide_inherited_methods(base, hides_bases, methods, seen);
+}
+
+error unreadable_schema(const std::string& service, const std::string& reason) {
+  return {code::data_loss,
+          escape_control_characters("invalid schema for service " + service + ": " + reason)};
+}
+
+}  // namespace
+
+std::string method_view::signature() const {
+  return info.name + " " + fields_text(params) + " -> " + fields_text(results);
+}
+
+bool method_view::has_result_values() const {
+  return results.getFields().size() > (result_item_type ? 1u : 0u) + (error_type ? 1u : 0u);
+}
+
+result<interface_view> interface_view::load(const std::string& service, std::uint64_t interface_id,
+                                            capnp::List<capnp::schema::Node>::Reader nodes) {
+  return load_all(service, interface_id, nodes);
+}
+
+result<interface_view> interface_view::load(const std::string& service, capnp::InterfaceSchema compiled) {
+  std::vector<capnp::schema::Node::Reader> nodes;
+  for (const auto& node : schema_nodes(compiled)) nodes.push_back(node.getProto());
+  return load_all(service, compiled.getProto().getId(), nodes);
+}
+
+template <class Nodes>
+result<interface_view> interface_view::load_all(const std::string& service, std::uint64_t interface_id,
+                                                const Nodes& nodes) {
+  interface_view view;
+  view.service_ = service;
+  view.loader_ = std::make_unique<capnp::SchemaLoader>();
+  try {
+    node_validator validator;
+    for (const auto node : nodes) validator.add(node);
+    validator.finish();
+    for (const auto node : nodes) view.loader_->load(node);
+    const auto interface = view.loader_->get(interface_id).asInterface();
+    validate_loaded_types(interface);
+    // The load-balancing policy declared on the service's interface also applies to inherited methods.
+    view.policy_ = wire::declared_policy(interface.getProto().getAnnotations());
+    std::vector<std::uint64_t> seen;
+    std::size_t layout_bytes = 0;
+    view.add_methods(interface, seen, layout_bytes);
+    std::set<std::pair<std::uint64_t, bool>> visited;
+    hide_inherited_methods(interface, false, view.methods_, visited);
+    view.schema_ = interface;
+  } catch (const invalid_schema& failure) {
+    return unreadable_schema(service, failure.reason);
+  } catch (const kj::Exception& failure) {
+    return unreadable_schema(service, wire::describe_exception(failure));
+  }
+  return view;
+}
+
+void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<std::uint64_t>& seen,
+                                 std::size_t& layout_bytes) {
+  const auto interface_node = interface.getProto();
+  if (std::find(seen.begin(), seen.end(), interface_node.getId()) != seen.end()) return;
+  seen.push_back(interface_node.getId());
+  wire::field_search keys(wire::affinity_annotation), costs(wire::cost_annotation);
+  for (const auto declared : interface.getMethods()) {
+    const auto proto = declared.getProto();
+    if (wire::is_removed(proto.getAnnotations())) continue;
+    method_view method;
+    method.info.service = service_;
+    method.info.name = proto.getName().cStr();
+    method.info.interface_id = interface_node.getId();
+    method.info.ordinal = declared.getOrdinal();
+    // Ignore annotation values that cannot be parsed, because a newer version may have written them.
+    method.info.traits = wire::read_traits(interface_node.getAnnotations(), proto.getAnnotations()).traits;
+    method.info.policy = policy_;
+    method.info.layout = wire::layout_of(declared);
+    // Each method repeats the layout of the types that it uses, so the size of the schema is no bound.
+    if ((layout_bytes += method.info.layout.size()) > 4 * max_schema_bytes)
+      throw invalid_schema{"its methods use too many fields in total; split the service"};
+    method.expose = read_expose(proto.getAnnotations());
+    if (!method.expose) method.expose = read_expose(interface_node.getAnnotations());
+    method.allows_anonymous =
+        read_allows_anonymous(proto.getAnnotations())
+            .value_or(read_allows_anonymous(interface_node.getAnnotations()).value_or(false));
+    if (seen.size() == 1) read_proto_origin(declared, method);
+    method.params = declared.getParamType();
+    method.results = declared.getResultType();
+    method.error_type = wire::declared_error_type(method.results);
+    for (const auto field : method.results.getFields())
+      if (const auto item = wire::item_type(field)) method.result_item_type = item;
+    for (const auto field : method.params.getFields())
+      if (const auto item = wire::item_type(field)) method.param_item_type = item;
+    const auto resume_field = find_annotated_field(wire::resume_annotation, method.params);
+    if (resume_field && method.result_item_type && method.result_item_type->isStruct())
+      if (const auto position_field =
+              find_annotated_field(wire::position_annotation, method.result_item_type->asStruct());
+          position_field && position_field->getType() == resume_field->getType())
+        method.resume_fields.emplace(*resume_field, *position_field);
+    if (auto marked = keys.find(method.params); !marked.empty() && is_usable_key(marked.front()))
+      method.affinity = std::move(marked.front().path);
+    if (auto marked = costs.find(method.params);
+        !marked.empty() && marked.front().path.size() <= max_field_depth)
+      if (const auto typical = wire::typical_amount(marked.front()))
+        method.cost = std::move(marked.front().path), method.typical_cost = *typical;
+    methods_.push_back(std::move(method));
+  }
+  for (const auto superclass : interface.getSuperclasses()) add_methods(superclass, seen, layout_bytes);
+}
+
+const method_view* interface_view::find(std::string_view name) const {
+  for (const auto& method : methods_)
+    if (method.info.name == name) return &method;
+  return nullptr;
+}
+
+const method_view* interface_view::find(std::uint64_t interface_id, std::uint16_t ordinal) const {
+  for (const auto& method : methods_)
+    if (method.info.interface_id == interface_id && method.info.ordinal == ordinal) return &method;
+  return nullptr;
+}
+
+std::optional<std::uint64_t> affinity_key(const method_view& method, capnp::DynamicStruct::Reader params) {
+  if (method.affinity.empty()) return std::nullopt;
+  const auto value = read_path(params, method.affinity);
+  switch (value.getType()) {
+    case capnp::DynamicValue::BOOL:
+      return affinity_of(value.as<bool>());
+    case capnp::DynamicValue::INT:
+      return affinity_of(value.as<std::int64_t>());
+    case capnp::DynamicValue::UINT:
+      return affinity_of(value.as<std::uint64_t>());
+    case capnp::DynamicValue::ENUM:
+      return affinity_of(value.as<capnp::DynamicEnum>().getRaw());
+    case capnp::DynamicValue::TEXT:
+      return affinity_of(value.as<capnp::Text>());
+    case capnp::DynamicValue::DATA:
+      return affinity_of(value.as<capnp::Data>());
+    default:
+      return std::nullopt;
+  }
+}
+
+std::string affinity_name(const method_view& method) { return wire::marked_field{method.affinity}.name(); }
+
+double cost_amount(const method_view& method, capnp::DynamicStruct::Reader params) {
+  const auto value = read_path(params, method.cost);
+  switch (value.getType()) {
+    case capnp::DynamicValue::TEXT:
+      return static_cast<double>(value.as<capnp::Text>().size());
+    case capnp::DynamicValue::DATA:
+      return static_cast<double>(value.as<capnp::Data>().size());
+    case capnp::DynamicValue::LIST:
+      return value.as<capnp::DynamicList>().size();
+    default:
+      return value.as<double>();
+  }
+}
+
+std::string cost_text(const method_view& method) {
+  if (method.cost.empty()) return {};
+  return wire::marked_field{method.cost}.name() + " / " + kj::str(method.typical_cost).cStr();
+}
+
+}  // namespace troupe::reflection

@@ -1,0 +1,75 @@
+// The simulated operating system: a `net::os_interface` backed by the simulation's scheduler and network. It
+// replaces the real one on the creating thread for the lifetime of the object. All nodes share one CAF actor
+// system, whose own threads stay idle.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <string>
+
+#include "actors/actor_runtime.hpp"
+#include "actors/inbox.hpp"
+#include "testing/network.hpp"
+#include "testing/sim_scheduler.hpp"
+
+namespace troupe::testing {
+
+class simulated_kernel final : public runtime::simulated_os {
+ public:
+  explicit simulated_kernel(std::uint64_t seed);
+  ~simulated_kernel();
+
+  testing::sim_scheduler& scheduler() { return scheduler_; }
+  /// Creates a process, which lives as long as this kernel.
+  process& add_process(const std::string& name);
+  /// Runs the simulation until no process has queued jobs. Call it after all nodes have stopped.
+  void drain_turns();
+  /// Returns true if a thread outside the simulation has posted work to a node. The work still runs, but at
+  /// an unpredictable time, so the run is not reproducible.
+  bool used_real_thread() const { return used_real_thread_; }
+
+  time_point now() override { return scheduler_.read_clock(); }
+  duration wall_time(clock_precision mode) override;
+  net::owned_fd create_timer() override { return net::owned_fd(network_.create_timer()); }
+  void arm_timer(int alarm, time_point deadline) override { network_.arm_timer(alarm, deadline); }
+  bool consume_expiration(int alarm) override { return network_.consume_expiration(alarm); }
+
+  result<net::listening_sockets> listen(const endpoint& address) override;
+  result<net::owned_fd> connect(const endpoint& to) override { return net::owned_fd(network_.connect(to)); }
+  net::owned_fd accept(int listening, net::socket_address& peer) override;
+  int send(int udp, std::span<mmsghdr> packets) override;
+  int receive(int udp, std::span<mmsghdr> packets) override;
+  std::unique_ptr<net::transport_socket> make_transport(int fd, net::side) override {
+    return network_.make_transport(fd);
+  }
+  void close(int fd) override { network::is_simulated(fd) ? network_.close(fd) : real_os_.close(fd); }
+
+  std::unique_ptr<net::loop_backend> create_loop(net::event_loop& loop) override;
+  runtime::actor_system& actors() override { return system_; }
+  void sleep(duration time) override;
+  void before_blocking(const std::function<bool()>& is_done) override {
+    run_until(is_done, testing::sim_scheduler::max_wait);
+  }
+
+  /// Runs `action` as soon as possible, outside any simulated process. Thread-safe.
+  void post(std::function<void()> action);
+
+ private:
+  class virtual_time_loop;
+
+  void run_until(const std::function<bool()>& is_done, duration limit);
+
+  os_interface& real_os_;
+  std::uint64_t seed_;
+  runtime::actor_system system_{1};
+  std::list<process> processes_;
+  testing::sim_scheduler scheduler_;
+  network network_{scheduler_};
+
+  std::atomic<bool> used_real_thread_ = false;
+  runtime::inbox<std::function<void()>> cross_thread_actions_;
+};
+
+}  // namespace troupe::testing

@@ -1,0 +1,173 @@
+// One virtual actor's view of the store: its head row, its entries, and the changes on their way there.
+//
+// A change passes through three steps:
+// 1. A turn *stages* it. Only that turn sees it, and a failure of the turn discards it.
+// 2. The turn *seals* it. Later turns see it, and it joins the batch that is waiting to be committed.
+// 3. The batch is *committed* with a compare-and-set of the head row, as soon as the previous batch is
+// durable.
+//    Its gate (output_gate.hpp) then opens.
+//
+// If a commit conflicts or its outcome is unknown, the data in memory may be stale. The storage then fails
+// for good, no further gate opens, and the next call creates a new activation.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "actors/output_gate.hpp"
+#include "virtual_actors/actor_record.hpp"
+#include "virtual_actors/change_set.hpp"
+#include "virtual_actors/entry_cache.hpp"
+#include "virtual_actors/runtime_context.hpp"
+#include "virtual_actors/sharding/directory.hpp"
+
+namespace troupe::virtual_actors {
+
+using gate_ptr = std::shared_ptr<runtime::output_gate>;
+using detail::read_view;
+
+/// Waits until `gate`, which may be null, is resolved. A cancellation does not interrupt the wait.
+task<> wait_for_gate(gate_ptr gate);
+
+struct entry_changes {
+  change_set own, inbox;
+  std::vector<storage::entry> sent;  // messages for the receivers' entries
+  std::uint64_t applied_messages = 0;
+};
+
+struct staged_changes : entry_changes {
+  enum class row_action : std::uint8_t {
+    save,
+    tidy,    // saves the row, but does not count as a use of the actor
+    keep,    // like `tidy`, for a row that cannot be removed because the actor has entries
+    remove,  // REQUIRES: all earlier changes are durable
+  };
+
+  actor_record head;
+  row_action action = row_action::save;
+};
+
+/// Functions that read the store throw `application_error` if the storage has failed or fails meanwhile.
+class actor_storage {
+ public:
+  class listener {
+   public:
+    virtual void on_sealed(const staged_changes& changes) = 0;
+    /// These two are called after a commit and when the storage fails: one before the gates are resolved, and
+    /// the other afterwards.
+    virtual void before_gates() = 0;
+    virtual void after_gates() = 0;
+
+   protected:
+    ~listener() = default;
+  };
+
+  /// The references must outlive this object.
+  actor_storage(const runtime_context& runtime, actor_totals& counters, listener& owner, actor_key key,
+                sharding::shard shard_id, sharding::term owner_term);
+  actor_storage(const actor_storage&) = delete;
+  ~actor_storage();
+
+  const runtime_context& runtime() const { return runtime_; }
+  actor_totals& counters() const { return counters_; }
+  const actor_key& key() const { return key_; }
+  sharding::shard shard() const { return shard_; }
+  sharding::term term() const { return term_; }
+  /// Returns a name for messages, such as "bank.Account 'ann'".
+  std::string name() const;
+  std::size_t memory_bytes() const { return head_bytes_ + (cache_ ? cache_->bytes() : 0); }
+
+  // --- Reading ---------------------------------------------------------------------------------------
+
+  /// Loads the head row. Fails with `unavailable` if the store is unavailable, or if a replica that has since
+  /// taken over the actor has saved it. Fails with `data_loss` if the row is corrupt, and with
+  /// `failed_precondition` if the state has a different type.
+  task<result<void>> load();
+  /// Returns true if the actor has no row, and none is being written.
+  bool is_new() const { return version_ == 0 && !committing_; }
+  const actor_record& head(read_view view = read_view::finished_turns) const {
+    return view == read_view::current_turn && staged_ ? staged_->head : head_;
+  }
+  /// Returns what `get` would, or nothing if that needs a read of the store.
+  std::optional<entry_cache::value> peek(const std::string& name, read_view view) const;
+  /// Returns the bytes of an entry, or nothing if it does not exist. Not for messages, which others write.
+  task<entry_cache::value> get(std::string name, read_view view = read_view::current_turn);
+  /// Reads up to `query.limit` entries, and at least `wanted` unless there are fewer. Ignores the service and
+  /// the key in `query`.
+  task<storage::entry_page> read(storage::entry_query query, std::uint32_t wanted,
+                                 read_view view = read_view::current_turn);
+  /// Reads one page of the inbox as the store has it, without the changes that are not durable yet.
+  task<storage::entry_page> read_inbox(storage::entry_query query);
+
+  // --- Writing ---------------------------------------------------------------------------------------
+
+  /// Returns the current turn's changes, and starts with a copy of the head if there are none yet.
+  staged_changes& stage();
+  /// Returns the current turn's changes, or null.
+  const staged_changes* staged() const { return staged_.get(); }
+  void discard() { staged_.reset(); }
+  /// Seals the staged changes, if there are any, and starts a commit unless one is in progress. Throws
+  /// `application_error` if the storage has failed, or if the changes are too large.
+  void seal();
+
+  /// Returns the gate that opens when all sealed changes are durable, or null if they are.
+  gate_ptr gate() const;
+  /// Waits for `gate`. Throws `application_error` if the storage fails.
+  task<> wait_until_durable() const;
+  /// Keeps `object` alive until `gate` is resolved.
+  void keep_until_durable(std::shared_ptr<void> object) const {
+    if (const auto pending = gate()) pending->when_resolved([object = std::move(object)] {});
+  }
+  /// Returns the gate that a turn must wait for because too much is waiting to be committed, or null.
+  gate_ptr backpressure() const;
+  /// Frees the memory of finished commits. Must not be called by a `listener`.
+  void reap();
+
+  /// Makes the storage fail. If this is called more than once, the first `reason` is kept.
+  void fail(std::string reason);
+  /// Returns why the storage has failed, or null if it has not.
+  const std::string* failure() const { return failure_.get(); }
+  /// Throws `application_error` if the storage has failed.
+  void require_usable() const;
+
+ private:
+  struct batch : entry_changes {
+    runtime::output_gate gate;
+    std::size_t bytes = 0;
+    bool removes_row = false;
+    std::optional<std::uint64_t> version;  // set when the commit starts
+  };
+  using batch_list = std::vector<std::shared_ptr<const batch>>;
+
+  void schedule_cleanup(staged_changes& changes) const;
+  storage::row_update prepare_update(batch& next) const;
+  task<> commit_batches();
+  task<> check_for_rollback();
+  /// Reads one page, and checks that it shows the row at version `oldest` or after one of `batches`.
+  task<storage::entry_page> fetch_page(storage::entry_query query, std::uint64_t oldest,
+                                       const batch_list& batches);
+
+  const runtime_context& runtime_;
+  actor_totals& counters_;
+  listener& listener_;
+  actor_key key_;
+  sharding::shard shard_;
+  sharding::term term_;
+  std::uint64_t version_ = 0;  // of the last row that was loaded or committed
+  actor_record head_;          // includes all sealed changes
+  std::size_t head_bytes_ = 0;
+  std::unique_ptr<staged_changes> staged_;
+  std::shared_ptr<batch> committing_, waiting_;
+  /// For each read in progress, the batches that its pages may or may not show.
+  std::list<batch_list*> reads_;
+  std::unique_ptr<entry_cache> cache_;
+  std::unique_ptr<std::string> failure_;
+  task<> commits_;
+};
+
+}  // namespace troupe::virtual_actors

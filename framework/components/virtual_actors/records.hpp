@@ -1,0 +1,27 @@
+// Serialization of the shard directory. The format is defined in idl/troupe/stored.capnp.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include <troupe/result.hpp>
+
+#include "virtual_actors/sharding/directory.hpp"
+
+namespace troupe::virtual_actors {
+
+/// Returns true if `row_service` names rows that Troupe keeps for itself, such as shard directories and
+/// heartbeats, rather than the rows of actors. The name of a service cannot contain '/'.
+inline bool is_internal_service(std::string_view row_service) {
+  return row_service.find('/') != std::string_view::npos;
+}
+
+/// A service's shard directory is stored in a row whose `service` is the service's name plus this suffix.
+inline constexpr std::string_view directory_suffix = "/directory";
+std::string serialize_directory(const sharding::directory& shard_directory);
+/// Parses a stored shard directory, which records the owner of each shard. Fails with `data_loss` if `bytes`
+/// is corrupt or does not have exactly `shards` shards.
+result<sharding::directory> parse_directory(std::string_view bytes,
+                                            std::uint32_t shards = sharding::shard_count);
+
+}  // namespace troupe::virtual_actors

@@ -1,0 +1,114 @@
+// The dependencies of the virtual actors of one service instance: configuration, clocks, scheduling,
+// membership, storage and logging. They are injected so that a simulation can replace them.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <troupe/options/service_config.hpp>
+#include <troupe/store.hpp>
+#include <troupe/virtual_actor.hpp>
+
+#include "actors/budget.hpp"
+#include "api/callback_awaiter.hpp"
+#include "router/calls/shard_placement.hpp"
+#include "virtual_actors/actor_totals.hpp"
+#include "virtual_actors/instance_group.hpp"
+#include "virtual_actors/sharding/directory.hpp"
+#include "virtual_actors/sharding/membership_snapshot.hpp"
+
+namespace troupe::virtual_actors {
+
+/// The message that callers get for any failure of the store. The store's own message may contain its
+/// address.
+inline constexpr const char* store_unavailable_message = "the actor store is unavailable";
+
+class receiver_directory;
+struct attempt_context;
+
+/// Tells the owner of an actor that the store has a new entry for it. See `Wakeup` in admin.capnp.
+struct wakeup {
+  std::string key;
+  sharding::shard shard = 0;
+  std::uint64_t due = 0;  // 0 for a message in the inbox
+
+  friend auto operator<=>(const wakeup&, const wakeup&) = default;
+};
+
+struct runtime_context {
+  std::string service;
+  node_id self;
+  actor_class actors;
+  actor_options options;  // `max_memory_bytes` is the effective limit here, even if configured as 0
+  std::shared_ptr<storage::store> store;
+  std::uint32_t shards = sharding::shard_count;
+  std::string cluster;
+  std::shared_ptr<instance_group> group;
+  std::size_t instance = 0;  // the index in `group`
+  /// Shared by all services of the node; see `attempt_context`.
+  std::shared_ptr<runtime::budget> last_attempts = std::make_shared<runtime::budget>(1);
+  /// The limit on the results that one actor stores for one client or end user. Above it, further calls of
+  /// that principal with an idempotency key fail with `resource_exhausted`.
+  std::uint64_t max_result_bytes = 256 << 20;
+  std::string node_name;
+  std::string node_principal;  // such as "node:bank-1"; empty if this node has no certificate
+
+  std::function<time_point()> now;
+  std::function<std::uint64_t()> wall_micros;  // microseconds since the Unix epoch
+  /// Runs a callback after a delay, on the run queue of the service that hosts the actors.
+  std::function<void(duration, std::function<void()>)> run_after;
+  /// Requests a membership snapshot. The callback may run on any thread.
+  std::function<void(std::function<void(sharding::membership_snapshot)>)> fetch_membership;
+  /// Opens a new connection to a member, and reports whether it responded. The callback may run on any
+  /// thread.
+  std::function<void(identity, std::function<void(bool)>)> probe_connection;
+  /// Logs an error. Messages may be dropped by rate limiting.
+  std::function<void(const std::string&)> log_error;
+  /// Creates the context of one run of a hook.
+  std::function<std::unique_ptr<context>(background_state&)> make_context;
+  /// Carries the calls that deliver durable messages.
+  std::shared_ptr<router::channel> channel;
+  /// Passes wakeups to the replica of a service on `owner`, on a best-effort basis.
+  std::function<void(node_id owner, const std::string& service, std::vector<wakeup>)> send_wakeups;
+  /// Logs an error without rate limiting. Use it for rare events that an operator must not miss.
+  std::function<void(const std::string&)> log_incident;
+  /// Sets the readiness of the service on this node. `reason` is empty if the service is ready.
+  std::function<void(const std::string& reason)> set_unready_reason;
+
+  // The `activation_manager` sets the next four members.
+
+  receiver_directory* receivers = nullptr;
+  /// Returns a value that is valid until the caller suspends.
+  std::function<attempt_context()> attempt_now;
+  /// Returns the time of the `reminder_clock`, in microseconds since the Unix epoch.
+  std::function<std::uint64_t()> reminder_time;
+  /// Called if an actor's `next_alarm` has changed outside a turn.
+  std::function<void(activation&)> on_alarm_changed;
+
+  // The `shard_ownership` sets the next three functions.
+
+  /// Called after a store operation has failed.
+  std::function<void()> on_store_error;
+  /// Reports that an actor's row has a higher term than the one under which this replica owns the shard.
+  std::function<void(sharding::shard, sharding::term)> report_newer_term;
+  /// Reports proof that the store has lost committed data. Logs `detail`, and makes all replicas drop their
+  /// actors. This instance's actors have ended when the function returns.
+  std::function<void(const std::string& detail)> report_rollback;
+
+  // The store's operations. They move from their argument when they are awaited, and record metrics. A
+  // failure is logged, and is then returned with the message `store_unavailable_message`, which is safe for
+  // callers.
+  task<result<storage::row>> load(storage::row& query) const;
+  task<result<storage::save_result>> save(storage::row_update& update) const;
+  task<result<storage::entry_page>> read(storage::entry_query& query) const;
+  task<result<std::vector<storage::row>>> scan(const storage::scan_range& range) const;
+  task<result<storage::entry_page>> scan_due(const storage::due_query& query) const;
+
+  mutable store_totals store_metrics;
+  mutable std::string last_store_error;  // the store's own message, which only operators may see
+};
+
+}  // namespace troupe::virtual_actors

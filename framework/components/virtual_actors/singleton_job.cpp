@@ -1,0 +1,83 @@
+#include "virtual_actors/singleton_job.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <stdexcept>
+#include <utility>
+
+#include <troupe/job.troupe.hpp>
+
+#include "actors/clock.hpp"
+#include "api/time_limit.hpp"
+
+namespace troupe::virtual_actors {
+
+namespace {
+
+struct job_definition {
+  std::string name;
+  schedule timing;
+  job_function work;
+};
+
+class job_actor final : public job::JobService {
+ public:
+  using State = job::JobState;
+
+  job_actor(const actor_key& key, state<State> saved, std::shared_ptr<const job_definition> definition)
+      : state_(saved), job_(std::move(definition)) {
+    // Without this check, a `status` call with another key would start a second copy of the job.
+    if (key.text != job_->name)
+      throw framework_error(code::not_found, "the only key of this job is '" + job_->name + "'");
+  }
+
+  task<> on_activate(context&) override {
+    const auto period = to_micros(job_->timing.period);
+    if (state_->period_micros == period) co_return;
+    cancel_reminder(reminder_name);  // `on_activate` cannot replace an existing reminder
+    set_reminder(reminder_name, job_->timing);
+    state_.edit().period_micros = period;
+  }
+
+  task<> on_reminder(context& ctx, const reminder&) override {
+    // This commit fails if another owner has saved in the meantime, so no two runs get the same token.
+    ++state_.edit().fencing_token;
+    co_await state_.commit();
+    try {
+      co_await job_->work(ctx, state_->fencing_token);
+    } catch (const restart_service& restart) {
+      // A job has no object to rebuild, and a new activation would repeat the run without a backoff.
+      throw std::runtime_error(restart.what());
+    }
+    state_.edit().last_success_micros = runtime::wall_micros();
+  }
+
+  task<job::JobState> status(context&, std::string) override { co_return *state_; }
+
+ private:
+  static constexpr std::string_view reminder_name = "run";
+
+  state<State> state_;
+  std::shared_ptr<const job_definition> job_;
+};
+
+}  // namespace
+
+job_service make_job_service(const std::string& name, duration period, job_function work,
+                             const job_options& options) {
+  const schedule timing{.delay = std::max<duration>(options.first_delay.value_or(period), 0s),
+                        .period = period};
+  job_service hosted{job_actor::descriptor(),
+                     {.name = "troupe.job." + name},
+                     actor_class::of<job_actor>(std::make_shared<const job_definition>(
+                         job_definition{name, timing, std::move(work)}))};
+  hosted.config.actors.turn_timeout =
+      options.timeout.value_or(std::min<duration>(default_run_timeout(period), 24h));
+  // A job that keeps failing must recover without an operator, so it never becomes a dead letter.
+  hosted.config.actors.max_attempts = 0;
+  hosted.config.actors.max_backoff = 1min;
+  hosted.actors.resident_key = actor_key{name};
+  return hosted;
+}
+
+}  // namespace troupe::virtual_actors

@@ -1,0 +1,287 @@
+#include <algorithm>
+#include <utility>
+
+#include "virtual_actors/storage/backends.hpp"
+#include "virtual_actors/storage/page_builder.hpp"
+#include "virtual_actors/storage/postgres/postgres_connection.hpp"
+#include "virtual_actors/storage/postgres/postgres_schema.hpp"
+
+namespace troupe::storage {
+
+namespace {
+
+constexpr const char* postgres_save = "SELECT * FROM troupe_save_rows($1, $2, $3, $4, $5)";
+constexpr const char* postgres_save_with_entries =
+    "SELECT * FROM troupe_save_entries($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, "
+    "$16, $17)";
+
+/// Returns an SQL expression that, if `condition` holds for any row, makes the commit wait for the standby.
+///
+/// A commit becomes visible without being replicated if its wait for the synchronous standby is cancelled, or
+/// if the primary restarts. A failover would undo it. The expression writes one empty message to the
+/// write-ahead log. The reader's own commit then waits until the standby has that message, and therefore all
+/// earlier commits.
+std::string wait_for_standby_if(const std::string& condition) {
+  return " CASE WHEN " + condition + R"( THEN (
+    SELECT pg_logical_emit_message(true, 'troupe', ''::text)
+    WHERE current_setting('synchronous_standby_names') <> ''
+      AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+      AND current_setting('transaction_read_only') = 'off') END )";
+}
+
+std::string postgres_load() {
+  return R"(SELECT version, CASE WHEN version <> known AND length(bytes) <= $4::bigint THEN bytes END,
+    version <> known AND length(bytes) > $4,)" +
+         wait_for_standby_if("version IS DISTINCT FROM known") + R"(
+    FROM unnest($1::text[], $2::bytea[], $3::bigint[]) WITH ORDINALITY AS asked (service, key, known, place)
+    LEFT JOIN LATERAL (SELECT * FROM troupe_rows WHERE service = asked.service AND key = asked.key LIMIT 1)
+      AS kept ON true
+    ORDER BY place)";
+}
+
+std::string postgres_read() {
+  return "SELECT name, shard, due, bytes, total, place, version," +
+         wait_for_standby_if("ordering = 2 AND name IS NOT NULL") +
+         "FROM troupe_read_entries($1, $2, $3, $4, $5, $6, $7, $8, $9)";
+}
+
+constexpr const char* postgres_list = R"(
+  SELECT * FROM troupe_rows WHERE (service, key) > ($1::text, $2::bytea) ORDER BY service, key LIMIT $3)";
+constexpr const char* postgres_list_service = R"(
+  SELECT * FROM troupe_rows WHERE service = $1 AND key >= $2 ORDER BY key LIMIT $3)";
+constexpr const char* postgres_list_due = "SELECT * FROM troupe_scan_due($1, $2, $3, $4, $5, $6, $7, $8, $9)";
+constexpr const char* postgres_list_entries = R"(
+  SELECT name, shard, due, bytes, service, key FROM (
+    SELECT *, sum(length(bytes)) OVER (ROWS UNBOUNDED PRECEDING) AS total FROM (
+      SELECT * FROM troupe_entries WHERE (service, key, name) > ($1::text, $2::bytea, $3::bytea)
+      ORDER BY service, key, name LIMIT $4) AS listed) AS page
+  WHERE total - length(bytes) < $5)";
+
+using enum postgres_array::element_type;
+
+/// Encodes a list of records as one array parameter for each column.
+class column_arrays {
+ public:
+  column_arrays(std::initializer_list<postgres_array::element_type> types) {
+    for (const auto type : types) arrays_.emplace_back(type);
+  }
+
+  template <class... Values>
+  void add(const Values&... values) {
+    auto array = arrays_.begin();
+    ((array++)->add(values), ...);
+  }
+
+  /// Returns `parameters`, followed by the arrays.
+  std::vector<std::string> take(std::vector<std::string> parameters = {}) {
+    for (auto& array : arrays_) parameters.push_back(array.take());
+    return parameters;
+  }
+
+ private:
+  std::vector<postgres_array> arrays_;
+};
+
+bool changes_entries(const row_update& update) {
+  return !update.deletions.empty() || !update.entries.empty();
+}
+
+std::vector<std::string> save_parameters(std::span<const row_update> updates, bool with_entries) {
+  column_arrays rows{text, bytea, bigint, bytea, bigint};
+  for (const auto& update : updates) {
+    const auto& [service, key, version, bytes] = update.new_row;
+    rows.add(service, key, version, bytes, update.expected_version);
+  }
+  if (!with_entries) return rows.take();
+  column_arrays deletions{bigint, text, bytea, bytea, bytea};
+  column_arrays entries{bigint, text, bytea, bytea, bigint, bigint, bytea};
+  for (std::size_t place = 1; place <= updates.size(); ++place) {
+    for (const auto& [service, key, first, end] : updates[place - 1].deletions)
+      deletions.add(place, service, key, first, end);
+    for (const auto& [service, key, name, shard, due, bytes] : updates[place - 1].entries)
+      entries.add(place, service, key, name, shard, due, bytes);
+  }
+  return entries.take(deletions.take(rows.take()));
+}
+
+result<std::vector<row>> to_rows(const result<postgres_table>& table) {
+  if (!table) return table.error();
+  std::vector<row> rows;
+  for (int i = 0; i < table->size(); ++i)
+    rows.push_back({table->bytes(i, 0), table->bytes(i, 1), table->number(i, 2), table->bytes(i, 3)});
+  return rows;
+}
+
+/// Decodes a row of a result set that starts with the columns name, shard, due and bytes.
+entry to_entry(const postgres_table& table, int index, std::string service, std::string key) {
+  return {std::move(service),     std::move(key),
+          table.bytes(index, 0),  static_cast<std::uint32_t>(table.number(index, 1)),
+          table.number(index, 2), table.bytes(index, 3)};
+}
+
+result<entry_page> to_page(const result<postgres_table>& table, std::uint32_t limit) {
+  if (!table) return table.error();
+  page_builder page(limit);
+  for (int i = 0; i < table->size(); ++i)
+    page.add(to_entry(*table, i, table->bytes(i, 4), table->bytes(i, 5)));
+  return page.take();
+}
+
+class postgres_database final : public database {
+ public:
+  explicit postgres_database(const store_location& location)
+      : connection_(location), timeout_(location.options.request_timeout) {}
+
+  result<void> open(if_missing on_missing) {
+    // Look before creating anything, so that a user without the CREATE privilege can use an existing store.
+    std::string query = "SELECT to_regclass('troupe_schema') IS NOT NULL, true";
+    for (const auto& function : postgres_functions)
+      query += std::string(" AND to_regproc('") + function.name + "') IS NOT NULL";
+    const auto exists = connection_.read(query.c_str());
+    if (!exists) return exists.error();
+    bool is_complete = false;
+    if (exists->number(0, 0) != 0) {
+      const auto stored = connection_.read("SELECT max(version) FROM troupe_schema");
+      if (!stored) return stored.error();
+      const auto version = static_cast<std::int64_t>(stored->number(0, 0));
+      if (auto status = check_schema(version, "the PostgreSQL store"); !status) return status;
+      is_complete = exists->number(0, 1) != 0;
+    } else if (on_missing == if_missing::fail) {
+      return error{code::not_found,
+                   "the PostgreSQL database does not contain Troupe's tables; check the database name"};
+    }
+    if (on_missing == if_missing::fail) return {};
+    // Even if there is nothing to create, `write` rejects a server that is not durable.
+    return execute(is_complete ? "SELECT" : postgres_setup().c_str());
+  }
+
+  batch_result<row> load(std::span<const row> queries, std::uint32_t max_bytes) override {
+    column_arrays columns{text, bytea, bigint};
+    for (const auto& query : queries) columns.add(query.service, query.key, query.version);
+    auto parameters = columns.take();
+    parameters.push_back(postgres_number(max_bytes));
+    const auto table = connection_.read(load_statement_.c_str(), parameters);
+    if (!table) return table.error();
+    std::vector<std::optional<row>> rows;
+    for (int i = 0; const auto& query : queries) {
+      auto& found = rows.emplace_back();
+      const bool is_too_large = table->number(i, 2) != 0;
+      if (!is_too_large) found = {query.service, query.key, table->number(i, 0), table->bytes(i, 1)};
+      ++i;
+    }
+    return rows;
+  }
+
+  batch_result<save_result> save(std::span<const row_update> updates) override {
+    std::vector<std::optional<save_result>> outcomes(updates.size());
+    if (const auto status = write(updates, outcomes, current_time() + timeout_); !status)
+      return status.error();
+    return outcomes;
+  }
+
+  batch_result<entry_page> read(std::span<const entry_query> queries, std::uint32_t max_bytes) override {
+    column_arrays columns{text, bytea, bytea, bytea, bigint, bigint, bigint};
+    for (const auto& [range, order, first_due, limit] : queries)
+      columns.add(range.service, range.key, range.first, range.end, static_cast<std::uint64_t>(order),
+                  first_due, limit);
+    auto parameters = columns.take();
+    parameters.insert(parameters.end(), {postgres_number(entry_page::max_bytes), postgres_number(max_bytes)});
+    const auto table = connection_.read(read_statement_.c_str(), parameters);
+    if (!table) return table.error();
+    constexpr int name_column = 0, total_column = 4, place_column = 5, version_column = 6;
+    std::vector<std::optional<entry_page>> pages;
+    for (int i = 0; const auto& query : queries) {
+      auto& response = pages.emplace_back();
+      page_builder page(query.limit);
+      for (; i < table->size() && table->number(i, place_column) == pages.size(); ++i)
+        if (!table->bytes(i, name_column).empty())
+          page.add(to_entry(*table, i, query.range.service, query.range.key));
+      if (table->number(i - 1, total_column) <= max_bytes)
+        response = page.take(table->number(i - 1, version_column));
+    }
+    return pages;
+  }
+
+  result<std::vector<row>> scan(const scan_range& range) override {
+    const auto& [service, after, limit] = range;
+    if (!service.empty())
+      return to_rows(
+          connection_.read(postgres_list_service, {service, first_key(range), postgres_number(limit)}));
+    return to_rows(connection_.read(postgres_list, {after.service, after.key, postgres_number(limit)}));
+  }
+
+  result<entry_page> scan_due(const due_query& query) override {
+    postgres_array shards(bigint);
+    for (const auto shard : included_shards(query)) shards.add(shard);
+    const auto& after = query.after;
+    const std::vector parameters{query.service,
+                                 shards.take(),
+                                 postgres_number(after.due),
+                                 after.key,
+                                 after.name,
+                                 postgres_number(query.until),
+                                 postgres_number(query.limit),
+                                 std::string(1, query.includes_bytes ? '\1' : '\0'),
+                                 postgres_number(entry_page::max_bytes)};
+    return to_page(connection_.read(postgres_list_due, parameters), query.limit);
+  }
+
+  result<entry_page> scan_entries(const entry& after, std::uint32_t limit) override {
+    const std::vector parameters{after.service, after.key, after.name, postgres_number(limit),
+                                 postgres_number(entry_page::max_bytes)};
+    return to_page(connection_.read(postgres_list_entries, parameters), limit);
+  }
+
+  result<void> begin(transaction_kind kind) override {
+    if (kind == transaction_kind::snapshot) return connection_.begin("BEGIN ISOLATION LEVEL REPEATABLE READ");
+    if (auto status = connection_.begin("BEGIN ISOLATION LEVEL READ COMMITTED"); !status) return status;
+    return execute("LOCK TABLE troupe_rows, troupe_entries IN EXCLUSIVE MODE");
+  }
+  result<void> delete_all() override {
+    return execute("WITH deleted AS (DELETE FROM troupe_rows) DELETE FROM troupe_entries");
+  }
+  result<void> commit() override { return connection_.commit(); }
+
+ private:
+  result<void> execute(const char* statement) {
+    const auto outcome = connection_.write(statement);
+    return outcome ? result<void>() : outcome.error();
+  }
+
+  /// Writes `updates` and sets their `outcomes`. If a lock blocks the whole statement, writes each half
+  /// separately, until it has isolated the blocked updates or `deadline` has passed.
+  result<void> write(std::span<const row_update> updates, std::span<std::optional<save_result>> outcomes,
+                     time_point deadline) {
+    const bool with_entries = std::ranges::any_of(updates, changes_entries);
+    const auto unwritten = connection_.write(with_entries ? postgres_save_with_entries : postgres_save,
+                                             save_parameters(updates, with_entries));
+    if (unwritten) {
+      std::ranges::fill(outcomes, save_result::ok);
+      for (int i = 0; i < unwritten->size(); ++i) {
+        const bool is_locked = unwritten->number(i, 1) != 0;
+        outcomes[unwritten->number(i, 0) - 1] =
+            is_locked ? std::nullopt : std::optional(save_result::conflict);
+      }
+      return {};
+    }
+    if (unwritten.error().code != code::aborted) return unwritten.error();
+    if (updates.size() == 1 || current_time() >= deadline) return {};
+    const auto half = updates.size() / 2;
+    if (auto status = write(updates.first(half), outcomes.first(half), deadline); !status) return status;
+    return write(updates.subspan(half), outcomes.subspan(half), deadline);
+  }
+
+  const std::string load_statement_ = postgres_load(), read_statement_ = postgres_read();
+  postgres_connection connection_;
+  duration timeout_;
+};
+
+}  // namespace
+
+result<std::unique_ptr<database>> open_postgres(const store_location& location, if_missing on_missing) {
+  auto backend = std::make_unique<postgres_database>(location);
+  if (const auto opened = backend->open(on_missing); !opened) return opened.error();
+  return std::unique_ptr<database>(std::move(backend));
+}
+
+}  // namespace troupe::storage

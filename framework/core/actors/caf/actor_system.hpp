@@ -1,0 +1,76 @@
+// A CAF actor system behind an interface that needs no CAF header, so that the rest of the framework compiles
+// in the same way for every version of CAF.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include <troupe/time.hpp>
+
+#include "base/os/executor.hpp"
+
+namespace caf {
+class actor_system;
+class actor_system_config;
+}  // namespace caf
+
+namespace troupe::runtime {
+
+class user_actors;
+
+/// What an actor does after it has handled a wake-up message.
+enum class next_step : std::uint8_t {
+  wait,   // Wait for the next wake-up.
+  yield,  // Let the executor's other jobs run, and then run again.
+  exit,
+};
+
+/// As an executor, it runs jobs on CAF's thread pool. Thread-safe.
+class actor_system final : public os::executor {
+ public:
+  /// Adjusts CAF's configuration before the system starts.
+  using configurator = std::function<void(caf::actor_system_config&)>;
+  /// How long each step of the shutdown waits for the application's actors to exit.
+  static constexpr duration exit_timeout = std::chrono::milliseconds(500);
+
+  /// `pool_threads` must be at least 1. `configure` may be null.
+  explicit actor_system(std::size_t pool_threads, const configurator& configure = {});
+  /// Stops CAF's threads. Does not wait for actors, so stop them first.
+  ~actor_system();
+
+  void post(std::function<void()> job) override;
+
+  /// Spawns a CAF actor that always runs on `target`, and calls `on_wake_up` for each wake-up message.
+  /// Returns a thread-safe function that sends such a message, and that does nothing once the actor has
+  /// exited. The actor holds `on_wake_up` until it exits, and `lifetime` until no thread uses it any more.
+  /// `on_wake_up` must not throw.
+  std::function<void()> spawn(os::executor& target, std::function<next_step()> on_wake_up,
+                              std::shared_ptr<void> lifetime);
+
+  /// Returns the system for the application's own actors, and tracks the actors that are spawned from now on.
+  caf::actor_system& share();
+  bool is_shared() const;
+  /// Sends an exit message to the application's actors: with the reason `kill` if `force` is true, and
+  /// `user_shutdown` otherwise. It does not reach detached and blocking actors.
+  void stop_user_actors(bool force);
+  /// Returns true if any actor that `stop_user_actors` can reach is still alive.
+  bool has_user_actors() const;
+  /// Returns the number of all actors that are alive, except hidden ones.
+  std::size_t running_actors() const;
+
+  /// Returns true on a thread of the worker pool of any actor system.
+  static bool is_on_pool_thread();
+  /// Releases the current thread's reference to CAF's logger, which a thread acquires by spawning an actor. A
+  /// thread that has spawned actors directly through CAF and keeps running must call this, or else destroying
+  /// the system on another thread blocks forever.
+  static void detach_current_thread();
+
+ private:
+  std::unique_ptr<user_actors> user_actors_;
+  std::unique_ptr<caf::actor_system_config> config_;
+  std::unique_ptr<caf::actor_system> system_;
+};
+
+}  // namespace troupe::runtime

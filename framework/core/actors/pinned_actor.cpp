@@ -1,0 +1,140 @@
+#include "actors/pinned_actor.hpp"
+
+#include <cstdint>
+#include <exception>
+
+#include "actors/blocking.hpp"
+#include "actors/clock.hpp"
+#include "base/os/fatal.hpp"
+
+namespace troupe::runtime {
+
+namespace {
+
+constinit thread_local wake_batch* current_wake_batch = nullptr;
+
+std::string describe_failure(const std::exception_ptr& thrown) {
+  try {
+    std::rethrow_exception(thrown);
+  } catch (const std::exception& exception) {
+    return *exception.what() != '\0' ? exception.what() : "an exception without a message";
+  } catch (...) {
+    return "an exception that does not derive from std::exception";
+  }
+}
+
+}  // namespace
+
+/// Ensures that an actor has at most one wake-up message in its mailbox, and gets none while it is running.
+class wake_state : public std::enable_shared_from_this<wake_state> {
+ public:
+  /// Sends a wake-up message. It is set before the actor first runs.
+  std::function<void()> send;
+  /// For direct wake-ups. Accessed only on the actor's loop, and null once the actor has exited.
+  pinned_actor* actor = nullptr;
+
+  void wake() {
+    if (phase_.exchange(phase::woken) != phase::idle) return;
+    if (current_wake_batch == nullptr) return send();
+    current_wake_batch->delayed_.push_back(shared_from_this());
+  }
+  /// The actor calls this before it looks at its inboxes.
+  void begin_turn() { (void)phase_.exchange(phase::running); }
+  /// Returns false if the actor has been woken since `begin_turn`, and so must run again.
+  bool try_sleep() {
+    auto expected = phase::running;
+    return phase_.compare_exchange_strong(expected, phase::idle);
+  }
+
+ private:
+  enum class phase : std::uint8_t { idle, woken, running };
+
+  std::atomic<phase> phase_{phase::woken};
+};
+
+wake_batch::wake_batch() : outer_(std::exchange(current_wake_batch, this)) {}
+
+wake_batch::~wake_batch() {
+  current_wake_batch = outer_;
+  for (const auto& actor : delayed_) actor->send();
+}
+
+pinned_actor::pinned_actor(const char* critical_component)
+    : critical_component_(critical_component), wake_state_(std::make_shared<wake_state>()) {}
+
+std::function<void()> pinned_actor::make_waker() const {
+  return [state = wake_state_] { state->wake(); };
+}
+
+std::function<void()> pinned_actor::make_direct_waker(os::executor& loop) {
+  wake_state_->actor = this;
+  return [&loop, state = wake_state_] {
+    loop.post([state] {
+      if (state->actor != nullptr) state->actor->run_direct_turn();
+    });
+  };
+}
+
+void pinned_actor::run_direct_turn() {
+  run_turn();
+  if (exit_reason_ || is_turn_requested_) wake_state_->wake();
+}
+
+void pinned_actor::wait_for_exit() const {
+  before_blocking([this] { return has_exited_.load(); });
+  has_exited_.wait(false);
+}
+
+void pinned_actor::start(std::shared_ptr<pinned_actor> self, actor_system& system, os::executor& executor,
+                         duration time_slice, exit_listener on_exited, std::shared_ptr<void> lifetime) {
+  const auto state = self->wake_state_;
+  auto on_wake_up = [self = std::move(self), time_slice, on_exited = std::move(on_exited)] {
+    const auto step = self->run(time_slice);
+    if (step == next_step::exit) os::abort_on_exception("actor scheduler", [&] { self->finish(on_exited); });
+    return step;
+  };
+  state->send = system.spawn(executor, std::move(on_wake_up), std::move(lifetime));
+  state->send();
+}
+
+next_step pinned_actor::run(duration time_slice) {
+  for (auto slice_end = never;;) {
+    wake_state_->begin_turn();
+    run_turn();
+    if (exit_reason_) return next_step::exit;
+    if (std::exchange(is_turn_requested_, false)) return next_step::yield;
+    if (wake_state_->try_sleep()) return next_step::wait;
+    const auto current = now();
+    if (current >= slice_end) return next_step::yield;
+    if (slice_end == never) slice_end = current + time_slice;
+  }
+}
+
+void pinned_actor::run_turn() {
+  if (exit_reason_) return;
+  try {
+    if (!std::exchange(has_begun_, true)) {
+      begin();
+      commands_->open(make_waker());
+    }
+    commands_->take(command_batch_);
+    for (auto& command : command_batch_) command();
+    command_batch_.clear();
+    if (!exit_reason_) turn();
+  } catch (...) {
+    if (critical_component_ != nullptr) os::abort_with(critical_component_, std::current_exception());
+    exit_reason_ = describe_failure(std::current_exception());
+  }
+}
+
+void pinned_actor::finish(const exit_listener& on_exited) {
+  wake_state_->actor = nullptr;
+  commands_->close();
+  command_batch_.clear();
+  on_exit();
+  if (on_exited) on_exited(*exit_reason_);
+  has_exited_ = true;
+  has_exited_.notify_all();
+}
+
+}  // namespace troupe::runtime

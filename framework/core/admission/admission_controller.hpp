@@ -1,0 +1,93 @@
+// Admission control for one event loop of a node. When a request arrives, the controller decides whether to
+// admit it, reject it, or return it so that the caller picks another replica. It uses only the service's
+// state and the configured limits. An admitted request then waits in a `request_queue`.
+//
+//   const auto decision = controller.admit(service, request);
+//   ...
+//   controller.release(service, decision.ticket, request_outcome::succeeded);  // if it was admitted
+//
+// The controller does no I/O and is not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include <troupe/random.hpp>
+#include <troupe/time.hpp>
+
+#include "admission/admission_decision.hpp"
+#include "admission/service_admission.hpp"
+#include "base/rpc/load_report.hpp"
+
+namespace troupe::admission {
+
+struct arriving_request {
+  rpc::criticality criticality = rpc::criticality::normal;
+  /// True if an already admitted request of the same service is waiting for this request, as in the call
+  /// chain A -> B -> A.
+  bool is_reentrant = false;
+  bool is_long_poll = false;
+  float work = 1;  // see `rpc::work_of`
+  /// If the service already has this many requests in flight, this request is redirected: returned
+  /// unexecuted, so that the caller can try a less loaded replica. 0 disables redirects. See
+  /// `service_admission::load_before_burst`.
+  std::uint32_t redirect_threshold = 0;
+  std::size_t bytes = 0;
+  /// The caller whose token bucket pays for the request. Needed only if the service has a rate limit.
+  std::string_view caller{};
+  time_point arrived{};
+  /// The total size of the requests in flight on the node's other event loops.
+  std::size_t bytes_on_other_loops = 0;
+};
+
+class admission_controller {
+ public:
+  /// `max_request_bytes` limits the total size of the requests in flight. `seed` seeds the random numbers
+  /// that decide which requests get an injected fault.
+  admission_controller(std::size_t max_request_bytes, std::uint64_t seed)
+      : max_request_bytes_(max_request_bytes), random_(seed) {}
+
+  /// Decides whether to admit `request`, reject it, or return it unexecuted so that the caller tries a less
+  /// loaded replica (a redirect).
+  admission_decision admit(service_admission& service, const arriving_request& request);
+  /// Stops counting a finished request and its bytes against the limits. Call it exactly once for each
+  /// admitted request.
+  void release(service_admission& service, const ticket& admitted, request_outcome outcome);
+
+  /// Returns the service's load report, including the node's draining flag.
+  rpc::load_report report(const service_admission& service, double caller_in_flight, time_point now) const;
+  /// Returns the load report for a service that this node does not host.
+  rpc::load_report empty_report() const;
+
+  /// Starts a graceful shutdown. All further requests are rejected, and those in flight have until `deadline`
+  /// to finish.
+  void drain(time_point deadline);
+  bool is_draining() const { return draining_; }
+  /// Returns the time by which requests in flight must finish during a graceful shutdown, or `never` if the
+  /// node is not draining.
+  time_point drain_deadline() const { return drain_deadline_; }
+  /// Returns true if the node is draining and either no request is in flight or the drain deadline has
+  /// passed.
+  bool is_drained(time_point now) const { return draining_ && (in_flight_ == 0 || now >= drain_deadline_); }
+
+  // Totals over all services.
+  std::size_t in_flight() const { return in_flight_; }
+  std::size_t request_bytes() const { return request_bytes_; }
+
+ private:
+  std::optional<reject_reason> unavailable_reason(const service_admission& service) const;
+  static admission_decision reject(const rejection& rejected) {
+    return {.action = admission_decision::kind::reject, .rejection = rejected};
+  }
+
+  std::size_t max_request_bytes_;
+  std::size_t request_bytes_ = 0;
+  std::size_t in_flight_ = 0;
+  bool draining_ = false;
+  time_point drain_deadline_ = never;
+  random_source random_;
+};
+
+}  // namespace troupe::admission

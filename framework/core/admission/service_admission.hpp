@@ -1,0 +1,111 @@
+// The admission state of one service on one node: its requests in flight, its counters and its lifecycle.
+//
+// Requests are admitted and released through `admission_controller`. Not thread-safe.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include <troupe/member.hpp>
+#include <troupe/method_traits.hpp>
+
+#include "admission/admission_decision.hpp"
+#include "admission/injected_fault.hpp"
+#include "admission/options.hpp"
+#include "admission/rate_limiter.hpp"
+#include "admission/request_times.hpp"
+#include "admission/service_lifecycle.hpp"
+#include "base/rpc/load_report.hpp"
+
+namespace troupe::admission {
+
+class service_admission {
+ public:
+  explicit service_admission(const options& config) : options_(config) {
+    if (config.rate_limit > 0)
+      rate_limiter_ = std::make_shared<rate_limiter>(config.rate_limit, config.rate_limit_burst);
+  }
+
+  bool has_rate_limit() const { return rate_limiter_ != nullptr; }
+  /// Replaces the token buckets, or removes the rate limit if `limiter` is null. Objects that share a limiter
+  /// must not admit requests concurrently.
+  void set_rate_limiter(std::shared_ptr<rate_limiter> limiter) { rate_limiter_ = std::move(limiter); }
+
+  std::uint32_t in_flight() const { return in_flight_; }
+  /// Returns the total cost of the requests in flight that are not long polls, and of the streams that have
+  /// one.
+  double load() const { return load_; }
+  /// Returns `load` without the requests that have arrived within the last 250 us or less. Such a burst
+  /// probably reaches the other replicas too, so it is no reason to redirect a request to them.
+  double load_before_burst(time_point now) const {
+    return load_ - (now < burst_end_ ? std::min(burst_size_, load_) : 0);
+  }
+  /// Returns the number of requests that are still executing long after their deadline. They do not count as
+  /// in flight.
+  std::uint32_t overdue() const { return overdue_; }
+
+  /// Returns the in-flight limit for requests of this criticality, which is at least 1. With priority
+  /// shedding, normal requests may use 90% of `max_in_flight` and sheddable ones 70%, which reserves capacity
+  /// for more critical requests.
+  std::uint32_t limit(rpc::criticality criticality) const;
+
+  /// `defer` stops counting an admitted request as in flight, because it has ended or is postponed. `resume`
+  /// counts it, when it is admitted and after it was postponed.
+  void defer(const ticket& admitted) { --in_flight_, load_ -= admitted.work; }
+  void resume(const ticket& admitted) { ++in_flight_, load_ += admitted.work; }
+  /// Counts an open stream as load, or stops counting it if `work` is negative.
+  void add_stream_load(float work) { load_ += work; }
+  /// Moves one request from the in-flight count to the overdue count, because it is still executing long
+  /// after its deadline. Returns false and does nothing if `max_in_flight` requests are already overdue.
+  bool mark_overdue(ticket& admitted);
+
+  /// Adds a request whose handler has finished, or has opened a stream without a cost, to the averages in the
+  /// load report.
+  void record_times(const ticket& admitted, const rpc::time_spent& spent, bool failed, time_point now) {
+    if (admitted.work > 0) times_.record(spent, admitted.concurrency, failed, now, admitted.work);
+  }
+  /// Builds the report of this service's load that is sent to a caller. `caller_in_flight` is the number of
+  /// that caller's own requests in flight here.
+  rpc::load_report report(double caller_in_flight, time_point now) const;
+  const request_times& times() const { return times_; }
+  const admission_counters& counters() const { return counters_; }
+  /// Adds a rejection to the counters. Call it once for each request that admission control or the request
+  /// queue rejects.
+  void count_rejection(const rejection& rejected);
+  /// Counts a request as failed because of how its stream ended, after it was released as succeeded.
+  void count_failed_stream() { ++counters_.failed; }
+
+  service_lifecycle& lifecycle() { return lifecycle_; }
+  const service_lifecycle& lifecycle() const { return lifecycle_; }
+  /// Requests are rejected unless the service is `ready`.
+  void set_readiness(ready_state state) { readiness_ = state; }
+  void set_fault(const injected_fault& fault) { fault_ = fault; }
+  const injected_fault& fault() const { return fault_; }
+
+ private:
+  friend class admission_controller;
+
+  void record_arrival(const ticket& admitted, time_point now) {
+    if (now >= burst_end_) burst_end_ = now + burst_window, burst_size_ = 0;
+    burst_size_ += admitted.work;
+  }
+
+  static constexpr duration burst_window = std::chrono::microseconds(250);
+
+  options options_;
+  service_lifecycle lifecycle_;
+  ready_state readiness_ = ready_state::ready;
+  injected_fault fault_;
+  std::shared_ptr<rate_limiter> rate_limiter_;  // null if the service has no rate limit
+  std::uint32_t in_flight_ = 0;
+  double load_ = 0;
+  std::uint32_t overdue_ = 0;
+  double burst_size_ = 0;
+  time_point burst_end_{};
+  request_times times_;
+  admission_counters counters_;
+};
+
+}  // namespace troupe::admission

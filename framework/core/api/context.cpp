@@ -1,0 +1,364 @@
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <troupe/context.hpp>
+#include <troupe/ids.hpp>
+
+#include "actors/clock.hpp"
+#include "api/activation_interface.hpp"
+#include "api/background_tasks.hpp"
+#include "api/cancellation_scope.hpp"
+#include "api/handler_host.hpp"
+#include "api/node_telemetry.hpp"
+#include "api/service_hooks.hpp"
+#include "api/time_limit.hpp"
+#include "base/rpc/log_context.hpp"
+#include "router/channel.hpp"
+#include "server/incoming_request.hpp"
+#include "server/result_stream.hpp"
+
+namespace troupe {
+
+namespace {
+
+const std::string& empty_string() {
+  static const std::string empty;
+  return empty;
+}
+
+/// A timer is one background task. Its runs use that task's context in turn, each with a new deadline.
+struct timer_plan {
+  task_function work;
+  time_point first_run;
+  std::optional<duration> period;  // empty for a timer that runs once
+  duration timeout;
+  background_state* state = nullptr;  // set before the first run
+};
+
+task<> run_timer(context& ctx, const timer_plan& plan, const background_tasks& owner) {
+  for (auto due = plan.first_run;;) {
+    co_await sleep(due - runtime::now());
+    if (ctx.cancelled()) co_return;
+    plan.state->deadline = time_after(plan.timeout);
+    try {
+      auto run = run_within(plan.timeout, plan.work(ctx), "the run", "timer_options::timeout");
+      co_await std::move(run);
+    } catch (const operation_cancelled&) {
+      if (!ctx.cancelled()) owner.report_failure(plan.state->name);
+    } catch (...) {
+      owner.report_failure(plan.state->name);
+    }
+    if (!plan.period || ctx.cancelled()) co_return;
+    // Keep the schedule free of drift, and skip the runs that became due in the meantime.
+    due = time_after(*plan.period - (runtime::now() - due) % *plan.period);
+  }
+}
+
+void require_one_millisecond(duration value, const char* parameter) {
+  if (value < 1ms)
+    throw std::invalid_argument(std::string("a timer's ") + parameter + " must be at least 1ms, but is " +
+                                format_duration(value));
+}
+
+}  // namespace
+
+context::context(server::incoming_request* request, const std::shared_ptr<router::channel>& channel,
+                 handler_host& host)
+    : request_(request), channel_(channel), host_(host) {}
+
+context::context(background_state& background, const std::shared_ptr<router::channel>& channel,
+                 handler_host& host)
+    : background_(&background), channel_(channel), host_(host), cancellation_scope_(&background.scope) {}
+
+void context::request_returner::operator()(server::incoming_request* request) const noexcept {
+  request->return_to_server();
+}
+
+context::~context() {
+  if (detail::handler_scope::current == this) detail::handler_scope::current = nullptr;
+  if (cancellation_scope_ != nullptr) cancellation_scope_->clear();
+  if (stream_) stream_->close();  // must happen before `request_` is handed back to the server actor
+}
+
+duration context::remaining() const { return deadline() - runtime::now(); }
+
+time_point context::deadline() const {
+  if (!request_) return background_->deadline;
+  return stream_ && stream_->has_started() ? never : request_->deadline();
+}
+
+time_point context::client_deadline() const { return request_ ? request_->client_deadline() : never; }
+
+const std::shared_ptr<server::result_stream>& detail::context_access::stream(context& ctx) {
+  if (!ctx.stream_) ctx.stream_ = std::make_shared<server::result_stream>(*ctx.request_);
+  return ctx.stream_;
+}
+
+cancellation_scope& context::cancellation() const {
+  if (cancellation_scope_ == nullptr) {
+    auto scope = std::make_unique<cancellation_scope>();
+    cancellation_scope_ = scope.get();
+    request_->set_cancellation_listener(std::move(scope));
+  }
+  return *cancellation_scope_;
+}
+
+void detail::interrupt_on_cancellation(const context& ctx, std::weak_ptr<suspension> wait) {
+  auto& scope = context_access::cancellation(ctx);
+  scope.add(std::move(wait));
+  if (ctx.cancelled()) scope.interrupt_waits();
+}
+
+void detail::context_access::track_read(const context& ctx, const router::call_ptr& call,
+                                        const std::shared_ptr<router::channel>& channel) {
+  if (!ctx.request_ || ctx.stream_ || !ctx.host_.is_read_only(*ctx.request_)) return;
+  ctx.cancellation().add(call, channel);
+  if (ctx.cancelled()) ctx.cancellation().on_cancelled(*ctx.request_);
+}
+
+bool context::cancelled() const { return request_ ? request_->cancelled() : background_->cancelled; }
+
+rpc::criticality context::criticality() const {
+  return request_ ? request_->criticality() : rpc::criticality::normal;
+}
+
+unsigned context::attempt() const { return request_ ? request_->attempt_number() : 1; }
+
+const std::string& context::caller() const { return request_ ? request_->caller_name() : empty_string(); }
+
+const std::string& context::node_name() const { return channel_->node_name; }
+
+const principal* context::peer_identity() const { return request_ ? request_->peer_identity() : nullptr; }
+
+const end_user* context::user() const { return request_ ? request_->user() : nullptr; }
+
+const std::string& context::forwarded_by() const {
+  return request_ ? request_->forwarded_by() : empty_string();
+}
+
+std::string_view context::call_chain() const { return request_ ? request_->chain() : std::string_view(); }
+
+std::string context::call_id() const {
+  return request_ ? call_name(request_->caller(), request_->call()) : std::string();
+}
+
+std::string context::origin_identity() const {
+  if (!request_) return {};
+  const auto* const peer = peer_identity();
+  // Trust the origin identity in the request only if the caller is a node or has no certificate. A client
+  // with a certificate cannot claim another identity.
+  if (peer == nullptr || peer->kind == principal_kind::node)
+    if (const auto claimed = wire::read_origin_identity(request_->message()); !claimed.empty())
+      return std::string(claimed);
+  return peer != nullptr ? to_string(*peer) : std::string();
+}
+
+trace_context context::trace() const { return request_ ? request_->trace() : trace_context(); }
+
+duration context::chain_age() const {
+  return request_ ? runtime::now() - request_->chain_start() : duration::zero();
+}
+
+std::string_view context::metadata(std::string_view key) const {
+  return request_ ? wire::read_metadata(request_->message(), key) : std::string_view();
+}
+
+std::vector<std::string_view> context::metadata_values(std::string_view key) const {
+  return request_ ? wire::read_metadata_values(request_->message(), key) : std::vector<std::string_view>();
+}
+
+metadata_list context::all_metadata() const {
+  return request_ ? wire::read_all_metadata(request_->message()) : metadata_list();
+}
+
+void context::add_header(std::string_view key, std::string_view value) {
+  if (stream_ && stream_->has_sent_headers())
+    throw std::logic_error("add_header() was called after the stream's headers were sent; use add_trailer()");
+  add_response_metadata(true, key, value);
+}
+
+void context::add_trailer(std::string_view key, std::string_view value) {
+  add_response_metadata(false, key, value);
+}
+
+void context::add_response_metadata(bool is_header, std::string_view key, std::string_view value) {
+  if (!request_) throw std::logic_error("a header or trailer was added in a task that has no request");
+  auto& metadata = request_->response_metadata;
+  if (!metadata) metadata = std::make_unique<rpc::response_metadata>();
+  const auto added = rpc::add_response_entry(is_header ? metadata->headers : metadata->trailers, key, value);
+  if (!added) throw std::invalid_argument(added.error().message);
+}
+
+void context::send_headers() {
+  if (stream_ && stream_->is_enabled()) stream_->send_headers();
+}
+
+void context::open_stream() {
+  if (stream_ && stream_->is_enabled()) stream_->open();
+}
+
+spdlog::logger& context::log() {
+  if (!request_) return host_.log();
+  if (!log_) {
+    auto& base_logger = host_.log();
+    const auto call = call_id();
+    log_ = base_logger.clone(rpc::log_context{base_logger.name(), call, trace()}.logger_name());
+  }
+  return *log_;
+}
+
+activation_interface& context::activation_in_turn(const char* function) const {
+  if (!is_interleaved_) return *activation_;
+  throw framework_error(code::failed_precondition,
+                        std::string("a streaming or interleaved method of a virtual actor cannot use ") +
+                            function +
+                            ", because it runs outside the actor's turns; call another method instead");
+}
+
+void context::spawn(task<> work) const {
+  if (activation_ != nullptr)
+    activation_in_turn("spawn()").spawn(std::move(work));
+  else
+    host_.background().start("a background task", std::move(work));
+}
+
+void context::set_reminder(std::string_view name, const schedule& timing,
+                           const reminder_payload& payload) const {
+  if (activation_ == nullptr)
+    throw framework_error(
+        code::failed_precondition,
+        "set_reminder() requires a virtual actor; annotate the interface with $Troupe.virtualActor");
+  activation_in_turn("set_reminder()").set_reminder(name, timing, payload.bytes());
+}
+
+void context::fail(code code, std::string_view message, const error_details& details) {
+  if (!request_) throw application_error(code, std::string(message), details);
+  const bool is_declared = details && details.type_id() == host_.error_type_of(*request_);
+  if (details && !is_declared)
+    log().warn(
+        "dropped the details of the error '{}'; declare their type with a result `error :Troupe.Error(T)`",
+        message);
+  request_->fail({.code = code,
+                  .outcome = rpc::attempt_outcome::responded,
+                  .message = message,
+                  .details_type = is_declared ? details.type_id() : 0,
+                  .details = is_declared ? details.bytes() : std::span<const std::byte>(),
+                  .is_message_public = true});
+}
+
+void context::fail(const error& failure) {
+  if (!request_) throw framework_error(failure.code, failure.message);
+  request_->fail(failure.code, failure.message, rpc::attempt_outcome::responded);
+}
+
+void context::fail_with_advice(const call_error& failure) {
+  if (!request_) throw call_failed(failure);
+  // Details of another type belong to a downstream service, and are not part of this method's contract.
+  const auto details =
+      failure.details.type_id() == host_.error_type_of(*request_) ? failure.details : error_details();
+  request_->fail({.code = failure.code,
+                  .outcome = rpc::attempt_outcome::responded,
+                  .advice = failure.advice,
+                  .message = failure.message,
+                  .details_type = details.type_id(),
+                  .details = details.bytes(),
+                  .is_message_public = failure.is_message_public});
+}
+
+capnp::AnyPointer::Builder context::results_builder() {
+  if (!request_) throw std::logic_error("respond() was called in a task that has no request to respond to");
+  if (request_->has_stream())
+    throw std::logic_error("respond() was called after the stream had started; only fail() can end it");
+  return request_->reply().reset_results();
+}
+
+void context::skip_handler() { request_->mark_succeeded(); }
+
+void context::reject(code code, std::string_view message) {
+  if (!request_) throw application_error(code, std::string(message));
+  request_->fail({.code = code, .message = message, .is_final = request_->are_errors_final()});
+}
+
+// --- Background work -----------------------------------------------------------------------------------
+
+void timer_handle::cancel() const {
+  if (const auto state = state_.lock()) state->cancel();
+}
+
+timer_handle context::every(duration period, task_function work, timer_options options) const {
+  require_one_millisecond(period, "period");
+  options.first_delay = options.first_delay.value_or(period);
+  return start_timer(period, std::move(work), std::move(options));
+}
+
+timer_handle context::after(duration delay, task_function work, timer_options options) const {
+  options.first_delay = delay;
+  return start_timer(std::nullopt, std::move(work), std::move(options));
+}
+
+timer_handle context::start_timer(std::optional<duration> period, task_function work,
+                                  timer_options options) const {
+  if (activation_ != nullptr)
+    throw framework_error(code::failed_precondition,
+                          "a virtual actor cannot use every() or after(), because it can be deactivated at "
+                          "any time; use set_timer() or set_reminder()");
+  const auto timeout = options.timeout.value_or(default_run_timeout(period.value_or(0s)));
+  require_one_millisecond(timeout, "timeout");
+  const auto plan = std::make_shared<timer_plan>(
+      timer_plan{std::move(work), time_after(*options.first_delay), period, timeout});
+  auto& tasks = host_.background();
+  plan->state = &tasks.start(options.name.empty() ? "a timer" : "timer '" + options.name + "'",
+                             [plan, &tasks](context& ctx) { return run_timer(ctx, *plan, tasks); });
+  // The task owns the only lasting reference to `plan`, so the handle expires when the task is destroyed.
+  return timer_handle(std::shared_ptr<background_state>(plan, plan->state));
+}
+
+void context::spawn_function(task_function work) const {
+  if (activation_ != nullptr)
+    activation_in_turn("spawn()").spawn(std::move(work));
+  else
+    host_.background().start("a background task", std::move(work));
+}
+
+void context::set_ready(bool is_ready, std::string_view reason) const {
+  auto* const hooks = host_.hooks();
+  if (activation_ != nullptr || hooks == nullptr)
+    throw framework_error(code::failed_precondition,
+                          "set_ready() is available only in an ordinary service, not in a virtual actor");
+  hooks->set_ready(is_ready, reason);
+}
+
+// --- Telemetry -----------------------------------------------------------------------------------------
+
+const metrics::registry& context::metrics() const { return host_.telemetry().registry; }
+
+metrics::load_metric context::load_metric(std::string_view name) const {
+  const auto* const hooks = host_.hooks();
+  if (hooks == nullptr)
+    throw framework_error(code::failed_precondition, "load_metric() is available only in a service");
+  auto cell = hooks->load_metrics().find_or_add(name);
+  if (!cell) throw framework_error(code::internal, cell.error().message);
+  return metrics::load_metric(*std::move(cell));
+}
+
+void metrics::load_metric::set(double value) const {
+  if (cell_) cell_->set(value, runtime::now());
+}
+
+trace_span context::start_span(std::string_view name) const {
+  return host_.telemetry().spans->start_span(name, trace());
+}
+
+void context::set_span_attribute(std::string_view key, const rpc::attribute_value& value) {
+  // Once a stream has started, the server span has ended, and the event loop may be reading its attributes.
+  if (!request_ || request_->has_stream() || !host_.telemetry().spans->is_recording(trace())) return;
+  auto& attributes = request_->span_attributes;
+  if (!attributes) attributes = std::make_unique<rpc::span_attributes>();
+  attributes->set(key, value);
+}
+
+}  // namespace troupe

@@ -1,0 +1,143 @@
+#include "api/coroutine_host.hpp"
+
+#include <exception>
+#include <string>
+#include <utility>
+
+#include <kj/exception.h>
+
+#include <troupe/detail/api/exception_message.hpp>
+
+#include "actors/clock.hpp"
+#include "server/incoming_request.hpp"
+#include "wire/kj_errors.hpp"
+
+namespace troupe {
+
+coroutine_host::coroutine_host(std::unique_ptr<service> instance, std::shared_ptr<router::channel> channel,
+                               const std::shared_ptr<spdlog::logger>& logger, node_telemetry destinations,
+                               std::string service_name, server_interceptors::list interceptors)
+    : service_(std::move(instance)),
+      channel_(std::move(channel)),
+      log_(logger),
+      telemetry_(std::move(destinations)),
+      error_log_(logger, service_name),
+      interceptors_(std::move(interceptors), *this),
+      hooks_(*service_, std::move(service_name), channel_, *this),
+      background_(channel_, *this, [this](const std::string& name) { log_exception(name); }) {}
+
+/// Fails the request with the error that corresponds to the exception its handler threw.
+void coroutine_host::fail_with_exception(context& ctx, const std::exception_ptr& exception) {
+  std::string message;
+  try {
+    std::rethrow_exception(exception);
+  } catch (const framework_error& failure) {
+    return ctx.fail(error{failure.code(), failure.what()});
+  } catch (const application_error& intended) {
+    return ctx.fail(intended.code(), intended.what(), intended.details());
+  } catch (const call_failed& intended) {
+    return ctx.fail(intended.error());
+  } catch (const restart_service& restart) {
+    message = std::string("the service is restarting: ") + restart.what();
+    if (hooks_.allows_restart(restart.what())) pending_restart_ = exception;
+  } catch (const kj::Exception& message_error) {
+    message = "the handler could not read or write a message: " + wire::describe_exception(message_error);
+  } catch (...) {
+    message = "the handler " + describe_current_exception();
+  }
+  log_failure(ctx, message);
+  ctx.fail(error{code::internal, message});
+}
+
+const method_descriptor* coroutine_host::find_method(const server::incoming_request& request) const {
+  return service_->interface().find_by_number(request.method().number);
+}
+
+std::uint64_t coroutine_host::error_type_of(const server::incoming_request& request) const {
+  const auto* const method = find_method(request);
+  return method != nullptr ? method->error_type : 0;
+}
+
+bool coroutine_host::is_read_only(const server::incoming_request& request) const {
+  const auto* const method = find_method(request);
+  return method != nullptr && method->traits.idempotency == rpc::idempotency::read_only;
+}
+
+call_label coroutine_host::label_of(const server::incoming_request& request) const {
+  const auto* const method = find_method(request);
+  return {service_->interface().service,
+          method != nullptr ? std::string_view(method->name) : "unknown method", request.caller(),
+          request.call()};
+}
+
+void coroutine_host::log_failure(context& ctx, const std::string& message) {
+  error_log_(std::string(label_of(detail::context_access::request(ctx)).method) + ", called by " +
+                 ctx.caller() + ": " + message,
+             ctx.log());
+}
+
+void coroutine_host::caught() { log_exception("a continuation"); }
+
+void coroutine_host::log_exception(const std::string& source) {
+  try {
+    throw;
+  } catch (const restart_service& restart) {
+    if (hooks_.allows_restart(restart.what())) throw;
+  } catch (...) {
+    error_log_(source + " " + describe_current_exception());
+  }
+}
+
+time_point coroutine_host::start(server::request_ptr request) {
+  if (request->converter && !request->convert_params()) {
+    const auto now = runtime::now();
+    request->complete(request->execution_start(), now);
+    return now;
+  }
+  auto& record = in_flight_.emplace_back(*this, std::move(request));
+  record.self = std::prev(in_flight_.end());
+  auto& incoming = detail::context_access::request(record.ctx);
+  incoming.guard_params();
+  try {
+    const detail::handler_scope scope(&record.ctx);
+    const auto& method = incoming.method();
+    record.body = interceptors_.empty() ? service_->dispatch(record.ctx, method.interface_id, method.ordinal,
+                                                             incoming.params(), incoming.results())
+                                        : interceptors_.serve(record.ctx, *service_);
+    record.body.start(on_handler_done, &record, &record.ctx);
+  } catch (...) {
+    // `dispatch` throws if the parameters are unreadable. An exception from the handler is stored in its task
+    // instead.
+    fail_with_exception(record.ctx, std::current_exception());
+    finished_.push_back(record.self);
+  }
+  const auto now = runtime::now();
+  background_.reap();
+  if (finished_.empty() && !pending_restart_)
+    incoming.suspend(now);
+  else
+    reap(incoming.execution_start(), now);
+  return now;
+}
+
+void coroutine_host::on_handler_done(void* record) {
+  auto& finished = *static_cast<request_record*>(record);
+  finished.host.finished_.push_back(finished.self);
+}
+
+// --- Request completion --------------------------------------------------------------------------------
+
+void coroutine_host::reap(time_point began, time_point now) {
+  background_.reap();
+  // A restart does not wait for the interceptors of the request that asked for it.
+  if (finished_.empty() && !pending_restart_) return;
+  for (const auto record : finished_) {
+    if (const auto exception = record->body.failure()) fail_with_exception(record->ctx, exception);
+    detail::context_access::request(record->ctx).complete(std::exchange(began, now), now);
+    in_flight_.erase(record);
+  }
+  finished_.clear();
+  if (pending_restart_) std::rethrow_exception(pending_restart_);
+}
+
+}  // namespace troupe

@@ -1,0 +1,66 @@
+#include <memory>
+#include <stdexcept>
+#include <utility>
+
+#include <troupe/synchronization.hpp>
+
+#include "actors/run_queue.hpp"
+
+namespace troupe::detail {
+
+bool permit_pool::try_acquire() {
+  if (unlimited_) return true;
+  if (available_ == 0) return false;
+  --available_;
+  return true;
+}
+
+void permit_pool::release() {
+  if (waiters_.empty())
+    ++available_;
+  else
+    wake_first().has_permit = true;
+}
+
+void permit_pool::set_unlimited(bool unlimited) {
+  unlimited_ = unlimited;
+  while (unlimited_ && !waiters_.empty()) wake_first();
+}
+
+permit_pool::waiter& permit_pool::wake_first() {
+  const auto& queue = runtime::run_queue::require_current("an async_event or async_channel");
+  if (waiters_.front()->actor != queue.get())
+    throw std::logic_error(
+        "two service objects use one async_event or async_channel; give each its own, and signal another "
+        "service with a call or a oneshot");
+  auto first = std::move(waiters_.front());
+  waiters_.pop_front();
+  first->is_queued = false;
+  queue->post([first] { first->resume(); });
+  return *first;  // The waiter's `permit_awaiter` keeps it alive.
+}
+
+permit_awaiter::~permit_awaiter() {
+  if (!waiter_) return;
+  waiter_->abandon();
+  if (waiter_->is_queued) pool_->waiters_.erase(position_);
+  if (waiter_->has_permit) pool_->release();
+}
+
+void permit_awaiter::await_suspend(awaiting_coroutine coroutine) {
+  const auto& queue = runtime::run_queue::require_current("an async_event or async_channel");
+  waiter_ = std::make_shared<permit_pool::waiter>();
+  waiter_->actor = queue.get();
+  position_ = pool_->waiters_.insert(pool_->waiters_.end(), waiter_);
+  suspend_interruptibly(waiter_, coroutine);
+}
+
+void permit_awaiter::await_resume() {
+  if (!waiter_) return;
+  waiter_->throw_if_interrupted();
+  waiter_->has_permit = false;
+}
+
+}  // namespace troupe::detail
+
+troupe::async_event::async_event() : waiters_(std::make_shared<detail::permit_pool>(0)) {}

@@ -1,0 +1,138 @@
+#include "api/server_interceptors.hpp"
+
+#include <optional>
+#include <stdexcept>
+#include <string_view>
+
+#include <capnp/schema.h>
+
+#include "actors/clock.hpp"
+#include "api/interceptor_chain.hpp"
+#include "server/incoming_request.hpp"
+
+namespace troupe {
+
+class server_interceptors::chain final : public interceptor_chain {
+ public:
+  chain(const server_interceptors& owner, context& ctx, service& target, const method_descriptor& descriptor)
+      : interceptor_chain(ctx, "server", owner.interceptors_.size()),
+        request(detail::context_access::request(ctx)),
+        instance(target),
+        method(descriptor),
+        owner_(owner) {}
+
+  task<> run() {
+    co_await run_from(0);
+    preserve_execution_status();
+  }
+
+  server::incoming_request& request;
+  service& instance;
+  const method_descriptor& method;
+
+ private:
+  task<> run_interceptor(stage& current) override;
+  task<> run_target() override;
+  bool has_outcome() const override { return request.has_outcome(); }
+  code status() const override {
+    const auto failure = request.reply().failed();
+    return failure ? failure->code : code::ok;
+  }
+  bool has_caller_timed_out() const override {
+    return !request.has_stream() && request.has_caller_timed_out(runtime::now());
+  }
+  void fail_as_intended(const std::exception_ptr& exception) override {
+    owner_.errors_.fail_with_exception(ctx_, exception);
+  }
+  void fail_and_log(code code, const std::string& message) override {
+    owner_.errors_.log_failure(ctx_, message);
+    ctx_.fail(error{code, message});
+  }
+  void preserve_execution_status();
+
+  const server_interceptors& owner_;
+  bool has_run_handler_ = false;
+  /// Set if the handler rejected, redirected or abandoned the request. It points into `retry_message_`.
+  std::optional<wire::failure> retry_failure_;
+  std::string retry_message_;
+};
+
+class server_interceptors::request_view final : public intercepted_request {
+ public:
+  request_view(chain& owner, interceptor_chain::stage& current) : chain_(owner), stage_(current) {}
+
+  std::string_view service() const override { return chain_.request.method().service; }
+  std::string_view method() const override { return chain_.method.name; }
+  bool is_streaming() const override { return chain_.method.is_streaming; }
+  task<code> proceed() override { return stage_.proceed(); }
+  capnp::DynamicStruct::Reader params() const override {
+    if (const auto schema = chain_.instance.interface().schema) {
+      KJ_IF_MAYBE (declaring, schema().findSuperclass(chain_.method.interface_id)) {
+        const auto type = declaring->getMethods()[chain_.method.ordinal].getParamType();
+        return chain_.request.params().getAs<capnp::DynamicStruct>(type);
+      }
+    }
+    throw std::logic_error("params() needs a schema; derive the service from its generated base class");
+  }
+  std::optional<error> failure() const override {
+    const auto failed = chain_.request.reply().failed();
+    if (!failed) return std::nullopt;
+    return error{failed->code, std::string(failed->message)};
+  }
+
+ private:
+  chain& chain_;
+  interceptor_chain::stage& stage_;
+};
+
+task<> server_interceptors::chain::run_interceptor(stage& current) {
+  request_view view(*this, current);
+  co_await owner_.interceptors_[current.position]->intercept(ctx_, view);
+}
+
+task<> server_interceptors::chain::run_target() {
+  if (runtime::now() >= request.deadline()) co_return request.expire();
+  if (request.cancelled())
+    co_return ctx_.reject(code::cancelled, "the caller cancelled the request before its handler started");
+  has_run_handler_ = true;
+  try {
+    auto handler =
+        instance.dispatch(ctx_, method.interface_id, method.ordinal, request.params(), request.results());
+    co_await std::move(handler);
+  } catch (...) {
+    owner_.errors_.fail_with_exception(ctx_, std::current_exception());
+  }
+  if (request.has_stream()) time_limit_ = runtime::now() + request.timeout();
+  if (const auto failure = request.reply().failed();
+      failure && failure->outcome != rpc::attempt_outcome::responded) {
+    retry_message_ = failure->message;
+    retry_failure_ = failure;
+    retry_failure_->message = retry_message_;
+  }
+}
+
+/// The caller's router decides whether to retry from how far the request got, so no interceptor may change
+/// that. Otherwise an interceptor that hides error messages would break the redirects of virtual actors, and
+/// a late `reject` would make the router execute a non-idempotent call twice.
+void server_interceptors::chain::preserve_execution_status() {
+  const auto failure = request.reply().failed();
+  if (retry_failure_) {
+    if (failure && failure->outcome == retry_failure_->outcome) return;
+    request.fail(*retry_failure_);
+  } else if (has_run_handler_ && failure && failure->outcome == rpc::attempt_outcome::rejected) {
+    request.fail(failure->code, failure->message, rpc::attempt_outcome::responded);
+  }
+}
+
+task<> server_interceptors::serve(context& ctx, service& instance) const {
+  const auto* const method =
+      instance.interface().find_by_number(detail::context_access::request(ctx).method().number);
+  if (method == nullptr) {
+    co_await unimplemented(ctx, "this method");
+    co_return;
+  }
+  chain request_chain(*this, ctx, instance, *method);
+  co_await request_chain.run();
+}
+
+}  // namespace troupe

@@ -1,0 +1,87 @@
+#include "api/service_hooks.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include <troupe/detail/api/exception_message.hpp>
+
+#include "actors/clock.hpp"
+#include "api/time_limit.hpp"
+#include "base/escape.hpp"
+
+namespace troupe {
+
+service_hooks::service_hooks(service& instance, std::string service_name,
+                             const std::shared_ptr<router::channel>& channel, handler_host& host)
+    : service_(instance), service_name_(std::move(service_name)), channel_(channel), host_(host) {}
+
+void service_hooks::start(server::request_handler::start_options options) {
+  options_ = std::move(options);
+  host_.background().start(
+      "on_start()", [this](context& ctx) { return run_start_hook(ctx); }, time_after(options_.timeout));
+}
+
+task<> service_hooks::run_start_hook(context& ctx) {
+  // Let the actor finish its construction first. From then on, it counts the hook's work as a normal turn.
+  if (options_.has_start_hook) co_await sleep(0s);
+  try {
+    auto hook = run_within(options_.timeout, service_.on_start(ctx), "the hook", "hosting.start_timeout");
+    co_await std::move(hook);
+  } catch (...) {
+    if (ctx.cancelled()) throw;  // The node is stopping, so there is nothing to restart.
+    throw restart_service("on_start() " + describe_current_exception());
+  }
+  has_started_ = true;
+  if (options_.has_start_hook || status_.state != ready_state::ready) options_.on_readiness(status_);
+}
+
+void service_hooks::set_ready(bool is_ready, std::string_view reason) {
+  server::readiness_status status;
+  if (!is_ready) status = {ready_state::not_ready, escape_control_characters(reason)};
+  if (std::exchange(status_, status) != status && has_started_) options_.on_readiness(std::move(status));
+}
+
+void service_hooks::stop(time_point deadline, std::shared_ptr<void> pending) {
+  is_stopping_ = true;
+  host_.background().reap();
+  pending_stop_ = std::move(pending);
+  stopping_ = run_stop_sequence(deadline);
+  stopping_.start([](void* self) { static_cast<service_hooks*>(self)->pending_stop_.reset(); }, this);
+}
+
+bool service_hooks::allows_restart(std::string_view reason) const {
+  if (is_stopping_)
+    host_.log().info("{}: ignoring a restart ({}), because the node is stopping", service_name_, reason);
+  return !is_stopping_;
+}
+
+task<> service_hooks::run_stop_sequence(time_point deadline) {
+  co_await end_background_tasks(time_after((deadline - runtime::now()) / 2));
+  if (!has_started_) co_return;
+  background_state state{.name = "on_stop()", .deadline = deadline};
+  context ctx(state, channel_, host_);
+  try {
+    const auto time_left = std::max<duration>(ctx.remaining(), 0s);
+    auto hook = run_within(time_left, service_.on_stop(ctx), "the hook", "the rest of drain_timeout");
+    co_await std::move(hook);
+  } catch (...) {
+    host_.log().error("{}: on_stop() {}", service_name_, describe_current_exception());
+  }
+}
+
+task<> service_hooks::end_background_tasks(time_point deadline) {
+  auto& tasks = host_.background();
+  while (!tasks.empty()) {
+    tasks.cancel_all();  // In each round, because a task may start another one as it ends.
+    co_await sleep(1ms);
+    if (runtime::now() >= deadline) break;
+  }
+  const auto unfinished = tasks.destroy_all();
+  for (const auto& name : std::set(unfinished.begin(), unfinished.end()))
+    host_.log().error(
+        "{}: {} did not finish after it was cancelled, and is abandoned because the node is stopping",
+        service_name_, name);
+}
+
+}  // namespace troupe

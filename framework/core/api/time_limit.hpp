@@ -1,0 +1,36 @@
+// The time limit of hooks and timer runs, which have no caller whose deadline would end them.
+#pragma once
+
+#include <algorithm>
+#include <stdexcept>
+#include <string>
+#include <utility>
+
+#include <troupe/combinators.hpp>
+#include <troupe/time.hpp>
+
+#include "actors/clock.hpp"
+
+namespace troupe {
+
+/// Returns the time that is `delay` from now, or `never` if that would overflow.
+inline time_point time_after(duration delay) {
+  const auto now = runtime::now();
+  return now + std::clamp<duration>(delay, duration::zero(), never - now);
+}
+
+/// Returns the default time limit for one run of periodic work. The minimum keeps a slow call or a short
+/// pause of the process from ending the runs of a frequent timer.
+inline duration default_run_timeout(duration period) { return std::max<duration>(period, 10s); }
+
+/// Awaits `work`. After `limit`, destroys it and throws an error that names the work by `subject`, and the
+/// `setting` that holds the limit.
+inline task<> run_within(duration limit, task<> work, const char* subject, const char* setting) {
+  auto limited = with_timeout(limit, std::move(work));
+  const auto outcome = co_await std::move(limited);
+  if (!outcome)
+    throw std::runtime_error(std::string(subject) + " did not finish within " + format_duration(limit) +
+                             " (" + setting + ")");
+}
+
+}  // namespace troupe

@@ -1,0 +1,104 @@
+// The replica score: S = sum of w_i * s_i over six built-in terms and the service's load metrics, with every
+// s_i in [0, 1]. The lowest score wins.
+//
+// The main term, `cost`, is the expected time until a call succeeds, including the time lost to failures. It
+// multiplies a replica's speed by its requests in flight, as C3 and peak EWMA do. Measured speeds are noisy,
+// so the `load` term also evens out the requests in flight. Both terms saturate, so neither can drown out the
+// others. The remaining terms are fixed penalties for health, locality and affinity.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <string_view>
+
+#include "balancing/options.hpp"
+#include "balancing/replica.hpp"
+
+namespace troupe::balancing {
+
+/// The terms of the score.
+enum class score_term : std::size_t {
+  /// 1 if the replica is ejected or unresponsive, or if the one call that tests its recovery after an
+  /// ejection is still in flight; otherwise 0.
+  ejected,
+  /// x / (1 + x), where x is the expected time until a call succeeds, C, relative to the median of all
+  /// replicas (see `cost_scale`):
+  ///
+  ///   C = (L + (1 - p) P) / p,   L = network latency + T max(R + 1, workers)
+  ///
+  /// - R is the number of requests in flight at the replica, from all callers, whatever they wait for. A
+  ///   request with a cost (base/rpc/call_cost.hpp) counts as that many.
+  /// - T is the replica's average latency divided by max(its average R + 1, workers). By Little's law, that
+  ///   is the latency that each request in flight adds.
+  /// - p is the method's success rate at the replica, and P is the time that a failure is assumed to cost.
+  /// If T is stale or within 25% of the median, or R is far above its average, the median T applies.
+  cost,
+  /// (1 + d / (2 + |d|)) / 2, where d is R minus the median of the replicas at the same distance.
+  load,
+  /// The penalty for the replica's distance: 0 if it is on this node, 0.25 in the same zone, 0.6 in the same
+  /// region, and 1 otherwise.
+  zone,
+  /// For a call with an affinity key, 0 for the replica that the key hashes to and 1 for all others. That
+  /// replica is preferred only while its load is at most `options::hash_balance_factor` times the mean.
+  /// Always 0 for a call without a key.
+  affinity,
+  /// 1 if the cluster suspects that the replica's node has failed, and otherwise 0.
+  suspected,
+  /// The terms of the load metrics (stats/metric_terms.hpp), already weighted and added up.
+  metrics,
+};
+inline constexpr std::size_t score_term_count = 7, built_in_term_count = score_term_count - 1;
+
+/// The unweighted value of each term, indexed by `score_term`.
+using term_values = std::array<double, score_term_count>;
+
+std::string_view to_string(score_term term);
+
+/// Normalizes costs (expected times until a call succeeds) so that replicas can be compared. It subtracts the
+/// network latency that all replicas share, and adds a constant floor so that tiny differences do not matter.
+/// All values are in seconds.
+struct cost_scale {
+  /// The median, over all replicas, of the expected time until a call succeeds.
+  double median;
+  /// The lower quartile of the replicas' network latencies.
+  double base_latency;
+  /// `options::cost_floor`.
+  double floor;
+
+  double adjusted(double cost) const { return std::max(cost - base_latency, 0.) + floor; }
+  /// Returns `cost` as a multiple of the median cost, after applying `adjusted()` to both.
+  double relative(double cost) const { return adjusted(cost) / adjusted(median); }
+  /// Returns `score_term::cost` for `cost`.
+  double term(double cost) const { return relative(cost) / (1 + relative(cost)); }
+  /// Returns the inverse of the slope of `term` at `cost`, which converts a small difference between two
+  /// scores back into seconds.
+  double seconds_per_term(double cost) const {
+    return (1 + relative(cost)) * (1 + relative(cost)) * adjusted(median);
+  }
+};
+
+/// The estimates and flags of one replica from which its score terms are computed.
+struct score_inputs {
+  bool ejected = false;
+  double cost = 0;  // expected seconds until a call to this replica succeeds
+  cost_scale costs;
+  double load = 0;         // requests in flight at the replica (R)
+  double median_load = 0;  // of the replicas at the same distance
+  balancing::distance distance = balancing::distance::same_zone;
+  bool suspected = false;
+  double metrics = 0;
+};
+
+/// Computes the unweighted score terms of one replica. The affinity term is left at 0, because the replica
+/// that a key hashes to depends on which others are eligible. Policies that use affinity keys apply that term
+/// themselves.
+term_values terms_of(const score_inputs& inputs);
+
+/// Returns a replica's score: the sum of each term times its weight, added in enumeration order.
+double weighted_sum(const weights& weight, const term_values& terms);
+
+/// Returns the weight of `term`.
+double weight_of(const weights& weight, score_term term);
+
+}  // namespace troupe::balancing

@@ -1,0 +1,605 @@
+#include "membership/gossip_actor.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include <troupe/ids.hpp>
+
+#include "actors/clock.hpp"
+#include "membership/codec/gossip_codec.hpp"
+#include "membership/event_log.hpp"
+
+namespace troupe::membership {
+
+namespace {
+
+constexpr duration lag_check_interval = std::chrono::milliseconds(500);
+/// How long to wait for a seed node's member list, which shows whether this node's name is taken. After the
+/// timeout, the node tries to join anyway.
+constexpr duration join_check_timeout = std::chrono::milliseconds(500);
+/// A node without peers retries one random seed per second, so this covers several attempts at each.
+constexpr duration rejection_lifetime = std::chrono::seconds(15);
+
+/// Returns the SWIM options, with the packet size limit lowered by the encryption overhead, if any.
+membership::options swim_options(const gossip_options& options) {
+  auto settings = options.protocol;
+  if (!options.keys.empty()) settings.max_packet_bytes -= security::sealed_overhead_bytes;
+  return settings;
+}
+
+/// Logs `message` as a warning unless it equals `previous`. A client that only observes the cluster logs at
+/// info level, because the error is also returned to the application.
+void log_once(const std::string& message, std::string& previous, node_role own_role, spdlog::logger& log) {
+  if (message != std::exchange(previous, message))
+    log.log(own_role == node_role::observer ? spdlog::level::info : spdlog::level::warn, message);
+}
+
+time_point next_resolve(const seed_list& seeds, const gossip_options& options) {
+  return seeds.schedule.next(options.protocol.join_retry_interval, options.discovery.resolve_interval);
+}
+
+}  // namespace
+
+gossip_actor::gossip_actor(const runtime::node_context& shared, const gossip_options& options,
+                           net::owned_fd udp_fd, collaborators callbacks)
+    : runtime::pinned_actor("gossip"),
+      shared_(shared),
+      options_(options),
+      callbacks_(std::move(callbacks)),
+      loop_(shared.engine.loop()),
+      cluster_name_(shared.cluster),
+      cluster_hash_(membership::cluster_hash(shared.cluster)),
+      keyring_(shared, options, make_poster()),
+      encryption_(keyring_.encryption()),
+      swim_(swim_options(options), shared.self, shared.name, shared.address, mix(shared.self.epoch().value),
+            runtime::now()),
+      join_handshake_(shared),
+      subscriber_(std::in_place, options.protocol.max_members, shared.seed_for(loop_)),
+      inbound_(swim_, encryption_, cluster_hash_),
+      outbound_(shared, encryption_, cluster_hash_, *this),
+      seeds_(options.seeds, options.resolve, make_poster(),
+             [this](const seed_list::resolution& outcome) { on_seeds_resolved(outcome); }) {
+  if (options_.role == node_role::member)
+    socket_ = std::make_unique<net::datagram_socket>(
+        loop_, std::move(udp_fd),
+        [this](std::span<const std::byte> packet, const endpoint& source) { on_packet(packet, source); });
+  if (options_.requires_certificates) swim_.verify_successors();
+  timer_ = std::make_unique<net::timer>(loop_, [this] { on_timer(); });
+}
+
+gossip_actor::~gossip_actor() = default;
+
+void gossip_actor::begin() {
+  if (socket_) {
+    keyring_.log_security_status();
+    socket_->start();
+  }
+  timer_->start();
+  if (options_.role == node_role::observer)
+    subscriber_->view().merge_policies(std::exchange(options_.initial_policies, {}));
+  if (!options_.initial_policies.empty()) reported_policies_.reset();
+  if (options_.role == node_role::member)
+    deadlines_.set(deadline::check_lag, runtime::now() + lag_check_interval);
+  if (options_.role == node_role::member && !seeds_.empty())
+    deadlines_.set(deadline::forget_rejection, runtime::now() + rejection_lifetime);
+  if (!seeds_.empty())
+    seeds_.resolve();
+  else if (options_.role == node_role::member)
+    join_cluster();
+  flush_actions(runtime::now());
+}
+
+void gossip_actor::turn() {
+  flush_actions(runtime::now());
+  loop_.flush();
+}
+
+void gossip_actor::on_packet(std::span<const std::byte> datagram, const endpoint& source) {
+  const auto now = runtime::now();
+  const auto decrypted = encryption_.decrypt(datagram, source, now);
+  if (!decrypted) {
+    send_keyring_updates();
+    return negotiate_key(now);
+  }
+  auto message = membership::decode_packet(decrypted->packet, cluster_hash_);
+  if (!message) {
+    const auto is_foreign = message.error().code == code::permission_denied;
+    // Log only the first invalid packet of each kind, so that a flood of them cannot fill the log.
+    if (++(is_foreign ? ignored_packets_.foreign : ignored_packets_.malformed) == 1)
+      shared_.log->warn("ignored a packet from {}: {}", to_string(source), message.error().message);
+    return;
+  }
+  const bool must_drop = encryption_.reconcile_keyring(*decrypted, message->from, source, now);
+  send_keyring_updates();
+  if (must_drop) return;
+  if (decrypted->target == security::target_epoch::earlier) {
+    // The packet is for an earlier run of this node and may be a replay. Only acknowledge pings, so that the
+    // sender learns the id (epoch) of the current run.
+    if (message->kind != membership::packet_kind::ping) return;
+    message->updates.clear();
+  }
+  swim_.receive(*message, source, now, actions_);
+  flush_actions(now);
+}
+
+void gossip_actor::send_packet(const membership::actions::outgoing_packet& action) {
+  if (!socket_) return;
+  auto packet = membership::encode(action.payload, cluster_hash_);
+  if (options_.allow_plaintext && encryption_.is_enabled()) socket_->send(packet, action.destination);
+  auto encrypted = encryption_.encrypt(std::move(packet), action.payload.receiver);
+  if (!encrypted.empty()) socket_->send(std::move(encrypted), action.destination);
+}
+
+/// Starts a full state exchange (sync) with a member whose packet used an unknown key. A sync tries every
+/// key, so it can find a shared one even if both sides of a partition have rotated their keys.
+void gossip_actor::negotiate_key(time_point now) {
+  const auto sender_address = encryption_.take_unknown_key_sender();
+  if (!sender_address) return;
+  const auto& members = swim_.members();
+  if (std::none_of(members.begin(), members.end(),
+                   [&](const auto& entry) { return entry.attributes->address == *sender_address; }))
+    return;
+  actions_.syncs.push_back(*sender_address);
+  flush_actions(now);
+}
+
+/// Queues the keyring updates that gossip encryption has produced, and sends all queued packets.
+void gossip_actor::send_keyring_updates() {
+  if (!socket_) return;
+  for (auto& outgoing : encryption_.take_outgoing())
+    socket_->send(std::move(outgoing.packet), outgoing.destination);
+  socket_->flush();
+}
+
+void gossip_actor::perform(membership::actions batch, time_point now,
+                           std::vector<membership::member>& changes) {
+  if (batch.new_identity) {
+    shared_.log->warn(
+        "using a new epoch (start time), because peers know a later one or believe that this node left");
+    encryption_.set_identity(*batch.new_identity);
+    callbacks_.on_new_epoch(batch.new_identity->epoch);
+    inbound_.record(membership::event_kind::changed, batch.new_identity->node);
+  }
+  if (!batch.stop_reason.empty()) fail({code::aborted, std::move(batch.stop_reason)});
+  for (const auto& packet : batch.packets) send_packet(packet);
+  for (const auto& note : batch.warnings) shared_.log->warn("{}", note);
+  for (const auto& event : batch.events) {
+    log_event(*shared_.log, event);
+    const auto reporter = swim_.find(event.subject.reporter);
+    history_.record(event, reporter ? reporter->name : std::string(), now);
+    inbound_.record(event.kind, event.subject.id.node);
+    if (event.kind != membership::event_kind::forgotten) changes.push_back(event.subject);
+  }
+  for (const auto& ping : batch.tcp_pings) outbound_.start_ping(ping.target, ping.address);
+  for (const auto& ping : batch.address_checks) outbound_.start_address_check(ping.target, ping.address);
+  for (const auto& peer : batch.syncs) outbound_.start_sync(peer);
+}
+
+void gossip_actor::flush_actions(time_point now) {
+  std::vector<membership::member> changes;
+  if (swim_.members().live_count() > 1 || deadlines_.is_due(deadline::forget_rejection, now)) {
+    deadlines_.clear(deadline::forget_rejection);
+    rejection_.reset();
+  }
+  // Loop, because a connection that fails immediately may cause more actions.
+  do {
+    share_initial_policies(now);
+    while (!actions_.empty()) perform(std::exchange(actions_, {}), now, changes);
+  } while (!outbound_.set_subscriptions(subscriber_ ? subscriber_->addresses() : std::set<endpoint>()));
+  inbound_.flush(has_joined(), now);
+  send_keyring_updates();
+  report_policies();
+  if (!changes.empty()) callbacks_.on_members_changed(apply_filter(std::move(changes)));
+  if (ready_log_pending_ && has_joined()) {
+    ready_log_pending_ = false;
+    shared_.log->info("node {} has started", shared_.name);
+  }
+  seeds_.schedule.set_contact(options_.role == node_role::observer
+                                  ? subscriber_->has_source()
+                                  : swim_.members().live_count() > 1 && !swim_.is_isolated(),
+                              now);
+  if (on_left_ && swim_.is_leave_done()) std::exchange(on_left_, nullptr)();
+  arm_timer();
+}
+
+void gossip_actor::on_sync_message(std::uint64_t stream_id, const std::optional<principal>& peer,
+                                   std::vector<std::byte> message, inbound_streams::responder respond) {
+  post([this, stream_id, peer, message = std::move(message), respond = std::move(respond)] {
+    if (options_.role == node_role::observer)
+      return respond({}, "node " + shared_.name +
+                             " is an observer (it only makes calls); use a cluster member as the seed");
+    inbound_.on_message(stream_id, peer, message, respond, runtime::now(), actions_);
+    flush_actions();
+  });
+}
+
+void gossip_actor::on_sync_closed(std::uint64_t stream_id) {
+  post([this, stream_id] { inbound_.on_closed(stream_id); });
+}
+
+membership::sync_session gossip_actor::begin_sync(endpoint peer, membership::sync_message& opening) {
+  return swim_.begin_sync(peer, opening);
+}
+
+result<std::optional<membership::sync_message>> gossip_actor::receive_sync(
+    membership::sync_session& session, const membership::sync_message& message) {
+  return swim_.receive_sync(session, message, runtime::now(), actions_);
+}
+
+void gossip_actor::end_sync(membership::sync_session& session) { swim_.end_sync(session); }
+
+void gossip_actor::on_sync_not_started() { swim_.sync_failed(); }
+
+void gossip_actor::on_sync_failed(const endpoint& peer, const error& reason) {
+  seeds_.record_failure(peer, reason);
+  if (has_joined()) return;
+  const auto problem = seeds_.join_error();
+  if (!problem) return;
+  if (!swim_.address_error())  // that error has been logged, and explains this one
+    log_once("cannot join yet: " + problem->message, last_warning_, options_.role, *shared_.log);
+  // Keep retrying while a seed node is merely unreachable. Give up if all of them rejected this node.
+  if (problem->code != code::unavailable) return fail(*problem);
+  if (join_handshake_.is_fetching() && options_.role == node_role::member) join_cluster();
+}
+
+/// Covers the nodes that `on_sync_failed` treats as joined. A node that is its own seed must not form a
+/// second cluster while another seed has rejected it since it started. Later rejections only cause a warning,
+/// so that a misconfigured new node cannot take a running one out of service.
+void gossip_actor::on_rejected(const endpoint& peer, const error& reason) {
+  if ((!rejection_ && !has_joined()) || swim_.members().live_count() > 1) return;
+  const error rejection{code::unavailable, to_string(peer) + " does not accept this node: " + reason.message};
+  if (!std::exchange(has_logged_rejection_, true)) shared_.log->warn("{}", rejection.message);
+  if (!deadlines_.is_set(deadline::forget_rejection)) return;
+  deadlines_.set(deadline::forget_rejection, runtime::now() + rejection_lifetime);
+  rejection_ = rejection;
+}
+
+void gossip_actor::on_member_list(const endpoint& peer, const membership::sync_message& message) {
+  if (!subscriber_) return;
+  const auto now = runtime::now();
+  std::vector<membership::member> changed;
+  subscriber_->receive(peer, message, now, changed);
+  report_observed(std::move(changed), now);
+  if (options_.role == node_role::observer || !subscriber_->view().is_initialized()) return;
+  // A node that is its own seed counts as joined before its first sync, so it takes the policies from here.
+  swim_.merge_policies(subscriber_->view().policies().current(), now, actions_);
+  const auto duplicate = join_handshake_.find_duplicate(subscriber_->view());
+  if (!duplicate) return join_cluster();
+  subscriber_.reset();
+  actions_.tcp_pings.push_back({duplicate->id, duplicate->address, 0});
+}
+
+void gossip_actor::on_subscription_ended(const endpoint& peer, const error& reason) {
+  if (!subscriber_) return;
+  subscriber_->on_ended(peer);
+  on_sync_failed(peer, reason);
+}
+
+/// Passes the changes of an observer's member list to the history and the router.
+void gossip_actor::report_observed(std::vector<membership::member> changed, time_point now) {
+  if (changed.empty() || options_.role != node_role::observer) return;
+  const auto& members = subscriber_->view().members();
+  for (const auto& member : changed) {
+    const auto reporter = members.find(member.reporter);
+    history_.record_observed(member, reporter != members.end() ? reporter->second.name : "", now);
+  }
+  report_policies();
+  callbacks_.on_members_changed(apply_filter(std::move(changed)));
+}
+
+void gossip_actor::on_handshake(const std::string& cluster) {
+  if (!cluster_name_.empty() || cluster.empty()) return;
+  cluster_name_ = cluster;
+  cluster_hash_ = membership::cluster_hash(cluster);
+  encryption_.set_cluster_name(cluster);
+}
+
+membership::sync_message gossip_actor::make_ping(identity peer) { return swim_.make_tcp_ping(peer); }
+
+void gossip_actor::on_ping_result(identity peer, ping_result outcome) {
+  const bool is_acked = outcome == ping_result::acked;
+  if (peer.node != shared_.self.node()) {
+    if (is_acked) swim_.on_tcp_ping_ack(peer, runtime::now(), actions_);
+    return;
+  }
+  swim_.on_successor_pinged(peer, is_acked, runtime::now(), actions_);
+  if (!join_handshake_.is_pinging()) return;
+  if (is_acked) {
+    fail(join_handshake_.name_taken_error());
+  } else {
+    // The silent member with this node's name is an earlier run of this node. Supersede its start time.
+    swim_.advance_epoch_past(peer.epoch, runtime::now(), actions_);
+    join_cluster();
+  }
+}
+
+void gossip_actor::check_address(identity target, std::function<void(bool)> on_result) {
+  post([this, target, on_result = std::move(on_result)] {
+    const auto found = swim_.find(target.node);
+    if (!found) return on_result(false);
+    const bool is_in_flight = address_checks_.contains(target);
+    address_checks_.emplace(target, on_result);
+    if (!is_in_flight) outbound_.start_address_check(target, found->address);
+    flush_actions();
+  });
+}
+
+void gossip_actor::on_address_checked(identity peer, ping_result outcome) {
+  while (const auto check = address_checks_.extract(peer)) check.mapped()(outcome == ping_result::acked);
+  inbound_.on_address_checked(peer, outcome == ping_result::acked, runtime::now(), actions_);
+}
+
+void gossip_actor::flush_actions() { flush_actions(runtime::now()); }
+
+void gossip_actor::start_join_check(time_point now) {
+  deadlines_.set_no_later_than(deadline::join_cluster, now + join_check_timeout);
+  auto other_seeds = seeds_.addresses();
+  std::erase(other_seeds, shared_.address);
+  if (other_seeds.empty() && !seeds_.is_incomplete()) return join_cluster();
+  subscriber_->set_seeds(std::move(other_seeds), now);
+}
+
+void gossip_actor::join_cluster() {
+  join_handshake_.complete();
+  subscriber_.reset();
+  deadlines_.clear(deadline::join_cluster);
+  swim_.join(seeds_.addresses(), runtime::now(), actions_);
+}
+
+void gossip_actor::fail(error reason) {
+  if (join_handshake_.fail(std::move(reason))) callbacks_.on_fatal_error(join_handshake_.failure()->message);
+}
+
+void gossip_actor::join(std::vector<std::string> seeds) {
+  post([this, seeds = std::move(seeds)] {
+    seeds_.add(seeds);
+    seeds_.resolve();
+  });
+}
+
+/// Handles the result of a periodic lookup of the seed nodes, whose addresses change as nodes come and go.
+void gossip_actor::on_seeds_resolved(const seed_list::resolution& outcome) {
+  const auto now = runtime::now();
+  if (!outcome.error.empty()) log_once(outcome.error, last_warning_, options_.role, *shared_.log);
+  if (seeds_.has_names()) seeds_.schedule.lookup_finished(has_joined(), now);
+  if (options_.role == node_role::observer) {
+    if (outcome.changed) subscriber_->set_seeds(seeds_.addresses(), now);
+  } else if (join_handshake_.is_complete() && !seeds_.addresses().empty()) {
+    // After an explicit `join`, exchange state with the new seeds even if joined, to merge the clusters.
+    for (const auto& seed : outcome.added)
+      if (seed != shared_.address) actions_.syncs.push_back(seed);
+    swim_.join(seeds_.addresses(), now, actions_);
+  } else if (outcome.changed && join_handshake_.is_fetching()) {
+    start_join_check(now);
+  }
+  flush_actions(now);
+}
+
+void gossip_actor::set_mode(mode new_mode) {
+  post([this, new_mode] {
+    if (options_.role == node_role::observer) return;
+    swim_.set_mode(new_mode, runtime::now(), actions_);
+    ready_log_pending_ = new_mode == mode::ready;
+  });
+}
+
+void gossip_actor::report_alive(std::vector<identity> peers) {
+  post([this, peers = std::move(peers)] {
+    const auto now = runtime::now();
+    const auto alive_until = now + shared_.keepalive.interval + shared_.keepalive.timeout;
+    for (const auto& peer : peers)
+      subscriber_ ? subscriber_->view().keep_alive_until(peer, alive_until) : swim_.record_contact(peer, now);
+  });
+}
+
+void gossip_actor::leave(std::function<void()> on_left) {
+  post([this, on_left = std::move(on_left)]() mutable {
+    if (options_.role == node_role::observer) return on_left();
+    on_left_ = std::move(on_left);
+    const auto now = runtime::now();
+    swim_.leave(now, actions_);
+    flush_actions(now);
+  });
+}
+
+std::vector<membership::member> gossip_actor::apply_filter(std::vector<membership::member> members) const {
+  if (callbacks_.filter_services)
+    for (auto& member : members) callbacks_.filter_services(member);
+  return members;
+}
+
+/// `swim_.has_joined()` is not enough here, as it is true even before any seed node's name has resolved.
+bool gossip_actor::has_joined() const {
+  if (options_.role == node_role::observer) return subscriber_->view().is_initialized();
+  return join_handshake_.is_complete() && swim_.has_joined() && !rejection_ &&
+         (seeds_.empty() || !seeds_.addresses().empty());
+}
+
+void gossip_actor::on_timer() {
+  const auto now = runtime::now();
+  if (options_.role == node_role::member) swim_.tick(now, actions_);
+  outbound_.tick(now);
+  if (deadlines_.is_due(deadline::check_lag, now)) check_loop_lag(now);
+  keyring_.expire_keys();
+  if (next_resolve(seeds_, options_) <= now) seeds_.resolve();
+  if (deadlines_.take_if_due(deadline::join_cluster, now) && join_handshake_.is_fetching()) join_cluster();
+  std::vector<membership::member> changed;
+  if (subscriber_) subscriber_->tick(now, changed);
+  report_observed(std::move(changed), now);
+  flush_actions(now);
+}
+
+/// Records the longest delay of any event loop, for `report::loop_lag`. The delay of this actor's own loop is
+/// the time by which this check is late.
+void gossip_actor::check_loop_lag(time_point now) {
+  const auto delay = now - deadlines_.at(deadline::check_lag);
+  deadlines_.set(deadline::check_lag, now + lag_check_interval);
+  recent_loop_lags_.add() = std::max(delay, shared_.engine.lag_monitor().sample(now));
+}
+
+void gossip_actor::arm_timer() {
+  if (!timer_) return;
+  auto next = std::min({deadlines_.next(), inbound_.next_deadline(), outbound_.next_deadline(),
+                        next_resolve(seeds_, options_)});
+  if (options_.role == node_role::member) next = std::min(next, swim_.next_deadline());
+  if (subscriber_) next = std::min(next, subscriber_->next_deadline());
+  timer_->fire_by(next);
+}
+
+// --- Registration --------------------------------------------------------------------------------------
+
+void gossip_actor::publish(std::vector<membership::service_entry> services) {
+  post([this, services = std::move(services)]() mutable {
+    if (options_.role != node_role::member) return;
+    swim_.publish(std::move(services), shared_.zone, runtime::now(), actions_);
+  });
+}
+
+void gossip_actor::set_version_label(std::string label) {
+  post([this, label = std::move(label)] {
+    if (options_.role != node_role::member) return;
+    auto updated = swim_.own_registration();
+    updated.version_label = label;
+    swim_.publish(std::move(updated), runtime::now(), actions_);
+  });
+}
+
+// --- Traffic policies ----------------------------------------------------------------------------------
+
+const policy_store& gossip_actor::policies() const {
+  return options_.role == node_role::observer ? subscriber_->view().policies() : swim_.policies();
+}
+
+/// Waits until this node has joined, because only then does its store have the cluster's versions.
+void gossip_actor::share_initial_policies(time_point now) {
+  if (options_.initial_policies.empty() || !has_joined()) return;
+  swim_.merge_policies(policies().select_higher_versions(std::exchange(options_.initial_policies, {})), now,
+                       actions_);
+}
+
+void gossip_actor::report_policies() {
+  const auto digest = policies().current_digest();
+  if (std::exchange(reported_policies_, digest) == digest) return;
+  auto in_use = policies();
+  in_use.merge(in_use.select_higher_versions(options_.initial_policies));
+  callbacks_.on_policies_changed(in_use.current());
+}
+
+void gossip_actor::list_policies(std::string service,
+                                 std::function<void(std::vector<policy_revision>)> on_result) {
+  post([this, service = std::move(service), on_result = std::move(on_result)] {
+    on_result(service.empty() ? policies().current() : policies().history(service));
+  });
+}
+
+void gossip_actor::add_policies(std::vector<policy_revision> revisions,
+                                std::function<void(result<void>)> on_done) {
+  post([this, revisions = std::move(revisions), on_done = std::move(on_done)] {
+    const auto reject = [&](code status, const char* reason) {
+      on_done(error{status, "node " + shared_.name + reason + "; apply the traffic policy at a member"});
+    };
+    if (options_.role == node_role::observer)
+      return reject(code::failed_precondition, " is an observer (it only makes calls)");
+    if (!has_joined()) return reject(code::unavailable, " has not joined its cluster yet");
+    auto status = swim_.add_policies(revisions, runtime::now(), actions_);
+    flush_actions();
+    on_done(std::move(status));
+  });
+}
+
+// --- Administration ------------------------------------------------------------------------------------
+
+void gossip_actor::history(std::uint64_t after, std::function<void(event_page)> on_result) {
+  post([this, after, on_result = std::move(on_result)] {
+    on_result({history_.events_after(after), history_.last_number()});
+  });
+}
+
+metric_list gossip_actor::collect_counters() const {
+  using enum metric_kind;
+  const auto stats = swim_.stats();
+  const auto& failures = outbound_.failures();
+  metric_list rows = {
+      {counter, "gossip_pings", stats.pings, "Failure detection pings"},
+      {counter, "gossip_acks", stats.acks, "Acknowledgments of pings"},
+      {counter, "gossip_indirect_pings", stats.indirect, "Pings through other members"},
+      {counter, "gossip_suspicions", stats.suspicions, "Members suspected"},
+      {counter, "gossip_refutations", stats.refutations, "Suspicions about this node that it refuted"},
+      {counter, "gossip_deaths", stats.deaths, "Members declared dead"},
+      {counter, "gossip_ignored_packets", stats.ignored_packets, "Invalid or misaddressed packets"},
+      {counter, "gossip_foreign_packets", ignored_packets_.foreign, "Packets from another cluster"},
+      {counter, "gossip_bad_packets", ignored_packets_.malformed, "Packets that could not be parsed"},
+      {counter, "gossip_syncs", stats.syncs, "Push-pull syncs completed"},
+      {counter, "gossip_sync_bytes", stats.sync_bytes, "Upper bound on the bytes sent in replies to syncs"},
+      {counter, "gossip_rejected_syncs", stats.rejected_syncs, "Syncs rejected under load"},
+      {counter, "gossip_dropped_members", stats.dropped_members, "Updates ignored by a full member table"},
+      {counter, "gossip_dropped_broadcasts", stats.dropped_broadcasts, "Updates evicted from a full queue"},
+      {counter, "gossip_dropped_indirect_pings", stats.dropped_indirect_pings, "Ping requests dropped"},
+      {counter, "gossip_suspicions_rate_limited", stats.suspicions_rate_limited,
+       "Suspicions dropped because their reporter sent too many"},
+      {counter, "gossip_suspicions_untrusted", stats.suspicions_untrusted,
+       "Confirmations of a suspicion by an unhealthy reporter"},
+      {counter, "gossip_stalls", stats.stalls, "Long pauses of this process"},
+      {counter, "gossip_isolations", stats.isolations, "Times that this node considered itself cut off"},
+      {counter, "gossip_deferred_deaths", stats.deferred_deaths, "Deaths deferred for lack of evidence"},
+      {counter, "gossip_tcp_fallback_pings", stats.tcp_fallback_pings, "Pings repeated over TCP"},
+      {counter, "gossip_tcp_fallback_acks", stats.tcp_fallback_acks, "Probes that succeeded only over TCP"},
+      {counter, "gossip_malformed_syncs", inbound_.malformed_count() + failures.malformed_messages,
+       "Syncs and subscriptions with an invalid message"},
+      {counter, "gossip_rejected_sync_connections", inbound_.rejected_count(), "Sync connections rejected"},
+      {counter, "gossip_failed_syncs", failures.syncs, "Syncs and subscriptions that failed"},
+      {counter, "gossip_failed_tcp_fallback_pings", failures.pings, "Pings over TCP that failed"}};
+  encryption_.append_counters(rows);
+  return rows;
+}
+
+void gossip_actor::inspect(std::function<void(report)> on_result) {
+  post([this, on_result = std::move(on_result)] {
+    report status;
+    if (options_.role == node_role::observer)
+      for (const auto& [id, entry] : subscriber_->view().members()) status.members.push_back(entry);
+    else
+      swim_.for_each([&](const membership::member& entry) { status.members.push_back(entry); });
+    std::sort(status.members.begin(), status.members.end(),
+              [](const auto& a, const auto& b) { return a.id.node < b.id.node; });
+    status.members = apply_filter(std::move(status.members));
+    status.joined = has_joined();
+    status.isolated = swim_.is_isolated();
+    status.cluster = cluster_name_;
+    status.seed_failures = seeds_.failures();
+    if (!status.joined)
+      status.join_error = join_handshake_.failure() ? join_handshake_.failure()
+                          : swim_.address_error()   ? swim_.address_error()
+                          : rejection_              ? rejection_
+                                                    : seeds_.join_error();
+    recent_loop_lags_.for_each([&](duration lag) { status.loop_lag = std::max(status.loop_lag, lag); });
+    status.counters = collect_counters();
+    on_result(std::move(status));
+  });
+}
+
+void gossip_actor::run_keyring_command(std::vector<std::byte> command,
+                                       std::function<void(result<std::string>)> on_result) {
+  post([this, command = std::move(command), on_result = std::move(on_result)] {
+    on_result(keyring_.run_command(command));
+  });
+}
+
+void gossip_actor::inspect_keyring(std::function<void(keyring_manager::report)> on_result) {
+  post([this, on_result = std::move(on_result)] { on_result(keyring_.inspect()); });
+}
+
+void gossip_actor::stop(std::function<void()> on_stopped) {
+  post([this, on_stopped = std::move(on_stopped)] {
+    outbound_.close_all("the node is stopping");
+    if (socket_) socket_->stop();
+    timer_->stop();
+    loop_.dispose(std::move(socket_));
+    loop_.dispose(std::move(timer_));
+    on_stopped();
+    quit();
+  });
+}
+
+}  // namespace troupe::membership

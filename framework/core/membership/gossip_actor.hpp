@@ -1,0 +1,193 @@
+// The actor that runs the gossip membership protocol. It connects the SWIM state machine, which does no I/O,
+// to the UDP socket, the TCP streams, the list of seed nodes and gossip encryption. In an observer (a client
+// that does not gossip), it runs a subscription to a member's list instead.
+//
+// The actor pushes membership changes and traffic policies to the router. The router never polls.
+//
+// The actor runs on the event loop. Its public methods are thread-safe: each queues its work for the actor
+// and returns immediately.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/node_context.hpp"
+#include "actors/pinned_actor.hpp"
+#include "base/deadline_set.hpp"
+#include "base/ring_buffer.hpp"
+#include "membership/gossip_options.hpp"
+#include "membership/inbound_streams.hpp"
+#include "membership/join_handshake.hpp"
+#include "membership/keyring_manager.hpp"
+#include "membership/outbound_streams.hpp"
+#include "membership/seed_list.hpp"
+#include "membership/swim/event_history.hpp"
+#include "membership/swim/subscriber.hpp"
+#include "membership/swim/swim.hpp"
+#include "net/datagram_socket.hpp"
+#include "net/timer.hpp"
+
+namespace troupe::membership {
+
+class gossip_actor final : public runtime::pinned_actor, private outbound_streams::delegate {
+ public:
+  /// Callbacks into the rest of the node. All of them run on the event loop thread.
+  struct collaborators {
+    /// Receives the current state of each member that has changed.
+    std::function<void(std::vector<membership::member>)> on_members_changed;
+    /// Receives the newest traffic policy revision of every service, at start if there are any, and whenever
+    /// one changes. If one message changes both policies and members, this callback runs first.
+    std::function<void(std::vector<policy_revision> current)> on_policies_changed;
+    /// Reports that this node has switched to a new epoch (the number that tells its restarts apart).
+    std::function<void(epoch)> on_new_epoch;
+    /// Reports that this node cannot be a member of the cluster and must stop.
+    std::function<void(const std::string& reason)> on_fatal_error;
+    /// Removes the services that a member is not authorized to host, before the rest of this node sees the
+    /// member. May be unset.
+    std::function<void(membership::member&)> filter_services;
+  };
+
+  gossip_actor(const runtime::node_context& shared, const gossip_options& options, net::owned_fd udp_fd,
+               collaborators callbacks);
+  ~gossip_actor() override;
+
+  /// Replaces the list of services that this node advertises. Does nothing if this node only observes the
+  /// cluster without being a member.
+  void publish(std::vector<membership::service_entry> services);
+  /// Advertises the application's version.
+  void set_version_label(std::string label);
+  void set_mode(mode new_mode);
+  /// Reports the revisions of the traffic policy of `service`, newest first. If `service` is empty, reports
+  /// the newest revision of every service. An observer knows only the revisions of its current subscription.
+  void list_policies(std::string service, std::function<void(std::vector<policy_revision>)> on_result);
+  /// Adds either all of `revisions` or none, and replicates them. `on_done` runs after `on_policies_changed`,
+  /// and does not wait for other members. Errors: those of `policy_store::add`; `failed_precondition` on an
+  /// observer; `unavailable` if this node has not joined or has left.
+  void add_policies(std::vector<policy_revision> revisions, std::function<void(result<void>)> on_done);
+  /// Reports that traffic from `peers` arrived on a connection, which proves that they are alive.
+  void report_alive(std::vector<identity> peers);
+  /// Pings the member `target` over a new TCP connection, and reports whether it responded within 5 s. The
+  /// result does not affect the member's state. The caller limits the number of checks.
+  void check_address(identity target, std::function<void(bool)> on_result);
+  /// Adds seed nodes ("host:port") and contacts them immediately, even if this node has already joined. This
+  /// can merge two clusters that have the same name.
+  void join(std::vector<std::string> seeds);
+  /// Leaves the cluster gracefully. `on_left` runs when enough peers have acknowledged the leave, or after a
+  /// timeout.
+  void leave(std::function<void()> on_left);
+  void stop(std::function<void()> on_stopped);
+  /// Handles a message of a state exchange (sync) or a subscription that arrived on the inbound connection
+  /// `stream_id`. `peer` is the identity in the sender's certificate, if it has one. `respond` is called on
+  /// the event loop thread.
+  void on_sync_message(std::uint64_t stream_id, const std::optional<principal>& peer,
+                       std::vector<std::byte> message, inbound_streams::responder respond);
+  void on_sync_closed(std::uint64_t stream_id);
+  struct report {
+    std::vector<membership::member> members;
+    bool joined = false;
+    bool isolated = false;  // True if this node reaches so few members that it suspects its own network.
+    std::optional<error> join_error;          // Why this node has not joined, if a cause is known.
+    std::map<endpoint, error> seed_failures;  // The latest error from each seed node.
+    // The cluster's name. A client-only node that started without one learns it from a member.
+    std::string cluster;
+    duration loop_lag{0};  // The longest delay of any event loop among the checks of the last 5 s.
+    runtime::counters counters;
+  };
+  void inspect(std::function<void(report)> on_result);
+  /// The result of `history`: the membership events whose sequence number is above its argument `after`, and
+  /// the sequence number of the newest event.
+  struct event_page {
+    std::vector<membership::past_event> events;
+    std::uint64_t last_sequence = 0;
+  };
+  void history(std::uint64_t after, std::function<void(event_page)> on_result);
+  /// Decrypts and runs an operator's command to change the cluster keys. See
+  /// net/security/keyring_command.hpp.
+  void run_keyring_command(std::vector<std::byte> command,
+                           std::function<void(result<std::string>)> on_result);
+  void inspect_keyring(std::function<void(keyring_manager::report)> on_result);
+
+ protected:
+  void begin() override;
+  void turn() override;
+
+ private:
+  enum class deadline { check_lag, join_cluster, forget_rejection, count };
+
+  membership::sync_session begin_sync(endpoint peer, membership::sync_message& opening) override;
+  result<std::optional<membership::sync_message>> receive_sync(
+      membership::sync_session& session, const membership::sync_message& message) override;
+  void end_sync(membership::sync_session& session) override;
+  void on_sync_not_started() override;
+  void on_sync_failed(const endpoint& peer, const error& reason) override;
+  void on_rejected(const endpoint& peer, const error& reason) override;
+  void on_handshake(const std::string& cluster) override;
+  membership::sync_message make_ping(identity peer) override;
+  void on_ping_result(identity peer, ping_result outcome) override;
+  void on_address_checked(identity peer, ping_result outcome) override;
+  void on_key_missing(identity peer) override { inbound_.on_key_missing(peer); }
+  void on_member_list(const endpoint& peer, const membership::sync_message& message) override;
+  void on_subscription_ended(const endpoint& peer, const error& reason) override;
+  void flush_actions() override;
+
+  void on_packet(std::span<const std::byte> datagram, const endpoint& source);
+  void send_packet(const membership::actions::outgoing_packet& action);
+  void send_keyring_updates();
+  void negotiate_key(time_point now);
+  void report_observed(std::vector<membership::member> changed, time_point now);
+  const policy_store& policies() const;
+  void share_initial_policies(time_point now);
+  void report_policies();
+  void start_join_check(time_point now);
+  void join_cluster();
+  void fail(error reason);
+  void on_seeds_resolved(const seed_list::resolution& outcome);
+  void flush_actions(time_point now);
+  void perform(membership::actions batch, time_point now, std::vector<membership::member>& changes);
+  /// Applies `collaborators::filter_services` to each of `members`.
+  std::vector<membership::member> apply_filter(std::vector<membership::member> members) const;
+  bool has_joined() const;
+  metric_list collect_counters() const;
+  void check_loop_lag(time_point now);
+  void on_timer();
+  void arm_timer();
+
+  const runtime::node_context& shared_;
+  gossip_options options_;  // Its `initial_policies` are cleared once they have been offered to the store.
+  collaborators callbacks_;
+  net::event_loop& loop_;
+  std::string cluster_name_;  // Empty on a non-member node until it learns the name from a member.
+  std::uint64_t cluster_hash_;
+  keyring_manager keyring_;
+  security::gossip_encryption& encryption_;
+  membership::swim swim_;
+  std::unique_ptr<net::datagram_socket> socket_;
+  std::unique_ptr<net::timer> timer_;
+  membership::actions actions_;
+  join_handshake join_handshake_;
+  /// An observer subscribes to the member list for its whole lifetime, and a member only until it joins.
+  std::optional<subscriber> subscriber_;
+  inbound_streams inbound_;
+  outbound_streams outbound_;
+  seed_list seeds_;
+  membership::event_history history_;
+  /// The `policy_store::current_digest` at the last `report_policies`. Empty if a report is due regardless.
+  std::optional<std::uint64_t> reported_policies_ = 0;
+  std::function<void()> on_left_;
+  std::multimap<identity, std::function<void(bool)>> address_checks_;  // the callbacks of `check_address`
+  ring_buffer<duration> recent_loop_lags_{10};                         // one for each check
+  bool ready_log_pending_ = false;  // The node is ready, but has not logged that yet.
+  std::string last_warning_;
+  std::optional<error> rejection_;  // See `on_rejected`.
+  bool has_logged_rejection_ = false;
+  deadline_set<deadline> deadlines_;
+  struct {
+    std::uint64_t foreign = 0, malformed = 0;
+  } ignored_packets_;
+};
+
+}  // namespace troupe::membership

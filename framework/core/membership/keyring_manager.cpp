@@ -1,0 +1,114 @@
+#include "membership/keyring_manager.hpp"
+
+#include <utility>
+
+#include "actors/clock.hpp"
+#include "base/os/thread.hpp"
+#include "net/security/keyring_file.hpp"
+
+namespace troupe::membership {
+
+namespace {
+
+std::string describe_keys(const security::keyring& keys) {
+  std::string text;
+  for (const auto& entry : keys.entries())
+    text += (text.empty() ? "" : ", ") + to_string(entry.id) + " " +
+            (&entry == keys.primary() ? "primary" : std::string(to_string(entry.state)));
+  return text;
+}
+
+}  // namespace
+
+keyring_manager::keyring_manager(const runtime::node_context& shared, const gossip_options& options,
+                                 runtime::poster post)
+    : shared_(shared),
+      post_(std::move(post)),
+      // Only cluster members save the keyring. A node that is just a client of the cluster (an observer) may
+      // share the file with a member that updates it.
+      path_(options.role == node_role::member ? options.keyring_path : std::string()),
+      on_changed_(options.on_keyring_changed),
+      encryption_(shared.self, shared.name, shared.cluster, options.keys, options.protocol.max_members,
+                  *this) {
+  if (options.allow_plaintext) encryption_.allow_plaintext();
+  if (options.requires_certificates) encryption_.disable_keyring_exchange();
+  expire_keys();
+}
+
+keyring_manager::~keyring_manager() {
+  if (writer_.joinable()) writer_.join();
+}
+
+void keyring_manager::log_security_status() const {
+  if (!encryption_.is_enabled()) {
+    if (!shared_.address.is_loopback())
+      shared_.log->warn(
+          "this node is insecure: any host that can reach {} can read its data, call its services and stop "
+          "it; configure a cluster key",
+          to_string(shared_.address));
+    return;
+  }
+  shared_.log->info("connections and gossip are encrypted; keys: {}", describe_keys(encryption_.keys()));
+}
+
+result<std::string> keyring_manager::run_command(security::bytes_view command) {
+  return encryption_.run_command(command, runtime::wall_seconds());
+}
+
+void keyring_manager::expire_keys() { encryption_.expire_keys(runtime::wall_seconds()); }
+
+void keyring_manager::on_notice(severity notice_severity, const std::string& text) {
+  const auto level = notice_severity == severity::error     ? spdlog::level::err
+                     : notice_severity == severity::warning ? spdlog::level::warn
+                                                            : spdlog::level::info;
+  shared_.log->log(level, "{}", text);
+}
+
+void keyring_manager::on_keyring_changed(const security::keyring& keys) {
+  shared_.log->info("keyring changed: {}", describe_keys(keys));
+  on_changed_(keys);
+  if (keys.primary() == nullptr)
+    shared_.log->error(
+        "all cluster keys were retired as compromised, so this node is disconnected until you give it a new "
+        "key "
+        "manually");
+  save();
+}
+
+/// Writes the keyring file on a background thread, because disk I/O can block for a long time. Only one write
+/// runs at a time; a change during a write triggers another write afterwards.
+void keyring_manager::save() {
+  if (path_.empty()) return;
+  if (write_state_ != write_state::idle) {
+    write_state_ = write_state::busy_and_outdated;
+    return;
+  }
+  if (writer_.joinable()) writer_.join();
+  write_state_ = write_state::busy;
+  const auto write = [this, path = path_, keys = encryption_.keys(), post = post_] {
+    const auto status = security::write_keyring_file(path, keys);
+    post([this, write_error = status ? std::string() : status.error().message] {
+      write_error_ = write_error;
+      if (!write_error.empty())
+        shared_.log->error(
+            "{}; the keyring change was not saved, so this node will load its old keys if it restarts",
+            write_error);
+      if (std::exchange(write_state_, write_state::idle) == write_state::busy_and_outdated) save();
+    });
+  };
+  try {
+    writer_ = os::start_thread("keyring writer", write);
+  } catch (const os::thread_error& failure) {
+    shared_.log->error("{}; writing {} on the event loop instead", failure.what(), path_);
+    write();
+  }
+}
+
+keyring_manager::report keyring_manager::inspect() const {
+  report snapshot{encryption_.keys().entries(), {}, path_, write_error_};
+  if (const auto* primary = encryption_.keys().primary()) snapshot.primary = primary->id;
+  for (auto& entry : snapshot.keys) entry.secret.reset();
+  return snapshot;
+}
+
+}  // namespace troupe::membership

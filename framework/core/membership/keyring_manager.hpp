@@ -1,0 +1,62 @@
+// Owns a node's gossip encryption state and performs I/O on its behalf. `security::gossip_encryption`
+// implements the key rotation protocol. This class supplies the wall clock, logs keyring changes, and saves
+// the keyring to a file on a background thread.
+//
+// Not thread-safe: only the gossip actor uses it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "actors/node_context.hpp"
+#include "actors/pinned_actor.hpp"
+#include "membership/encryption/gossip_encryption.hpp"
+#include "membership/gossip_options.hpp"
+
+namespace troupe::membership {
+
+class keyring_manager final : private security::gossip_encryption::owner {
+ public:
+  /// `post` queues a function to run later on the actor that owns this object.
+  keyring_manager(const runtime::node_context& shared, const gossip_options& options, runtime::poster post);
+  /// Blocks until any write of the keyring file has finished.
+  ~keyring_manager() override;
+
+  security::gossip_encryption& encryption() { return encryption_; }
+  const security::gossip_encryption& encryption() const { return encryption_; }
+  /// Logs that traffic is encrypted, or warns if the node is unencrypted and listens on a non-loopback
+  /// address.
+  void log_security_status() const;
+  /// Runs an encrypted keyring command. See `security::gossip_encryption::run_command`.
+  result<std::string> run_command(security::bytes_view command);
+  /// Erases retired keys whose grace period has ended. Call this periodically.
+  void expire_keys();
+
+  struct report {
+    std::vector<security::keyring_entry> keys;  // Key metadata only, without the secret key material.
+    std::optional<security::key_id> primary;
+    std::string path;         // The keyring file. Empty if the keyring is only in memory.
+    std::string write_error;  // The error from the last write. Empty if it succeeded.
+  };
+  report inspect() const;
+
+ private:
+  void on_notice(severity notice_severity, const std::string& text) override;
+  void on_keyring_changed(const security::keyring& keys) override;
+  void save();
+
+  const runtime::node_context& shared_;
+  runtime::poster post_;
+  std::string path_;  // Empty if the keyring is not saved.
+  std::function<void(const security::keyring&)> on_changed_;
+  security::gossip_encryption encryption_;
+  std::thread writer_;
+  enum class write_state : std::uint8_t { idle, busy, busy_and_outdated } write_state_ = write_state::idle;
+  std::string write_error_;
+};
+
+}  // namespace troupe::membership

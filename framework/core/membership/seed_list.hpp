@@ -1,0 +1,92 @@
+// The seed nodes: the addresses that a node contacts to join its cluster, and their DNS resolution.
+//
+// DNS lookups can block indefinitely, so each name is looked up on a detached thread of its own, and delays
+// no other seed. That thread does not access the list; it only posts its result to the owning actor. The
+// class is otherwise not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <troupe/endpoint.hpp>
+#include <troupe/result.hpp>
+
+#include "actors/pinned_actor.hpp"
+#include "membership/resolve_schedule.hpp"
+
+namespace troupe::membership {
+
+class seed_list {
+ public:
+  static constexpr std::size_t max_seeds = 64;  // Matches the SWIM state machine's limit on seed nodes.
+
+  struct resolution {
+    std::vector<endpoint> added;  // The first addresses of the seeds that were passed to `add`.
+    std::string error;            // Why the lookup failed. Empty if it succeeded.
+    bool changed = false;         // True if the lookup changed `addresses()`.
+  };
+  /// Resolves "host:port" to addresses. It may block, and must be thread-safe.
+  using resolver = std::function<result<std::vector<endpoint>>(const std::string& name)>;
+  /// Each entry of `seeds` is the "host:port" of a seed node. `post` queues a function to run later on the
+  /// actor that owns this list. `on_resolved` receives the results of `resolve`, and always runs on that
+  /// actor.
+  seed_list(std::vector<std::string> seeds, resolver lookup, runtime::poster post,
+            std::function<void(resolution)> on_resolved);
+
+  /// Determines when the next call of `resolve` is due. The gossip actor updates it as lookups finish and as
+  /// contact with the cluster is gained or lost.
+  resolve_schedule schedule;
+
+  bool empty() const { return seeds_.empty(); }
+  /// Returns true if any seed node is given by DNS name, so that its addresses may change.
+  bool has_names() const;
+  /// Returns true until the first lookup of every name has finished.
+  bool is_incomplete() const;
+  /// Returns the addresses of all seeds. A name keeps its previous addresses if its lookup fails.
+  const std::vector<endpoint>& addresses() const { return addresses_; }
+
+  /// Records a failed attempt to contact the seed node at `address`. Does nothing if `address` is not in
+  /// `addresses()`.
+  void record_failure(const endpoint& address, const error& reason);
+  /// Returns why this node cannot join, if all seed nodes have failed or none could be resolved. Returns
+  /// nullopt while one may still respond. If some rejected this node and others timed out, the message
+  /// describes a rejection. The code is `unavailable` unless all of them rejected this node.
+  std::optional<error> join_error() const;
+
+  /// Returns the latest error for each seed address that has failed.
+  const std::map<endpoint, error>& failures() const { return failures_; }
+
+  /// Adds seed nodes and clears all recorded failures. Duplicates are removed, and the oldest entries are
+  /// dropped if there are more than `max_seeds`.
+  void add(const std::vector<std::string>& seeds);
+  /// Resolves the seed nodes' addresses. Calls `on_resolved` at once if there are new IP addresses, and later
+  /// for each DNS name. Does not look up a name whose lookup is still in flight.
+  void resolve();
+
+ private:
+  struct seed {
+    std::string name;
+    std::vector<endpoint> addresses;
+    std::string dns_error;
+    bool is_added = false;  // The seed came from `add`, and has had no address since.
+    bool is_resolving = false;
+    bool was_resolved = false;
+  };
+
+  void start_lookup(const std::string& name);
+  static void record_lookup(seed& entry, const result<std::vector<endpoint>>& found, resolution& outcome);
+  void report(resolution outcome);
+
+  std::vector<seed> seeds_;
+  resolver lookup_;
+  runtime::poster post_;
+  std::function<void(resolution)> on_resolved_;
+  std::vector<endpoint> addresses_;
+  std::map<endpoint, error> failures_;  // Why joining through an address in `addresses_` last failed.
+};
+
+}  // namespace troupe::membership

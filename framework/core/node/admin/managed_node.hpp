@@ -1,0 +1,80 @@
+// The interface through which the admin service, the metrics exporter and the gateway inspect and control
+// their node.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <troupe/options/node_options.hpp>
+#include <troupe/principal.hpp>
+
+#include "actors/node_context.hpp"
+#include "api/node_telemetry.hpp"
+#include "membership/gossip_actor.hpp"
+#include "node/admin/certificate_table.hpp"
+#include "node/logging/call_log_buffer.hpp"
+#include "router/router_group.hpp"
+#include "server/server_group.hpp"
+#include "virtual_actors/host.hpp"
+
+namespace troupe {
+
+/// An authorization decision and a human-readable reason for it.
+struct access_explanation {
+  bool allowed = false;
+  std::string reason;
+};
+
+/// The interface through which the admin service, the metrics exporter and the gateway inspect and control
+/// their node. All functions are thread-safe unless noted otherwise.
+class managed_node {
+ public:
+  // The node's three main components. Their public functions post a message to their actors, so any thread
+  // may call them.
+  virtual server::server_group& server() = 0;
+  virtual router::router_group& router() = 0;
+  virtual membership::gossip_actor& gossip() = 0;
+
+  /// Returns the interface descriptor of `service`, or null if the node does not host the service.
+  virtual const interface_descriptor* interface_of(std::string_view service) const = 0;
+  /// Returns the instances that run the virtual actors of `service`. Returns null if the node does not
+  /// host `service` as virtual actors.
+  virtual std::shared_ptr<virtual_actors::instance_group> find_virtual_actors(
+      std::string_view service) const = 0;
+  /// Returns whether the authorization rules allow `principal` to call `method`, and why. `user` is the end
+  /// user of that call, or null.
+  virtual access_explanation explain_access(std::string_view principal, const end_user* user,
+                                            const std::string& service,
+                                            const method_descriptor& method) const = 0;
+
+  /// Starts a coroutine of the application that belongs to no service; see `task_runner::run`. Must not be
+  /// called after the node has stopped.
+  virtual void run_task(std::string name, std::function<task<>(context&)> work, time_point deadline) = 0;
+
+  virtual time_point started() const = 0;
+  virtual bool stopped() const = 0;
+  /// Requests a graceful shutdown of the node and returns without waiting for it.
+  virtual void request_shutdown(const std::string& reason) = 0;
+
+  node_options options;
+  /// The identity, log and runtime that all actors of the node share.
+  std::unique_ptr<runtime::node_context> shared;
+  /// The in-process channel through which stubs submit calls to the router.
+  std::shared_ptr<router::channel_impl> port;
+  /// The readiness of the hosted services, and whether they are stuck.
+  server::service_health_table health;
+  certificate_table certificates;
+  /// The recent log lines of this node's handlers.
+  const std::shared_ptr<call_log_buffer> call_logs = std::make_shared<call_log_buffer>();
+  /// The application's custom metrics and spans.
+  node_telemetry telemetry;
+
+ protected:
+  explicit managed_node(node_options config) : options(std::move(config)) {}
+  ~managed_node() = default;
+};
+
+}  // namespace troupe

@@ -1,0 +1,167 @@
+#include "node/admin/status_reader.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cmath>
+#include <string>
+#include <string_view>
+
+#include "admission/admission_decision.hpp"
+#include "base/name_validation.hpp"
+#include "server/authorization/authorization_policy.hpp"
+#include "wire/kj_errors.hpp"
+#include "wire/text.hpp"
+
+namespace troupe {
+
+namespace {
+
+using cluster_view::node_status;
+
+constexpr capnp::uint max_services = 1000, max_series = 100'000, max_labels = 8, max_other_entries = 256;
+
+std::string read_name(capnp::Text::Reader text) {
+  return std::string(wire::view_of(text).substr(0, max_service_name_bytes));
+}
+std::string read_message(capnp::Text::Reader text) { return std::string(wire::read_reason(text)); }
+
+duration read_micros(std::uint64_t micros) {
+  constexpr auto fifty_years = to_micros(50 * 365 * 24h);
+  return std::chrono::microseconds(std::min(micros, fifty_years));
+}
+
+/// Calls `visit` for the first `limit` elements of `list`.
+void visit_first(capnp::uint limit, const auto& list, const auto& visit) {
+  for (capnp::uint i = 0; i < std::min(list.size(), limit); ++i) visit(list[i]);
+}
+
+/// One series of a metric.
+struct metric_sample {
+  admin::Metric::Reader family;
+  admin::Metric::Series::Reader series;
+  std::string name = read_name(family.getName());
+  double value = std::isnan(series.getValue()) ? 0 : std::clamp(series.getValue(), 0., 1e19);
+
+  /// Returns an empty string if the metric has no such label.
+  std::string label(std::string_view wanted) const {
+    const auto names = family.getLabels(), values = series.getLabelValues();
+    for (capnp::uint i = 0; i < std::min({names.size(), values.size(), max_labels}); ++i)
+      if (wire::view_of(names[i]) == wanted) return read_name(values[i]);
+    return {};
+  }
+
+  /// Returns the buckets of a histogram, or else the value of a counter with the label `code`.
+  cluster_view::call_counts calls() const {
+    cluster_view::call_counts counts;
+    const auto buckets = series.getBucketCounts();
+    for (capnp::uint i = 0; i < buckets.size() && i < counts.by_latency.size(); ++i)
+      counts.by_latency[i] = static_cast<double>(buckets[i]);
+    if (buckets.size() > 0) return counts;
+    auto status = code::unknown;
+    const auto status_name = label("code");
+    for (std::size_t i = 0; i < counts.by_code.size(); ++i)
+      if (to_string(static_cast<code>(i)) == status_name) status = static_cast<code>(i);
+    counts.by_code[static_cast<std::size_t>(status)] = value;
+    return counts;
+  }
+};
+
+void read_rejections(const metric_sample& sample, cluster_view::hosted_service& hosted) {
+  using admission::reject_reason;
+  const auto name = sample.label("reason");
+  for (std::size_t i = 0; i < admission::reject_reason_count; ++i) {
+    const auto reason = static_cast<reject_reason>(i);
+    if (to_string(reason) != name) continue;
+    hosted.rejections[name] = {static_cast<std::uint64_t>(sample.value),
+                               read_message(sample.series.getDetail())};
+    if (is_caused_by_load(reason))
+      hosted.counters.totals.shed[name] = sample.value;
+    else if (reason != reject_reason::injected_fault && reason != reject_reason::rate_limit)
+      hosted.counters.totals.unready_rejections += sample.value;
+  }
+}
+
+void read_hosted(const metric_sample& sample, cluster_view::hosted_service& hosted) {
+  const auto& name = sample.name;
+  auto& [totals, methods, callers] = hosted.counters;
+  hosted.metrics[name] += sample.value;
+  if (name == "server_requests" || name == "server_request_duration_seconds") {
+    const auto calls = sample.calls();
+    add(methods[sample.label("method")], calls);
+    add(totals.calls, calls);
+  }
+  if (name == "server_caller_requests") add(callers[sample.label("caller")].calls, sample.calls());
+  if (name == "server_caller_seconds") callers[sample.label("caller")].seconds = sample.value;
+  if (name == "server_rejected_requests") read_rejections(sample, hosted);
+  if (name == "server_restarts") totals.restarts = sample.value;
+  if (name == "actor_store_errors") totals.store_errors += sample.value;
+  if (name == "actor_dead_letters") totals.dead_letters = sample.value;
+}
+
+void read_called(const metric_sample& sample, cluster_view::called_service& called) {
+  const auto& name = sample.name;
+  if (name == "client_calls") add(called.counters.calls, sample.calls());
+  if (name == "client_retried_calls") called.counters.retried = sample.value;
+  if (name == "client_throttled_calls") called.counters.throttled = sample.value;
+  if (name == "client_timed_responses") called.network[sample.label("replica")].responses = sample.value;
+  if (name == "client_network_seconds") called.network[sample.label("replica")].seconds = sample.value;
+  if (name == "client_replica_ejected")
+    called.ejections[sample.label("replica")] = read_message(sample.series.getDetail());
+}
+
+void read_sample(const metric_sample& sample, node_status& status) {
+  const auto service = sample.label("service");
+  if (sample.name == "connections") {
+    (sample.label("direction") == "in" ? status.inbound_connections : status.outbound_connections) =
+        sample.value;
+  } else if (sample.name.starts_with("client_")) {
+    if (service != security::admin_service_name &&
+        (status.called.size() < max_services || status.called.contains(service)))
+      read_called(sample, status.called[service]);
+  } else if (const auto hosted = status.hosted.find(service); hosted != status.hosted.end()) {
+    read_hosted(sample, hosted->second);
+  }
+}
+
+node_status read_unchecked(admin::NodeStatus::Reader reader, time_point now) {
+  node_status status;
+  status.epoch = reader.getEpoch();
+  status.uptime = read_micros(reader.getUptimeMicros());
+  status.cpu_time = read_micros(reader.getCpuMicros());
+  status.event_loop_lag = read_micros(reader.getEventLoopLagMicros());
+  status.cores = reader.getCores();
+  status.resident_bytes = reader.getResidentBytes();
+  status.memory_limit_bytes = reader.getMemoryLimitBytes();
+  visit_first(max_other_entries, reader.getCertificates(),
+              [&](admin::NodeStatus::Certificate::Reader certificate) {
+                status.certificates.push_back({read_name(certificate.getOption()),
+                                               certificate.getSecondsLeft(), certificate.getNeedsRenewal()});
+              });
+  visit_first(max_other_entries, reader.getActions(), [&](admin::NodeStatus::Action::Reader action) {
+    status.actions.push_back({action.getNumber(), now - read_micros(action.getAgoMicros()),
+                              read_name(action.getService()), read_message(action.getDescription())});
+  });
+  visit_first(max_services, reader.getServices(), [&](admin::ServiceInfo::Reader info) {
+    status.hosted[read_name(info.getName())] = {.placement = read_name(info.getPlacement()),
+                                                .has_actors = info.getHasActors(),
+                                                .store_problem = read_message(info.getStoreProblem())};
+  });
+  capnp::uint series_left = max_series;
+  visit_first(max_other_entries, reader.getMetrics(), [&](admin::Metric::Reader family) {
+    visit_first(series_left, family.getSeries(), [&](auto series) { read_sample({family, series}, status); });
+    series_left -= std::min(series_left, family.getSeries().size());
+  });
+  return status;
+}
+
+}  // namespace
+
+result<node_status> read_status(admin::Admin::StatusResults::Reader response, time_point now) {
+  node_status status;
+  const auto outcome = wire::catch_kj_errors("the node's status is malformed",
+                                             [&] { status = read_unchecked(response.getStatus(), now); });
+  if (!outcome) return outcome.error();
+  return status;
+}
+
+}  // namespace troupe

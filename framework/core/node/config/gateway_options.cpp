@@ -1,0 +1,238 @@
+#include "node/config/gateway_options.hpp"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+#include <troupe/endpoint.hpp>
+
+#include "base/ip_range.hpp"
+#include "base/name_validation.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+constexpr std::array error_details = {option_choice("minimal", error_detail_level::minimal),
+                                      option_choice("full", error_detail_level::full)};
+
+constexpr std::array all_options = {
+    option_of<&gateway_options::listen>(
+        "listen", any_value(),
+        "The ADDRESS:PORT on which the gateway serves HTTP and gRPC. Port 0 picks a free "
+        "port. If empty, HTTP is disabled. A non-loopback address requires gateway.certificate or "
+        "gateway.allow_plaintext, and a way to authenticate clients or gateway.allow_anonymous."),
+    option_of<&gateway_options::rpc_listen>(
+        "rpc_listen", any_value(),
+        "The loopback ADDRESS:PORT on which the gateway serves Cap'n Proto RPC "
+        "(idl/troupe/gateway.capnp). If empty, Cap'n Proto RPC is disabled."),
+    option_of<&gateway_options::certificate>(
+        "certificate", any_value(),
+        "The PEM file with the certificate for HTTPS, and optionally its private key. If empty, the gateway "
+        "serves plain HTTP. Reloaded when it changes."),
+    option_of<&gateway_options::certificate_key>(
+        "certificate_key", any_value(),
+        "The PEM file with the private key for HTTPS, such as tls.key. If empty, the key is read from "
+        "gateway.certificate. Reloaded when it changes."),
+    option_of<&gateway_options::tokens>(
+        "tokens", any_value(),
+        "The file of bearer tokens, one per line: client:web TOKEN, or operator:ann TOKEN. If it is set, "
+        "requests need credentials even on loopback. Reloaded when it changes."),
+    option_of<&gateway_options::allowed_metadata>(
+        "allowed_metadata", any_value(),
+        "The metadata keys that clients may set with Troupe-Meta-KEY headers or as gRPC metadata, in "
+        "lowercase, where * matches any characters. A credential or protocol header, such as authorization, "
+        "needs its exact name. A request with any other Troupe-Meta-KEY header is rejected."),
+    option_of<&gateway_options::allow_anonymous>(
+        "allow_anonymous", any_value(),
+        "Let clients without credentials call every exposed method that no authorization rule restricts. "
+        "Methods "
+        "whose $Troupe.allow annotation lists anonymous need no credentials even without this option."),
+    option_of<&gateway_options::allow_plaintext>(
+        "allow_plaintext", any_value(),
+        "Permit plain HTTP on an address other than loopback. Set it if an "
+        "ingress or a service mesh ends TLS."),
+    option_of<&gateway_options::client_ca>(
+        "client_ca", any_value(),
+        "The PEM file with the root certificates for mTLS. If it is set, every HTTPS client must present a "
+        "certificate that chains to one of them. Reloaded when it changes."),
+    option_of<&gateway_options::allowed_hosts>(
+        "allowed_hosts", any_value(),
+        "Public host names to accept in plain HTTP requests. IP addresses and "
+        "private names, such as localhost, "
+        "are always accepted. If the list is empty, a gateway that sets "
+        "gateway.allow_plaintext and requires credentials accepts all names."),
+    option_of<&gateway_options::trusted_proxies>(
+        "trusted_proxies", any_value(),
+        "The addresses or CIDR ranges, such as 10.0.0.0/8, of the proxies whose X-Forwarded-For header gives "
+        "the "
+        "client's address. That address is used to limit clients without credentials, and in the access "
+        "log."),
+    option_of<&gateway_options::client_address_metadata>(
+        "client_address_metadata", any_value(),
+        "The metadata key, such as client-ip, under which handlers "
+        "get the client's IP address. Clients cannot "
+        "override it. If empty, handlers do not get the address."),
+    option_of<&gateway_options::path_prefix>(
+        "path_prefix", any_value(),
+        "A prefix, such as /rpc, that the gateway removes from the paths that "
+        "start with it. Set it if a proxy "
+        "forwards that part of its site unchanged."),
+    option_of<&gateway_options::access_log>(
+        "access_log", any_value(),
+        "Write one line to the node's log, at level info, for each request to gateway.listen."),
+    option_of<&gateway_options::cors_origins>(
+        "cors_origins", any_value(),
+        "The origins whose pages may call the gateway from a browser (CORS), such as https://shop.example."),
+    option_of<&gateway_options::expose>(
+        "expose", any_value(),
+        "The methods that clients may call through the gateway, such as shop.Cart.get or shop.Catalog.*. If "
+        "a method has the annotation $Troupe.expose, the annotation decides instead. Other methods are "
+        "hidden."),
+    option_of<&gateway_options::error_detail>(
+        "error_detail", one_of(error_details),
+        "How much errors reveal to clients: minimal shows the status code, the call ID and messages that a "
+        "handler wrote for its caller, and full adds node names, attempts and Troupe's own messages. "
+        "Operators always get full errors."),
+    option_of<&gateway_options::admin_principals>(
+        "admin_principals", any_value(),
+        "The principals that may use the admin API, the dashboard's data and /metrics on gateway.listen, "
+        "which name all nodes and services. * matches any characters, and alone also matches anonymous."),
+    option_of<&gateway_options::dashboard>(
+        "dashboard", any_value(),
+        "Serve the web dashboard on gateway.listen. To record its history, the gateway connects to all "
+        "members and polls each of them every few seconds, even while no page is open. If you run many "
+        "gateways, enable it on only a few."),
+    option_of<&gateway_options::max_connections>(
+        "max_connections", between(1, 100'000),
+        "The limit on open connections to gateway.listen and gateway.rpc_listen together, capped at 3/4 of "
+        "ulimit -n. At the limit, a new connection evicts one that never sent a request, or one from the "
+        "address "
+        "that has the most connections."),
+    option_of<&gateway_options::max_calls>(
+        "max_calls", between(1, 1'000'000),
+        "The limit on unary calls in flight. One client (a principal, or an anonymous address) may use 90% "
+        "of what the others leave. Requests that lack required credentials share a further eighth."),
+    option_of<&gateway_options::max_streams>(
+        "max_streams", between(1, 1'000'000),
+        "The limit on open streaming calls. It is shared in the same way as gateway.max_calls."),
+    option_of<&gateway_options::max_concurrent_streams>(
+        "max_concurrent_streams", between(1, 10'000),
+        "The limit on requests in flight on one HTTP/2 connection. Clients queue further requests, or open "
+        "another connection."),
+    option_of<&gateway_options::idle_timeout>(
+        "idle_timeout", between(10ms, 24h),
+        "A connection is closed after it has had no request in flight for this long. Keep it above the idle "
+        "timeout of any load balancer in front of the gateway."),
+    option_of<&gateway_options::max_connection_age>(
+        "max_connection_age", between(100ms, 24h),
+        "After 90 to 100% of this time, the gateway asks the client of an HTTP connection to reconnect, so "
+        "that new "
+        "gateways behind a TCP load balancer get traffic. Requests in flight complete."),
+    option_of<&gateway_options::max_body_bytes>(
+        "max_body_bytes", between(1 << 10, 512 << 20).with_unit("bytes"),
+        "The maximum size of a request body, or of one message of a stream, before and after decompression. "
+        "Larger requests are rejected."),
+    option_of<&gateway_options::max_buffer_bytes>(
+        "max_buffer_bytes", between(0, 64.0 * (1 << 30)).with_unit("bytes"),
+        "The memory budget for requests and responses. One client may use half of what the others leave, and "
+        "a message that does not fit fails its call. Requests that lack required credentials share a further "
+        "eighth. 0 means a quarter of the container's memory, and at most 512 MiB."),
+};
+// Four members are not listed: `metrics_listen` and `otlp_endpoint` are top-level node options, `jwt` has its
+// own table, and `authenticator` can be set only in code.
+static_assert(covers_all_members<gateway_options>(all_options, 4));
+
+bool is_path_prefix(std::string_view prefix) {
+  const auto is_allowed = [](char character) { return character == '/' || is_name_character(character); };
+  return prefix.starts_with('/') && !prefix.ends_with('/') && std::ranges::all_of(prefix, is_allowed) &&
+         prefix.find("//") == std::string_view::npos && prefix.find("/.") == std::string_view::npos;
+}
+
+/// Returns true if a browser could send `text` in the Origin header.
+bool is_origin(std::string_view text) {
+  const auto separator = text.find("://");
+  if (separator == std::string_view::npos || separator == 0) return false;
+  const auto host = text.substr(separator + 3);
+  return !host.empty() && host.find_first_of("/?#* ") == std::string_view::npos &&
+         std::ranges::none_of(text, [](char letter) { return letter >= 'A' && letter <= 'Z'; });
+}
+
+result<void> validate_proxy_options(const options& config) {
+  for (const auto& range : config.trusted_proxies)
+    if (!ip_range::parse(range))
+      return option_error("gateway.trusted_proxies", "'" + range + "'",
+                          "a list of IP addresses or CIDR ranges, such as 10.0.0.0/8");
+  if (!config.path_prefix.empty() && !is_path_prefix(config.path_prefix))
+    return option_error("gateway.path_prefix", "'" + config.path_prefix + "'",
+                        "a path that starts with a slash and does not end with one, such as /rpc");
+  if (config.path_prefix == "/api")
+    return option_error("gateway.path_prefix", "'/api'", "another path, because the admin API uses this one");
+  for (const auto& origin : config.cors_origins)
+    if (!is_origin(origin))
+      return option_error(
+          "gateway.cors_origins", "'" + origin + "'",
+          "a list of exact origins in lowercase and without a final slash, such as https://shop.example");
+  return {};
+}
+
+/// A gateway that other machines can reach needs encryption and authentication, or an explicit exception.
+result<void> validate_listen(const options& config) {
+  const auto address = parse_endpoint(config.listen);
+  const auto invalid = [&](const std::string& expected) {
+    return option_error("gateway.listen", "'" + config.listen + "'", expected);
+  };
+  if (!address) return invalid("an address with a port, such as 127.0.0.1:8080");
+  if (address->is_loopback()) return {};
+  if (config.certificate.empty() && !config.allow_plaintext)
+    return invalid(
+        "a loopback address; any other address requires gateway.certificate for HTTPS, or "
+        "gateway.allow_plaintext if an ingress or a service mesh ends TLS");
+  if (!config.authenticates() && !config.allow_anonymous)
+    return invalid(
+        "a loopback address; any other address requires gateway.tokens, gateway.client_ca or "
+        "gateway.jwt.jwks to authenticate clients, or gateway.allow_anonymous to serve everyone");
+  return {};
+}
+
+}  // namespace
+
+option_list<gateway_options> gateway_option_list() { return {"gateway", all_options}; }
+
+options outbound_options(const gateway_options& gateway, std::size_t max_message_bytes) {
+  return {{.access_log = gateway.access_log,
+           .error_detail = gateway.error_detail,
+           .admin_principals = {},
+           .dashboard = false,
+           .max_connections = gateway.max_connections,
+           .max_calls = gateway.max_calls,
+           .max_streams = gateway.max_streams,
+           .max_concurrent_streams = gateway.max_concurrent_streams,
+           .max_body_bytes = max_message_bytes,
+           .max_buffer_bytes = gateway.max_buffer_bytes},
+          {},
+          /*is_outbound=*/true};
+}
+
+result<void> options::validate() const {
+  if (auto status = gateway_option_list().check(*this); !status) return status;
+  if (auto status = validate_proxy_options(*this); !status) return status;
+  for (const auto& pattern : expose)
+    if (!is_method_pattern(pattern))
+      return option_error("gateway.expose", "'" + pattern + "'",
+                          "a list of SERVICE.METHOD or SERVICE.*, such as shop.Cart.*");
+  if (auto status = listen.empty() ? jwt_option_list().check(jwt) : validate_jwt_options(jwt); !status)
+    return status;
+  if (!listen.empty() && certificate.empty() && !client_ca.empty())
+    return option_error("gateway.certificate", "empty", "a PEM file, because gateway.client_ca is set");
+  if (!listen.empty() && certificate.empty() && !certificate_key.empty())
+    return option_error("gateway.certificate", "empty", "a PEM file, because gateway.certificate_key is set");
+  if (const auto address = parse_endpoint(rpc_listen);
+      !rpc_listen.empty() && !(address && address->is_loopback()))
+    return option_error(
+        "gateway.rpc_listen", "'" + rpc_listen + "'",
+        "a loopback address with a port, such as 127.0.0.1:8080, because Cap'n Proto RPC is not encrypted");
+  return listen.empty() ? result<void>() : validate_listen(*this);
+}
+
+}  // namespace troupe::gateway

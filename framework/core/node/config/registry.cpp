@@ -1,0 +1,175 @@
+#include "node/config/registry.hpp"
+
+#include <algorithm>
+
+#include "base/did_you_mean.hpp"
+#include "membership/gossip_options.hpp"
+#include "node/config/environment.hpp"
+#include "node/config/network_options.hpp"
+
+namespace troupe {
+
+namespace {
+
+template <class Struct>
+void append(std::vector<registered_option>& registry, const option_list<Struct>& list,
+            void* (*owner_in)(node_options&)) {
+  for (const auto& spec : list.options) registry.push_back({list.full_name(spec), &spec, owner_in});
+}
+
+std::vector<registered_option> build_registry() {
+  std::vector<registered_option> registry;
+  for (const auto& spec : node_option_list().options)
+    registry.push_back({std::string(spec.name), &spec, [](node_options& o) -> void* { return &o; }});
+  append(registry, membership::membership_option_list(), [](node_options& o) -> void* {
+    if (!o.membership) o.membership = effective_membership_options(o);
+    return &*o.membership;
+  });
+  append(registry, membership::discovery_option_list(),
+         [](node_options& o) -> void* { return &o.discovery; });
+  append(registry, router::routing_option_list(), [](node_options& o) -> void* { return &o.routing; });
+  append(registry, retry::retry_option_list(), [](node_options& o) -> void* { return &o.routing.retry; });
+  append(registry, balancing::balancing_option_list(),
+         [](node_options& o) -> void* { return &o.routing.balancing; });
+  append(registry, balancing::weight_list(),
+         [](node_options& o) -> void* { return &o.routing.balancing.weight; });
+  append(registry, balancing::outlier_detection_option_list(),
+         [](node_options& o) -> void* { return &o.routing.balancing.outlier_detection; });
+  append(registry, server::server_option_list(), [](node_options& o) -> void* { return &o.server; });
+  append(registry, connection_option_list(), [](node_options& o) -> void* { return &o.connections; });
+  append(registry, keepalive_option_list(), [](node_options& o) -> void* { return &o.keepalive; });
+  append(registry, gateway::gateway_option_list(), [](node_options& o) -> void* { return &o.gateway; });
+  append(registry, tracing_option_list(), [](node_options& o) -> void* { return &o.tracing; });
+  append(registry, gateway::jwt_option_list(), [](node_options& o) -> void* { return &o.gateway.jwt; });
+  for (auto& registered : registry) {
+    if (registered.name == "keyring") registered.environment_variable = keyring_variable;
+    if (registered.name == "cluster_key") registered.environment_variable = cluster_key_variable;
+    if (registered.name == "certificate") registered.environment_variable = certificate_variable;
+    if (registered.name == "certificate_key") registered.environment_variable = certificate_key_variable;
+    if (registered.name == "certificate_authority")
+      registered.environment_variable = certificate_authority_variable;
+  }
+  return registry;
+}
+
+result<void> apply_assignment(const option_assignment& assignment, node_options& options) {
+  if (!assignment.service.empty())
+    return set_service_option(options, assignment.service, assignment.name, assignment.value);
+  const auto* registered = find_option(assignment.name);
+  TROUPE_INVARIANT(registered != nullptr);
+  auto* const owner = registered->owner_in(options);
+  const auto existing_rules =
+      is_rule_option(registered->name) ? registered->spec->format_value(owner) : std::string();
+  return registered->spec->set(
+      owner, existing_rules.empty() ? assignment.value : existing_rules + "," + assignment.value,
+      assignment.display_name);
+}
+
+bool is_service_routing_option(const std::string& name) {
+  const auto names = service_option_names();
+  return name.starts_with("weights.") || std::find(names.begin(), names.end(), name) != names.end();
+}
+
+error unknown_service_option_error(std::string_view name) {
+  auto names = service_option_names();
+  names.emplace_back("weights");
+  return {code::invalid_argument,
+          "unknown per-service option '" + std::string(name) +
+              "'; valid options are 'policy', 'weights', 'aperture', balancing.*, retry.* and hosting.*" +
+              did_you_mean(normalize_option_name(name), {names.begin(), names.end()})};
+}
+
+int application_order(const option_assignment& assignment) {
+  if (!assignment.service.empty()) return 2;
+  return assignment.name.find('.') == std::string::npos ? 0 : 1;
+}
+
+}  // namespace
+
+std::string_view registered_option::section() const {
+  const auto dot = name.rfind('.');
+  return dot == std::string::npos ? std::string_view("node") : std::string_view(name).substr(0, dot);
+}
+
+const std::vector<registered_option>& option_registry() {
+  static const auto registry = build_registry();
+  return registry;
+}
+
+const registered_option* find_option(std::string_view raw_name) {
+  const auto name = normalize_option_name(raw_name);
+  for (const auto& registered : option_registry())
+    if (registered.name == name) return &registered;
+  return nullptr;
+}
+
+bool is_rule_option(std::string_view name) {
+  return name == "allow" || name == "allow_override" || name == "roles" || name == "impersonate" ||
+         name == "served_by";
+}
+
+result<void> apply_assignments(std::vector<option_assignment> assignments, node_options& options) {
+  std::stable_sort(assignments.begin(), assignments.end(), [](const auto& left, const auto& right) {
+    return application_order(left) < application_order(right);
+  });
+  for (const auto& assignment : assignments)
+    if (const auto status = apply_assignment(assignment, options); !status)
+      return error{status.error().code, assignment.location + status.error().message};
+  return {};
+}
+
+result<void> set_service_option(node_options& options, const std::string& service, std::string_view name,
+                                std::string_view value) {
+  if (const auto* spec = server::hosting_option_list().find(normalize_option_name(name))) {
+    service_config scratch;
+    if (auto status = spec->set(&scratch, value, normalize_option_name(name)); !status) return status;
+    options.hosting[service].push_back({normalize_option_name(name), std::string(value)});
+    return {};
+  }
+  if (!is_service_routing_option(normalize_option_name(name))) return unknown_service_option_error(name);
+  return options.routing.services[service].set(name, value);
+}
+
+std::vector<std::string> service_option_names() {
+  auto names = router::settable_option_names();
+  for (const auto& spec : server::hosting_option_list().options)
+    names.push_back(server::hosting_option_list().full_name(spec));
+  return names;
+}
+
+std::string format_option_name(std::string_view name, spelling style) {
+  std::string text(name);
+  if (style == spelling::file) return text;
+  std::replace(text.begin(), text.end(), '_', '-');
+  return "--" + text;
+}
+
+std::string unknown_option_message(std::string_view raw_name, spelling style,
+                                   const program_options* program_opts) {
+  const auto name = normalize_option_name(raw_name);
+  const auto message = "unknown option '" + format_option_name(raw_name, style) + "'";
+  std::vector<std::string_view> names = {"config", "service", "help"};
+  if (style == spelling::file) names.clear();
+  if (program_opts != nullptr)
+    for (const auto& entry : program_opts->entries()) names.push_back(entry.spec.name);
+  for (const auto& registered : option_registry()) names.push_back(registered.name);
+  if (const auto suggestion = nearest_dotted_name(name, names); !suggestion.empty())
+    return message + "; did you mean '" + format_option_name(suggestion, style) + "'?";
+  for (const auto& service_option : service_option_names())
+    if (service_option == name)
+      return message +
+             " for a node; it is a per-service option, so set it under [service.\"NAME\"] in a file, or with "
+             "--service NAME:" +
+             service_option + "=...";
+  const auto dot = name.rfind('.');
+  const auto section_name = dot == std::string::npos ? std::string("node") : name.substr(0, dot);
+  std::string valid_names;
+  for (const auto& registered : option_registry())
+    if (registered.section() == section_name)
+      valid_names.append(valid_names.empty() ? "" : ", ").append(registered.spec->name);
+  return valid_names.empty() || style == spelling::command_line
+             ? message
+             : message + "; valid options are " + valid_names;
+}
+
+}  // namespace troupe

@@ -1,0 +1,247 @@
+#include <chrono>
+#include <cstdio>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+#include <troupe/node.hpp>
+#include <troupe/reflection/dynamic_client.hpp>
+
+#include "actors/clock.hpp"
+#include "base/os/thread.hpp"
+#include "node/ask_actor.hpp"
+#include "node/node_access.hpp"
+#include "node/node_impl.hpp"
+#include "node/unknown_services.hpp"
+#include "virtual_actors/singleton_job.hpp"
+#include "virtual_actors/topic_actor.hpp"
+
+namespace troupe {
+
+namespace {
+
+constexpr duration join_timeout = std::chrono::seconds(5);
+/// Returns true if this thread is running an actor, so that blocking on another actor could deadlock.
+bool is_on_actor_thread(const node_impl& impl) {
+  return impl.port->is_on_event_loop() || runtime::run_queue::current() != nullptr;
+}
+
+/// Returns an error if this thread cannot make a blocking call to the node's actors now.
+std::optional<error> blocking_call_error(const node_impl& impl) {
+  if (!impl.port->is_in_this_process())
+    return error{code::failed_precondition,
+                 "this node belongs to the parent process, so a forked child cannot use it; create a node "
+                 "after fork()"};
+  if (impl.stopped()) return error{code::unavailable, "this node has stopped"};
+  if (is_on_actor_thread(impl))
+    return error{code::failed_precondition,
+                 "this function waits for the node's own threads, so it cannot be called from a handler or "
+                 "the event loop; call it from another thread"};
+  return std::nullopt;
+}
+
+member_info member_info_of(const membership::member& member) {
+  member_info info{.id = member.id,
+                   .name = member.name,
+                   .address = member.address,
+                   .zone = member.registration.zone,
+                   .version_label = member.registration.version_label,
+                   .state = member.state,
+                   .mode = member.mode};
+  for (const auto& service : member.registration.services)
+    info.services.push_back({service.name, service.weight, service.readiness});
+  return info;
+}
+
+constexpr auto join_poll_interval = std::chrono::milliseconds(1);
+
+}  // namespace
+
+std::shared_ptr<storage::store> open_store(std::string_view location) {
+  auto opened = storage::open_when_available(
+      location, [](const std::string& message) { std::fprintf(stderr, "troupe: %s\n", message.c_str()); });
+  if (!opened) throw start_error(opened.error());
+  return *opened;
+}
+
+node::node(node_options options) {
+  try {
+    impl_ = std::make_unique<node_impl>(std::move(options));
+  } catch (const os::thread_error& failure) {
+    throw start_error({code::resource_exhausted, failure.what()});
+  }
+}
+
+node::node(node&&) noexcept = default;
+
+node::~node() {
+  // A forked child has none of the node's threads, and shares its sockets and files with the parent.
+  if (impl_ && !impl_->port->is_in_this_process()) std::ignore = impl_.release();
+}
+
+node node::join(const std::string& seed, node_options options) {
+  options.join.push_back(seed);
+  node joined(std::move(options));
+  const auto deadline = runtime::now() + join_timeout;
+  for (;;) {
+    const auto report = ask_actor<membership::gossip_actor::report>(
+        [&](auto respond) { joined.impl_->gossip().inspect(std::move(respond)); });
+    if (report.joined) {
+      joined.impl_->options.cluster = report.cluster;
+      break;
+    }
+    if (report.join_error) throw start_error(*report.join_error);
+    if (runtime::now() > deadline)
+      throw start_error({code::unavailable, "no response from seed " + seed + " within " +
+                                                format_duration(join_timeout) +
+                                                "; check the address and that the node is running"});
+    runtime::sleep_for(join_poll_interval);
+  }
+  joined.mark_ready();
+  return joined;
+}
+
+node connect(const std::string& address, node_options options) {
+  options.role = node_role::observer;
+  auto observer = node::join(address, std::move(options));
+  warn_about_unknown_services(observer);
+  return observer;
+}
+
+void node::host_service(const interface_descriptor& interface, const service_config& config,
+                        std::function<std::unique_ptr<service>()> factory, detail::overridden_hooks hooks) {
+  if (const auto problem = blocking_call_error(*impl_)) throw start_error(*problem);
+  const auto make_instance = [factory = std::move(factory)](std::size_t) { return factory(); };
+  if (const auto hosted = impl_->host(interface, config, make_instance, hooks); !hosted)
+    throw start_error(hosted.error());
+}
+
+void node::host_actors(const interface_descriptor& interface, const service_config& config,
+                       std::shared_ptr<storage::store> store, actor_class actors) {
+  if (const auto problem = blocking_call_error(*impl_)) throw start_error(*problem);
+  if (const auto hosted = impl_->actors.host(*impl_, interface, config, std::move(store), std::move(actors));
+      !hosted)
+    throw start_error(hosted.error());
+}
+
+void node::host_singleton_job(const std::string& name, const std::shared_ptr<storage::store>& store,
+                              duration period, job_function work, const job_options& options) {
+  if (period < 1ms)
+    throw start_error(
+        {code::invalid_argument,
+         "the period of job '" + name + "' must be at least 1ms, but is " + format_duration(period)});
+  auto job = virtual_actors::make_job_service(name, period, std::move(work), options);
+  host_actors(job.interface, job.config, store, std::move(job.actors));
+}
+
+void node::host_singleton_job(const std::string& name, const std::shared_ptr<storage::store>& store,
+                              duration period, task_function work, const job_options& options) {
+  const auto without_token = [work = std::move(work)](context& ctx, std::uint64_t) { return work(ctx); };
+  host_singleton_job(name, store, period, without_token, options);
+}
+
+void node::host_topics(const std::shared_ptr<storage::store>& store, const topic_options& options,
+                       const service_config& config) {
+  auto topic_class = virtual_actors::make_topic_class(options);
+  if (!topic_class) throw start_error(topic_class.error());
+  host_actors(virtual_actors::topic_interface(), config, store, std::move(*topic_class));
+}
+
+std::shared_ptr<router::channel> node::channel() const { return impl_->port; }
+
+reflection::dynamic_client node::dynamic_client() const { return reflection::dynamic_client(channel()); }
+
+caf::actor_system& node::system() { return impl_->share_system(); }
+
+metrics::registry node::metrics() const { return impl_->telemetry.registry; }
+
+void node::mark_ready() {
+  if (!impl_->stopped()) impl_->mark_ready();
+}
+
+std::vector<member_info> node::members() const {
+  if (const auto problem = blocking_call_error(*impl_)) {
+    if (problem->code == code::unavailable) return {};
+    throw start_error(*problem);
+  }
+  std::vector<member_info> members;
+  for (const auto& member : node_access(*this).members()) members.push_back(member_info_of(member));
+  return members;
+}
+
+bool node::joined() const {
+  if (const auto problem = blocking_call_error(*impl_)) {
+    if (problem->code == code::unavailable) return false;
+    throw start_error(*problem);
+  }
+  return ask_actor<membership::gossip_actor::report>(
+             [this](auto respond) { impl_->gossip().inspect(std::move(respond)); })
+      .joined;
+}
+
+result<void> node::set_policy(std::string_view service, balancing::policy_kind kind,
+                              std::vector<weight_setting> weights) {
+  if (const auto problem = blocking_call_error(*impl_)) return *problem;
+  return ask_actor<result<void>>([&](auto respond) {
+    impl_->router().set_options(std::string(service), {kind, std::move(weights)}, std::move(respond));
+  });
+}
+
+result<void> node::set_policy(std::string_view service, const balancing::policy_factory& make_policy) {
+  if (const auto problem = blocking_call_error(*impl_)) return *problem;
+  return ask_actor<result<void>>([&](auto respond) {
+    impl_->router().set_policy(std::string(service), make_policy, std::move(respond));
+  });
+}
+
+result<balancing::explanation> node::explain(std::string_view service) const {
+  if (const auto problem = blocking_call_error(*impl_)) return *problem;
+  auto view = ask_actor<result<router::router_actor::service_view>>([&](auto respond) {
+    impl_->router().explain(std::string(service), std::nullopt, std::nullopt, "", std::move(respond));
+  });
+  if (!view) return view.error();
+  return std::move(view->replicas);
+}
+
+const std::string& node::name() const { return impl_->shared->name; }
+
+const std::string& node::cluster() const { return impl_->options.cluster; }
+
+const endpoint& node::address() const { return impl_->shared->address; }
+
+const endpoint* node::gateway_address() const { return impl_->gateway_address(gateway::route_set::calls); }
+
+const endpoint* node::rpc_address() const { return impl_->gateway_address(gateway::route_set::rpc); }
+
+const endpoint* node::metrics_address() const {
+  return impl_->gateway_address(gateway::route_set::monitoring);
+}
+
+identity node::self() const { return impl_->shared->self; }
+
+bool node::is_encrypted() const { return impl_->shared->is_encrypted; }
+
+const std::vector<std::string>& node::arguments() const {
+  impl_->arguments_read = true;
+  return impl_->arguments;
+}
+
+std::size_t node::stop() {
+  if (is_on_actor_thread(*impl_) || runtime::actor_system::is_on_pool_thread())
+    throw framework_error(code::failed_precondition,
+                          "stop() waits for the node's own threads, so it cannot be called from a handler, "
+                          "the event loop or the worker pool; call it from another thread");
+  return impl_->stop();
+}
+
+void node::on_shutdown_request(const std::function<void(const std::string& why)>& callback) {
+  std::string pending_reason;
+  {
+    const std::lock_guard lock(impl_->mutex);
+    impl_->on_stop_request = callback;
+    pending_reason = impl_->stop_reason;
+  }
+  if (!pending_reason.empty()) callback(pending_reason);
+}
+
+}  // namespace troupe

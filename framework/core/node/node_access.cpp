@@ -1,0 +1,88 @@
+#include "node/node_access.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/clock.hpp"
+#include "node/ask_actor.hpp"
+#include "node/config/traffic_policy_file.hpp"
+#include "node/node_impl.hpp"
+
+namespace troupe {
+
+bool node_access::has_stopped() const { return impl_.stopped(); }
+
+void node_access::kill() const { impl_.stop(node_impl::stop_mode::abrupt); }
+
+void node_access::join(std::vector<std::string> seeds) const { impl_.gossip().join(std::move(seeds)); }
+
+result<void> node_access::check_started() const { return impl_.health.check_started(); }
+
+std::vector<membership::member> node_access::members() const {
+  return ask_actor<membership::gossip_actor::report>(
+             [this](auto respond) { impl_.gossip().inspect(std::move(respond)); })
+      .members;
+}
+
+std::vector<membership::policy_revision> node_access::traffic_policies() const {
+  return ask_actor<std::vector<membership::policy_revision>>(
+      [this](auto respond) { impl_.gossip().list_policies("", std::move(respond)); });
+}
+
+result<std::vector<membership::policy_revision>> node_access::apply_traffic_policies(
+    std::string_view text) const {
+  const auto tables = parse_traffic_policies(text, "traffic policy");
+  if (!tables) return tables.error();
+  const auto current = traffic_policies();
+  std::vector<membership::policy_revision> revisions;
+  for (const auto& table : *tables) {
+    const auto newest = std::ranges::find(current, table.service, &membership::policy_revision::service);
+    revisions.push_back({table.service, newest == current.end() ? 1 : newest->version + 1,
+                         runtime::wall_micros(), impl_.shared->name, table.text});
+  }
+  const auto added = ask_actor<result<void>>(
+      [&](auto respond) { impl_.gossip().add_policies(revisions, std::move(respond)); });
+  if (!added) return added.error();
+  return revisions;
+}
+
+result<router::recent_call> node_access::find_call(const std::string& name) const {
+  return ask_actor<result<router::recent_call>>(
+      [&](auto respond) { impl_.router().find_call(name, std::move(respond)); });
+}
+
+runtime::actor_runtime& node_access::engine() const { return impl_.shared->engine; }
+
+void node_access::await_loops() const {
+  for (std::size_t i = 0; i < engine().loop_count(); ++i)
+    wait_for_actor([&](auto on_done) { engine().loop(i).post(std::move(on_done)); });
+}
+
+std::shared_ptr<router::channel> node_access::channel() const { return impl_.port; }
+
+managed_node& node_access::managed() const { return impl_; }
+
+std::string node_access::shutdown_reason() const {
+  const std::lock_guard lock(impl_.mutex);
+  return impl_.stop_reason;
+}
+
+result<void> node_access::host(const interface_descriptor& interface, const service_config& config,
+                               const std::function<std::unique_ptr<service>()>& factory) const {
+  const std::lock_guard lock(impl_.hosting_mutex);
+  if (has_stopped()) return {code::unavailable, "the node is stopping"};
+  return impl_.host(interface, config, [factory](std::size_t) { return factory(); }, {.on_start = true});
+}
+
+result<void> node_access::replace_interface(const std::string& service,
+                                            const interface_descriptor* interface) const {
+  const std::lock_guard lock(impl_.hosting_mutex);
+  if (has_stopped()) return {code::unavailable, "the node is stopping"};
+  return impl_.replace_interface(service, interface);
+}
+
+endpoint node_access::open_outbound_port(const endpoint& address) const {
+  return impl_.open_outbound_port(address);
+}
+
+}  // namespace troupe

@@ -1,0 +1,71 @@
+// Gives Troupe's own tools and tests access to a node's internals. Do not use it from inside an actor.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <troupe/node.hpp>
+
+#include "actors/actor_runtime.hpp"
+#include "membership/swim/member.hpp"
+#include "membership/swim/policy_store.hpp"
+#include "router/calls/recent_calls.hpp"
+
+namespace troupe {
+
+class managed_node;
+
+class node_access {
+ public:
+  explicit node_access(const node& target) : impl_(*target.impl_) {}
+
+  /// Returns true once shutdown has begun. Unless noted otherwise, only this function and `kill` may be
+  /// called then.
+  bool has_stopped() const;
+  /// Stops the node as if its process had been killed: requests are not drained, virtual actors are not
+  /// handed off, and the cluster is not notified.
+  void kill() const;
+  /// Adds the addresses of seed nodes, which the node contacts immediately to join their cluster.
+  void join(std::vector<std::string> seeds) const;
+  /// Fails, and names the service, if an `on_start` hook has not returned yet.
+  result<void> check_started() const;
+  /// Like `node::members`, but returns everything that the membership protocol knows.
+  std::vector<membership::member> members() const;
+  /// Returns the newest revision of each service's traffic policy.
+  std::vector<membership::policy_revision> traffic_policies() const;
+  /// Gives each service in `text`, which has the format of a policy file, a new version of its policy.
+  /// Returns the new revisions. Fails with `invalid_argument` if the text is invalid.
+  result<std::vector<membership::policy_revision>> apply_traffic_policies(std::string_view text) const;
+  /// Returns the record of a recent call that this node made. `name` is the id from `call_error::call_id`.
+  result<router::recent_call> find_call(const std::string& name) const;
+  runtime::actor_runtime& engine() const;
+  /// Blocks until each event loop has run everything that was posted to it before this call.
+  void await_loops() const;
+  std::shared_ptr<router::channel> channel() const;
+  managed_node& managed() const;
+  /// Returns why the node was asked to shut down, or an empty string if it was not.
+  std::string shutdown_reason() const;
+
+  // These two functions host schemas that were loaded at run time. They may be called while the node stops,
+  // and then fail with `unavailable`. An interface must stay valid as long as the node, even if it is
+  // replaced.
+
+  /// Like `node::host`, for a service that overrides `on_start`.
+  result<void> host(const interface_descriptor& interface, const service_config& config,
+                    const std::function<std::unique_ptr<service>()>& factory) const;
+  /// Gives a hosted service another version of its interface, without restarting it. If `interface` is null,
+  /// the node stops advertising the service.
+  result<void> replace_interface(const std::string& service, const interface_descriptor* interface) const;
+
+  /// Serves `gateway::outbound_options` at `address`, until the node has drained its requests. Returns the
+  /// bound address, or throws. REQUIRES: `address` is on loopback, and the program links `troupe::gateway`.
+  endpoint open_outbound_port(const endpoint& address) const;
+
+ private:
+  node_impl& impl_;
+};
+
+}  // namespace troupe

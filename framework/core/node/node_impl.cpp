@@ -1,0 +1,618 @@
+#include "node/node_impl.hpp"
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <random>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include <unistd.h>
+
+#include <troupe/reflection/interface_view.hpp>
+
+#include "actors/clock.hpp"
+#include "api/client_interceptors.hpp"
+#include "api/coroutine_host.hpp"
+#include "base/name_validation.hpp"
+#include "membership/swim/member.hpp"
+#include "net/os_interface.hpp"
+#include "net/process.hpp"
+#include "node/admin/admin_service.hpp"
+#include "node/ask_actor.hpp"
+#include "node/config/options.hpp"
+#include "node/keyring_loader.hpp"
+#include "node/logging/stderr_sink.hpp"
+#include "node/thread_counts.hpp"
+#include "router/node_change.hpp"
+
+namespace troupe {
+
+namespace {
+
+constexpr const char* default_cluster = "troupe";
+
+std::string random_name() {
+  std::array<char, 256> host{};
+  ::gethostname(host.data(), host.size() - 1);
+  std::random_device entropy;
+  const auto suffix = (std::uint64_t{entropy()} << 32) | entropy();
+  auto name = std::string(host.data()).substr(0, 40);
+  std::erase_if(name, [](char character) { return !is_name_character(character); });
+  name.erase(0, name.find_first_not_of(".-"));
+  name += (name.empty() ? "" : "-") + std::to_string(::getpid()) + "-" + to_hex(suffix).substr(0, 6);
+  return name;
+}
+
+void set_default_names(node_options& options) {
+  if (options.name.empty()) options.name = random_name();
+  // Only members get the default cluster name. A client-only node (observer) learns the name from the member
+  // that it connects to.
+  if (options.cluster.empty() && options.role == node_role::member) options.cluster = default_cluster;
+}
+
+node_id id_of(const node_options& options, const std::optional<security::credentials>& credentials) {
+  if (options.role == node_role::member) return node_id_of(options.cluster, options.name);
+  // A client-only node (observer) may not know the cluster's name yet, so prefer the one in its certificate.
+  return credentials ? wire::observer_id_of(credentials->subject.cluster, options.name, &credentials->subject)
+                     : wire::observer_id_of(options.cluster, options.name);
+}
+
+/// Converts a gossip member to the router's view of a node, so that neither module depends on the other.
+router::node_change node_change_of(const membership::member& member) {
+  router::node_view view;
+  view.self = member.id;
+  view.name = member.name;
+  view.address = to_string(member.address);
+  view.zone = member.registration.zone;
+  // A node that is only suspected of having failed still gets calls, so a false suspicion does little harm.
+  const auto is_gone = member.state == membership::state::dead || member.state == membership::state::left;
+  view.status = is_gone                                     ? router::node_status::gone
+                : member.mode == membership::mode::draining ? router::node_status::draining
+                                                            : router::node_status::serving;
+  view.suspected = member.state == membership::state::suspect;
+  view.version = member.registration.version_label;
+  for (const auto& service : member.registration.services)
+    view.services.push_back(
+        {service.name, service.weight, service.methods, service.readiness == ready_state::ready});
+  return {std::move(view), member.address};
+}
+
+std::shared_ptr<spdlog::logger> make_log(const node_options& options) {
+  auto log = std::make_shared<spdlog::logger>(
+      options.name, options.log.sink ? options.log.sink : std::make_shared<stderr_sink>(options.log.format));
+  log->set_level(spdlog::level::from_str(options.log.level));
+  return log;
+}
+
+std::shared_ptr<spdlog::logger> clone_with_sink(spdlog::sink_ptr sink, spdlog::logger& log) {
+  auto logger = log.clone(log.name());
+  logger->sinks().push_back(std::move(sink));
+  return logger;
+}
+
+node_telemetry make_telemetry(const node_options& options, const runtime::node_context& shared) {
+  const auto seed = mix(mix(shared.self.node().value) ^ shared.self.epoch().value);
+  auto export_signal =
+      options.gateway.otlp_endpoint.empty() ? nullptr : std::make_shared<runtime::batch_signal>();
+  return {metrics::registry(shared.log),
+          std::make_shared<tracer>(seed, options.tracing.sample_ratio, std::move(export_signal))};
+}
+
+router::options make_router_options(const node_options& options, const tracer& spans) {
+  router::options routing{options.routing, tuning_of(options).routing};
+  if (const auto& signal = spans.export_signal())
+    routing.on_call_recorded = [signal] { signal->count_entry(); };
+  return routing;
+}
+
+endpoint advertised_address(const node_options& options, const endpoint& bound) {
+  if (options.advertise.empty()) return bound;
+  auto address = parse_endpoint(options.advertise).value();
+  if (address.port == 0) address.port = bound.port;
+  return address;
+}
+
+/// Opens the gateway's configured listening sockets, if any. Throws `start_error`.
+std::vector<gateway::listening_port> listen_for_http(const gateway_options& config) {
+  std::vector<gateway::listening_port> ports;
+  const auto require_gateway = [](const std::string& option) {
+    if (gateway::start_gateway != nullptr) return;
+    throw start_error({code::unimplemented, "the option " + option +
+                                                " needs the gateway, but this program was built without it; "
+                                                "link it with troupe::gateway (pkg-config: troupe-gateway)"});
+  };
+  if (!config.otlp_endpoint.empty()) require_gateway("otlp_endpoint");
+  const auto open_port = [&](const char* option, const std::string& address, gateway::route_set routes) {
+    if (address.empty()) return;
+    require_gateway(option);
+    auto listener = net::listen_tcp(parse_endpoint(address).value());
+    if (!listener)
+      throw start_error({listener.error().code, std::string(option) + ": " + listener.error().message});
+    ports.push_back({std::move(*listener), routes});
+  };
+  open_port("gateway.listen", config.listen, gateway::route_set::calls);
+  open_port("gateway.rpc_listen", config.rpc_listen, gateway::route_set::rpc);
+  open_port("metrics_listen", config.metrics_listen, gateway::route_set::monitoring);
+  return ports;
+}
+
+std::vector<server::request_format> request_formats_of(const interface_descriptor& interface) {
+  std::vector<server::request_format> formats;
+  for (const auto& method : interface.methods) {
+    formats.push_back({method.cost, method.layout});
+    const auto* const view =
+        interface.loaded != nullptr ? interface.loaded->find(method.interface_id, method.ordinal) : nullptr;
+    if (view == nullptr || view->cost.empty()) continue;
+    formats.back().cost = [view](capnp::AnyPointer::Reader params) {
+      return reflection::cost_amount(*view, params.getAs<capnp::DynamicStruct>(view->params)) /
+             view->typical_cost;
+    };
+  }
+  return formats;
+}
+
+void warn_about_tls_mode(tls_mode mode, spdlog::logger& log) {
+  if (mode == tls_mode::permissive)
+    log.warn(
+        "this node is insecure while its 'tls' option is 'permissive': it accepts unauthenticated peers");
+  else if (mode == tls_mode::keys)
+    log.warn(
+        "while the 'tls' option is 'keys', peers that have only the cluster key are accepted and may call "
+        "every method");
+}
+
+}  // namespace
+
+node_impl::node_impl(node_options config) : managed_node(std::move(config)), started_(runtime::now()) {
+  if (const auto status = options.validate(); !status) throw start_error(status.error());
+  if (const auto status = resolve_thread_counts(options); !status) throw start_error(status.error());
+  net::occupy_standard_streams();
+  auto keys = load_keys(options);
+  if (!keys) throw start_error(keys.error());
+  if (const auto status = check_may_listen(options, *keys); !status) throw start_error(status.error());
+  auto credentials = load_certificate(options, *keys);
+  if (!credentials) throw start_error(credentials.error());
+  auto policies = policy_loader_.read_file(options.traffic_policy);
+  if (!policies) throw start_error(policies.error());
+  set_default_names(options);
+  const auto log = make_log(options);
+  const auto certified = *credentials ? std::optional((*credentials)->subject) : std::nullopt;
+  authorization_ = std::make_unique<node_authorization>(options.trust, certified, log);
+  auto sockets = net::os_interface::current().listen(parse_endpoint(options.listen).value());
+  if (!sockets) throw start_error(sockets.error());
+  auto ports = listen_for_http(options.gateway);
+  runtime_ = std::make_unique<runtime::actor_runtime>(
+      runtime::runtime_options{.event_loops = *options.event_loops,
+                               .pool_threads = options.pool_threads,
+                               .blocking = blocking_pool_options(),
+                               .max_blocking_queue_size = tuning_of(options).server.max_blocking_queue_size,
+                               .configure_caf = options.configure_caf});
+  tls_ = std::make_unique<tls_contexts>(*runtime_, *keys, *credentials, options.trust.tls);
+  shared = std::make_unique<runtime::node_context>(runtime::node_context{
+      .engine = *runtime_,
+      .log = log,
+      .cluster = options.cluster,
+      .name = options.name,
+      .zone = options.zone,
+      .self = identity{id_of(options, *credentials), epoch{runtime::wall_micros()}},
+      .address = advertised_address(options, sockets->bound),
+      .connection_limits = effective_connection_limits(options),
+      .make_transport = [this](int fd, net::side role,
+                               const endpoint& peer) { return tls_->current().connect(fd, role, peer); },
+      .keepalive = net::keepalive_timing::of(options.keepalive),
+      .is_encrypted = (!keys->empty() || *credentials) && options.trust.tls != tls_mode::permissive,
+      .certificate_principal = certified,
+      .trace_sample_ratio = options.tracing.sample_ratio,
+  });
+  handler_log_ = clone_with_sink(call_logs, *shared->log);
+  telemetry = make_telemetry(options, *shared);
+  router_ = std::make_unique<router::router_group>(*shared, make_router_options(options, *telemetry.spans));
+  port = router_->call_channel();
+  port->node_name = shared->name;
+  port->inherited_metadata = options.inherited_metadata;
+  create_gossip(std::move(sockets->udp), std::move(*keys), std::move(*policies));
+  create_server(std::move(sockets->tcp));
+  if (*credentials)
+    certificate_watch_ =
+        std::make_unique<certificate_watch>(runtime_->loop(), *tls_, certificates, *shared->log,
+                                            certificate_files_of(options.trust), **credentials);
+  start_actors();
+  if (options.role == node_role::member) host_admin_service();
+  if (!ports.empty() || !options.gateway.otlp_endpoint.empty()) open_gateway(std::move(ports));
+}
+
+void node_impl::host_admin_service() {
+  const auto hosted = host(admin::AdminService::descriptor(), {.runs_on = placement::event_loop},
+                           [this](std::size_t) { return std::make_unique<admin_service>(*this); });
+  if (hosted) return;
+  (void)stop();
+  throw start_error(hosted.error());
+}
+
+os::thread_pool::options node_impl::blocking_pool_options() {
+  return {.max_threads = options.server.max_blocking_threads,
+          .log_error = [this](const std::string& message) { shared->log->error(message); }};
+}
+
+void node_impl::open_gateway(std::vector<gateway::listening_port> ports) {
+  if (const auto& signal = telemetry.spans->export_signal()) server().enable_request_log(signal);
+  try {
+    gateway_ = gateway::start_gateway(*this, std::move(ports), {options.gateway, tuning_of(options).gateway});
+  } catch (const std::runtime_error& failure) {  // includes errors in the gateway's configuration files
+    (void)stop();
+    throw start_error({code::unavailable, failure.what()});
+  }
+  if (const auto* const address = gateway_address(gateway::route_set::calls))
+    shared->log->info("node {} is serving HTTP at {}://{}", shared->name,
+                      options.gateway.certificate.empty() ? "http" : "https", to_string(*address));
+  if (const auto* const address = gateway_address(gateway::route_set::rpc))
+    shared->log->info("node {} is serving Cap'n Proto RPC at {}", shared->name, to_string(*address));
+  if (const auto* const address = gateway_address(gateway::route_set::monitoring))
+    shared->log->info("node {} is serving metrics at http://{}/metrics", shared->name, to_string(*address));
+}
+
+endpoint node_impl::open_outbound_port(const endpoint& address) {
+  auto listener = net::listen_tcp(address);
+  if (!listener) throw start_error(listener.error());
+  const auto bound = listener->bound;
+  std::vector<gateway::listening_port> ports;
+  ports.push_back({std::move(*listener), gateway::route_set::calls});
+  outbound_gateway_ = gateway::start_gateway(
+      *this, std::move(ports),
+      gateway::outbound_options(options.gateway, shared->connection_limits.frames.max_message_size));
+  shared->log->info("node {} is accepting outgoing calls at {}", shared->name, to_string(bound));
+  return bound;
+}
+
+void node_impl::create_gossip(net::owned_fd socket, security::keyring keys,
+                              std::vector<membership::policy_revision> initial_policies) {
+  membership::gossip_options gossip_settings;
+  gossip_settings.role = options.role;
+  gossip_settings.protocol = effective_membership_options(options);
+  gossip_settings.discovery = options.discovery;
+  gossip_settings.seeds = options.join;
+  gossip_settings.keys = std::move(keys);
+  gossip_settings.initial_policies = std::move(initial_policies);
+  gossip_settings.keyring_path = options.keyring;
+  gossip_settings.allow_plaintext = options.trust.tls == tls_mode::permissive;
+  gossip_settings.requires_certificates =
+      shared->certificate_principal && options.trust.tls == tls_mode::strict;
+  gossip_settings.on_keyring_changed = [this](const security::keyring& new_keys) {
+    tls_->update([new_keys](net::tls& tls) { tls.set_keyring(new_keys); });
+  };
+  gossip_ = std::make_shared<membership::gossip_actor>(
+      *shared, gossip_settings, std::move(socket),
+      membership::gossip_actor::collaborators{
+          .on_members_changed =
+              [this](const std::vector<membership::member>& members) {
+                std::vector<router::node_change> changes;
+                for (const auto& member : members) changes.push_back(node_change_of(member));
+                router().update_nodes(changes);
+              },
+          .on_policies_changed =
+              [this](const std::vector<membership::policy_revision>& current) {
+                const auto policies = policy_loader_.update(current, *shared->log);
+                router().set_traffic_policies(policies);
+                server().set_traffic_policies(policies);
+              },
+          .on_new_epoch = [this](epoch new_epoch) { shared->self.set_epoch(new_epoch); },
+          .on_fatal_error =
+              [this](const std::string& reason) {
+                membership_denied = true;
+                request_shutdown(reason);
+              },
+          .filter_services =
+              [this](membership::member& member) { authorization_->filter_services(member); }});
+}
+
+void node_impl::create_server(net::owned_fd socket) {
+  server_ = std::make_unique<server::server_group>(
+      *shared, server::options{options.server, tuning_of(options).server}, std::move(socket),
+      server::server_group::collaborators{
+          .membership =
+              {.on_sync_message =
+                   [this](server::connection_id link, const std::optional<principal>& peer_principal,
+                          std::vector<std::byte> message,
+                          server::ingress::collaborators::sync_responder respond) {
+                     gossip().on_sync_message(link, peer_principal, std::move(message), std::move(respond));
+                   },
+               .on_sync_closed = [this](server::connection_id link) { gossip().on_sync_closed(link); }},
+          .send_local =
+              [channel = port](wire::frame response) { channel->post_local_response(std::move(response)); },
+          .on_health_changed =
+              [this](const std::string& service, const server::service_health& latest) {
+                health.set(service, latest);
+                publish_services();
+              }});
+}
+
+void node_impl::start_actors() {
+  for (const auto& actor : router().actors()) {
+    actor->serve_locally(server().actors()[actor->loop_index()]->local_requests());
+    actor->set_liveness_callback(
+        [this](std::vector<identity> peers) { gossip().report_alive(std::move(peers)); });
+  }
+  if (!options.version_label.empty()) gossip().set_version_label(options.version_label);
+  router().start();
+  runtime_->start(gossip_, runtime_->loop());
+  server().start();
+  task_runner_ = runtime_->spawn<task_runner>(runtime_->pool(), runtime_->make_run_queue(), port,
+                                              handler_log_, telemetry);
+  start_client_interceptors();
+  warn_about_tls_mode(options.trust.tls, *shared->log);
+  // A node that only watches the cluster without joining it may not know the cluster's name yet.
+  const auto cluster_suffix = shared->cluster.empty() ? "" : " of cluster " + shared->cluster;
+  shared->log->info("node {}{} is listening on {}", shared->name, cluster_suffix, to_string(shared->address));
+}
+
+result<void> node_impl::host(const interface_descriptor& interface, const service_config& base_config,
+                             std::function<std::unique_ptr<service>(std::size_t)> factory,
+                             detail::overridden_hooks hooks, server::instance_chooser choose_instance) {
+  const auto name = base_config.name_for(interface.service);
+  const auto config = effective_service_config(options, name, base_config);
+  if (!is_valid_name(name, max_service_name_bytes))
+    return error{code::invalid_argument, "invalid service name '" + name +
+                                             "'; a name must have 1 to 128 characters from " +
+                                             std::string(name_characters)};
+  if (options.role == node_role::observer)
+    return error{code::failed_precondition,
+                 "this node cannot host services, because it is an observer (it only makes calls); set its "
+                 "'role' option to 'member'"};
+  if (const auto status = server::hosting_option_list().check(config); !status)
+    return error{code::invalid_argument, name + ": " + status.error().message};
+  if (auto status = check_registration_size({name, interface.id, config.weight, interface.implemented()});
+      !status)
+    return status;
+  auto authorizer = authorization_->authorizer_for(name, interface);
+  if (!authorizer) return authorizer.error();
+  auto chain = interceptors_of(name, config);
+  if (!chain) return chain.error();
+  server::service_spec spec{
+      name, interface.id, config,
+      [factory = std::move(factory), channel = port, log = handler_log_, destinations = telemetry, name,
+       interceptors = std::move(*chain)](std::size_t instance) {
+        return std::make_unique<coroutine_host>(factory(instance), channel, log, destinations, name,
+                                                interceptors);
+      },
+      std::move(*authorizer)};
+  spec.tuning = tuning_of(options).hosting;
+  spec.formats = request_formats_of(interface);
+  spec.has_start_hook = hooks.on_start;
+  spec.choose_instance = std::move(choose_instance);
+  if (hooks.on_start || hooks.on_stop) has_hooks_ = true;
+  auto started = ask_actor<result<void>>([&](auto respond) { server().host(spec, std::move(respond)); });
+  if (!started) return started;
+  {
+    const std::lock_guard lock(services_mutex_);
+    services_.emplace(name, std::make_pair(&interface, config.weight));
+  }
+  publish_services();
+  return {};
+}
+
+result<void> node_impl::replace_interface(const std::string& service, const interface_descriptor* interface) {
+  if (interface != nullptr) {
+    auto authorizer = authorization_->authorizer_for(service, *interface);
+    if (!authorizer) return authorizer.error();
+    const server::service_spec spec{
+        .name = service, .authorizer = *std::move(authorizer), .formats = request_formats_of(*interface)};
+    wait_for_actor([&](auto on_applied) { server().set_methods(spec, std::move(on_applied)); });
+  }
+  {
+    const std::lock_guard lock(services_mutex_);
+    services_.at(service).first = interface;
+  }
+  publish_services();
+  return {};
+}
+
+std::vector<membership::service_entry> node_impl::advertised_services() const {
+  std::vector<membership::service_entry> entries;
+  const std::lock_guard lock(services_mutex_);
+  for (const auto& [name, hosted] : services_) {
+    if (hosted.first == nullptr) continue;
+    const auto current = health.get(name);
+    entries.push_back({name, hosted.first->id, hosted.second, hosted.first->implemented(), current.stuck,
+                       current.status.state});
+  }
+  return entries;
+}
+
+result<void> node_impl::check_registration_size(membership::service_entry new_service) const {
+  membership::registration registration{1, options.zone, advertised_services(), options.version_label};
+  registration.services.push_back(std::move(new_service));
+  const auto max_bytes = effective_membership_options(options).max_registration_bytes;
+  const auto bytes = membership::size_bound(registration);
+  if (bytes <= max_bytes && registration.services.size() <= membership::max_services) return {};
+  return error{code::resource_exhausted,
+               "too many services on this node: " + std::to_string(registration.services.size()) +
+                   " services need a registration of " + std::to_string(bytes) +
+                   " bytes, but the limits are " + std::to_string(max_bytes) + " bytes and " +
+                   std::to_string(membership::max_services) + " services"};
+}
+
+void node_impl::set_store_problem(const std::string& service, const std::string& reason) {
+  const auto previous = health.get(service).status.state;
+  health.set_store_problem(service, reason);
+  const auto status = health.get(service).status;
+  if (status.state == previous) return;
+  shared->log->log(status.state == ready_state::not_ready ? spdlog::level::warn : spdlog::level::info,
+                   "service {} is {}", service, status.describe());
+  publish_services();
+}
+
+void node_impl::publish_services() {
+  const std::lock_guard lock(publish_mutex_);
+  gossip().publish(advertised_services());
+}
+
+const interface_descriptor* node_impl::interface_of(std::string_view service) const {
+  const std::lock_guard lock(services_mutex_);
+  const auto found = services_.find(service);
+  return found == services_.end() ? nullptr : found->second.first;
+}
+
+void node_impl::mark_ready() {
+  std::map<std::string, const interface_descriptor*> hosted;
+  {
+    const std::lock_guard lock(services_mutex_);
+    for (const auto& [name, service] : services_)
+      if (service.first != nullptr) hosted.emplace(name, service.first);
+  }
+  authorization_->warn_about_misspelled_rules(hosted);
+  gossip().set_mode(membership::mode::ready);
+}
+
+caf::actor_system& node_impl::share_system() {
+  if (!runtime_) throw start_error({code::unavailable, "this node has stopped"});
+  if (!runtime_->has_threads())
+    throw start_error({code::failed_precondition,
+                       "node::system() is not available in a simulation, which cannot control the "
+                       "application's CAF actors; test them with troupe::testing::cluster"});
+  return runtime_->share_system();
+}
+
+// --- Interceptors --------------------------------------------------------------------------------------
+
+void node_impl::start_client_interceptors() {
+  if (options.interceptors.client.empty() && options.interceptors.client_by_service.empty()) return;
+  // The actors run on the event loops, so that calls and their deadlines do not depend on a free pool thread.
+  std::vector<std::unique_ptr<router::call_interception>> hooks;
+  for (std::size_t i = 0; i < runtime_->loop_count(); ++i) {
+    auto& loop = runtime_->loop(i);
+    const auto queue = runtime_->make_run_queue(&loop);
+    const auto& runner = interceptor_runners_.emplace_back(
+        runtime_->spawn<task_runner>(loop, queue, port, handler_log_, telemetry));
+    hooks.push_back(std::make_unique<client_interceptors>(options.interceptors,
+                                                          admin::AdminService::descriptor().service, *port,
+                                                          queue, runner->tasks(), shared->log));
+  }
+  port->set_interception(std::move(hooks));
+}
+
+result<std::vector<std::shared_ptr<server_interceptor>>> node_impl::interceptors_of(
+    const std::string& service, const service_config& config) const {
+  const auto& own = config.interceptors;
+  if (std::find(own.begin(), own.end(), nullptr) != own.end())
+    return error{code::invalid_argument, service + ": service_config::interceptors contains a null pointer"};
+  const bool is_admin = service == admin::AdminService::descriptor().service;
+  auto combined = is_admin ? options.interceptors.admin : options.interceptors.server;
+  combined.insert(combined.end(), own.begin(), own.end());
+  return combined;
+}
+
+// --- Shutdown ------------------------------------------------------------------------------------------
+
+void node_impl::request_shutdown(const std::string& reason) {
+  std::function<void(const std::string&)> callback;
+  {
+    const std::lock_guard lock(mutex);
+    if (!stop_reason.empty()) return;
+    stop_reason = reason;
+    callback = on_stop_request;
+  }
+  // If this node is only a client of the cluster (an observer), `connect` already reports the reason as an
+  // error, so log it only at info level.
+  shared->log->log(options.role == node_role::observer ? spdlog::level::info : spdlog::level::warn,
+                   "shutdown requested: {}", reason);
+  if (callback) callback(reason);
+}
+
+std::size_t node_impl::stop(stop_mode mode) {
+  std::size_t unfinished = 0;
+  if (!port->is_in_this_process()) return unfinished;
+  // A concurrent caller also blocks until shutdown is complete, because it may be about to destroy the node.
+  std::call_once(stop_once_, [&] {
+    {
+      const std::lock_guard lock(hosting_mutex);
+      stopped_ = true;
+    }
+    if (mode == stop_mode::graceful)
+      unfinished = drain_and_leave();
+    else
+      server().close_connections();
+    if (mode == stop_mode::abrupt && gateway_) gateway_->stop(0s);
+    if (outbound_gateway_) outbound_gateway_->stop(0s);
+    stop_actors();
+  });
+  return unfinished;
+}
+
+std::size_t node_impl::drain_and_leave() {
+  shared->log->info("node {} is shutting down", shared->name);
+  gossip().set_mode(membership::mode::draining);
+  const auto stop_deadline = runtime::now() + options.drain_timeout;
+  // An endless stream would use up the whole timeout, so reserve some of it for `wind_down_services`.
+  const auto drain_time = has_hooks_ ? options.drain_timeout * 3 / 4 : options.drain_timeout;
+  const auto deadline = runtime::now() + drain_time;
+  if (gateway_) gateway_->drain(drain_time);
+  const auto handoff_timeout = std::max(deadline - runtime::now(), duration::zero()) / 2;
+  if (!actors.hand_off_all(handoff_timeout))
+    shared->log->warn(
+        "handoff of virtual actors did not finish within {}; check for slow handlers or a slow store",
+        format_duration(handoff_timeout));
+  const auto unfinished = ask_actor<std::size_t>([&](auto on_drained) {
+    server().drain("the node is shutting down", deadline - runtime::now(), std::move(on_drained));
+  });
+  if (unfinished > 0)
+    shared->log->warn("{} requests were still in flight after the drain timeout of {}", unfinished,
+                      format_duration(drain_time));
+  // The requests that have just ended may have needed this port.
+  if (outbound_gateway_) outbound_gateway_->drain(std::max<duration>(deadline - runtime::now(), 0s));
+  wind_down_services(stop_deadline);
+  actors.wait_for_late_redirects();
+  wait_for_actor([this](auto on_done) { gossip().leave(std::move(on_done)); });
+  // The gateway stops last, so that health checks, metrics and trace export work throughout the drain.
+  if (gateway_) gateway_->stop(std::max<duration>(stop_deadline - runtime::now(), 0s));
+  return unfinished;
+}
+
+void node_impl::wind_down_services(time_point deadline) {
+  constexpr duration margin = 50ms;  // lets a service log that its hook has timed out
+  auto pending = std::make_shared<std::monostate>();
+  const std::weak_ptr unfinished = pending;
+  server().wind_down(deadline, std::exchange(pending, nullptr));
+  (void)runtime::poll_until([&] { return unfinished.expired(); },
+                            std::max<duration>(deadline - runtime::now(), 0s) + margin);
+}
+
+void node_impl::stop_actors() {
+  // The servers stop before the routers, because the hosted services may still be waiting for outgoing
+  // calls.
+  server().stop();
+  auto runners = std::exchange(interceptor_runners_, {});
+  runners.insert(runners.begin(), task_runner_);
+  for (const auto& runner : runners) {
+    if (!runner) continue;
+    runner->request_exit();
+    runner->wait_for_exit();
+  }
+  wait_for_actor([this](auto on_done) { gossip().stop(std::move(on_done)); });
+  router().stop();
+  if (certificate_watch_)
+    wait_for_actor([this](auto on_done) { certificate_watch_->stop(std::move(on_done)); });
+  server_ = nullptr;
+  gossip_ = nullptr;
+  router_ = nullptr;
+  task_runner_ = nullptr;
+  runners.clear();
+  if (runtime_->is_shared())
+    runtime_->stop_shared();
+  else
+    runtime_.reset();
+}
+
+node_impl::~node_impl() {
+  (void)stop();
+  if (!runtime_) return;
+  if (const auto alive = runtime::actor_runtime::destroy_shared(std::move(runtime_)); alive > 0)
+    shared->log->warn(
+        "the CAF actor system stays in memory because {} of its actors are still alive; stop detached, "
+        "blocking and scoped actors before destroying the node",
+        alive);
+}
+
+}  // namespace troupe

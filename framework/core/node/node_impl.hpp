@@ -1,0 +1,142 @@
+// The private implementation of `node`. It owns the actor runtime and the three components that make up a
+// node: the server (incoming calls), the router (outgoing calls) and the gossip actor (membership). It
+// connects them at startup and stops them in order at shutdown.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include <troupe/node.hpp>
+
+#include "actors/actor_runtime.hpp"
+#include "actors/node_context.hpp"
+#include "membership/gossip_actor.hpp"
+#include "node/admin/gateway_handle.hpp"
+#include "node/admin/managed_node.hpp"
+#include "node/certificate_watch.hpp"
+#include "node/logging/call_log_buffer.hpp"
+#include "node/node_authorization.hpp"
+#include "node/task_runner.hpp"
+#include "node/tls_contexts.hpp"
+#include "node/traffic_policy_loader.hpp"
+#include "node/virtual_actor_registry.hpp"
+#include "router/router_group.hpp"
+#include "server/server_group.hpp"
+
+namespace troupe {
+
+class node_impl final : public managed_node {
+ public:
+  explicit node_impl(node_options config);
+  ~node_impl();
+
+  /// Starts a service and advertises it to the cluster. Per-service options override `base_config`. Blocks
+  /// until the service has been constructed.
+  result<void> host(const interface_descriptor& interface, const service_config& base_config,
+                    std::function<std::unique_ptr<service>(std::size_t instance)> factory,
+                    detail::overridden_hooks hooks = {}, server::instance_chooser choose_instance = {});
+  /// See `node_access::replace_interface`.
+  result<void> replace_interface(const std::string& service, const interface_descriptor* interface);
+  /// See `node_access::open_outbound_port`.
+  endpoint open_outbound_port(const endpoint& address);
+  void mark_ready();
+  /// Makes a virtual actor service not ready for `reason`, or ready if `reason` is empty. Thread-safe.
+  void set_store_problem(const std::string& service, const std::string& reason);
+  /// Implements `node::system`.
+  caf::actor_system& share_system();
+  enum class stop_mode : bool { graceful, abrupt };
+  /// Stops the node and blocks until it has stopped. Returns the number of requests that were still in flight
+  /// when the drain timed out. Only the first call has an effect.
+  std::size_t stop(stop_mode mode = stop_mode::graceful);
+  bool stopped() const override { return stopped_; }
+  void request_shutdown(const std::string& reason) override;
+
+  server::server_group& server() override { return *server_; }
+  router::router_group& router() override { return *router_; }
+  membership::gossip_actor& gossip() override { return *gossip_; }
+
+  const interface_descriptor* interface_of(std::string_view service) const override;
+  std::shared_ptr<virtual_actors::instance_group> find_virtual_actors(
+      std::string_view service) const override {
+    return actors.find(service);
+  }
+  access_explanation explain_access(std::string_view principal, const end_user* user,
+                                    const std::string& service,
+                                    const method_descriptor& method) const override {
+    return authorization_->explain(principal, user, service, method);
+  }
+  void run_task(std::string name, std::function<task<>(context&)> work, time_point deadline) override {
+    task_runner_->run(std::move(name), std::move(work), deadline);
+  }
+  time_point started() const override { return started_; }
+  /// Returns the address at which the gateway serves `routes`, or null if it does not serve them.
+  const endpoint* gateway_address(gateway::route_set routes) const {
+    return gateway_ ? gateway_->address_of(routes) : nullptr;
+  }
+
+  virtual_actor_registry actors;
+  std::vector<std::string> arguments;
+  mutable std::atomic<bool> arguments_read{false};  // the program has called `node::arguments`
+  std::atomic<bool> membership_denied{false};       // the cluster rejected this node, so it must stop
+
+  std::mutex mutex;                                         // guards the next two members
+  std::function<void(const std::string&)> on_stop_request;  // called for the first shutdown request only
+  std::string stop_reason;
+  std::mutex hosting_mutex;  // while a thread holds it, the shutdown does not begin
+
+ private:
+  /// Drains requests, hands off virtual actors and leaves the cluster. Returns the number of requests that
+  /// were still in flight when the drain timed out.
+  std::size_t drain_and_leave();
+  /// Ends the services' background work and runs their `on_stop` hooks. Blocks until about `deadline` at
+  /// most.
+  void wind_down_services(time_point deadline);
+  void stop_actors();
+  void create_gossip(net::owned_fd socket, security::keyring keys,
+                     std::vector<membership::policy_revision> initial_policies);
+  void create_server(net::owned_fd socket);
+  /// Starts the routers, the gossip actor and the servers. They call each other, so all must exist by then.
+  void start_actors();
+  void start_client_interceptors();
+  /// Stops the node and throws `start_error` on failure.
+  void host_admin_service();
+  /// Returns the interceptors of a hosted service, outermost first.
+  result<std::vector<std::shared_ptr<server_interceptor>>> interceptors_of(
+      const std::string& service, const service_config& config) const;
+  os::thread_pool::options blocking_pool_options();
+  void open_gateway(std::vector<gateway::listening_port> ports);
+  std::vector<membership::service_entry> advertised_services() const;
+  /// Fails with `resource_exhausted` if adding `new_service` would make the list of services that this node
+  /// advertises by gossip (its registration) too large.
+  result<void> check_registration_size(membership::service_entry new_service) const;
+  void publish_services();
+
+  traffic_policy_loader policy_loader_;  // only the gossip actor uses it once it has started
+  std::unique_ptr<tls_contexts> tls_;
+  std::unique_ptr<certificate_watch> certificate_watch_;  // null if the node has no certificate
+  std::unique_ptr<runtime::actor_runtime> runtime_;
+  std::unique_ptr<gateway::gateway_handle> gateway_, outbound_gateway_;
+  std::shared_ptr<spdlog::logger> handler_log_;  // writes to the node's log and to the per-call log buffer
+  std::unique_ptr<node_authorization> authorization_;
+  std::unique_ptr<server::server_group> server_;
+  std::unique_ptr<router::router_group> router_;
+  std::shared_ptr<membership::gossip_actor> gossip_;
+  std::shared_ptr<task_runner> task_runner_;
+  std::vector<std::shared_ptr<task_runner>> interceptor_runners_;  // one for each loop, or none
+  time_point started_{};
+  std::once_flag stop_once_;
+  std::atomic<bool> stopped_{false};    // set when shutdown begins
+  std::atomic<bool> has_hooks_{false};  // a hosted service overrides `on_start` or `on_stop`
+  std::mutex publish_mutex_;            // keeps an older list of services from overtaking a newer one
+  mutable std::mutex services_mutex_;
+  /// The interface and the weight of each hosted service, by name. If the interface is null, the service is
+  /// not advertised.
+  std::map<std::string, std::pair<const interface_descriptor*, std::uint32_t>, std::less<>> services_;
+};
+
+}  // namespace troupe

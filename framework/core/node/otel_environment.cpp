@@ -1,0 +1,21 @@
+// The only place that reads OpenTelemetry's environment variables.
+#include <cstdlib>
+#include <string>
+#include <vector>
+
+#include <troupe/node.hpp>
+
+#include "node/admin/gateway_handle.hpp"
+#include "node/config/otel_variables.hpp"
+
+namespace troupe {
+
+std::vector<std::string> apply_otel_environment(node_options& options) {
+  const auto read = [](const std::string& name) {
+    const char* const value = std::getenv(name.c_str());
+    return std::string(value != nullptr ? value : "");
+  };
+  return apply_otel_variables(options, read, gateway::start_gateway != nullptr);
+}
+
+}  // namespace troupe

@@ -1,0 +1,211 @@
+// Implements `troupe::run`, the main function of a service: it parses the command line, starts the node,
+// calls the program's setup function, serves until a stop is requested, and shuts down gracefully.
+#include <atomic>
+#include <cerrno>
+#include <csignal>
+#include <cstdio>
+#include <ctime>
+#include <exception>
+#include <utility>
+
+#include <kj/common.h>
+#include <malloc.h>
+#include <semaphore.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <troupe/node.hpp>
+
+#include "actors/blocking.hpp"
+#include "base/os/crash_handler.hpp"
+#include "base/os/fatal.hpp"
+#include "base/os/resource_usage.hpp"
+#include "base/redaction.hpp"
+#include "node/crash_report.hpp"
+#include "node/node_impl.hpp"
+#include "node/shutdown_watchdog.hpp"
+#include "node/systemd_notifier.hpp"
+#include "node/unknown_services.hpp"
+
+namespace troupe {
+
+namespace {
+
+enum exit_code : int { exit_ok = 0, exit_failed = 1, exit_usage = 2 };
+
+// Signals are caught with handlers instead of being blocked or ignored. exec resets handlers but keeps signal
+// masks and SIG_IGN, so this way child processes start with the default signal behavior.
+
+sem_t stop_requested;  // a semaphore, because sem_post is async-signal-safe
+pid_t main_pid;
+std::atomic<bool> next_signal_drains{false};
+
+void restore_stop_signals() {
+  for (const int signal_number : {SIGTERM, SIGINT}) std::signal(signal_number, SIG_DFL);
+}
+
+/// Terminates the process with the signal's default action. Async-signal-safe.
+[[noreturn]] void die_by_signal(int signal_number) {
+  std::signal(signal_number, SIG_DFL);
+  sigset_t signals;
+  ::sigemptyset(&signals);
+  ::sigaddset(&signals, signal_number);
+  ::pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
+  (void)std::raise(signal_number);
+  // Reached only as PID 1, which ignores default signal actions. Exit with the status a shell would report.
+  ::_exit(128 + signal_number);
+}
+
+/// The first signal to a ready node starts a graceful shutdown. A second signal, a signal during setup, or a
+/// signal to a forked child terminates the process.
+void on_stop_signal(int signal_number) {
+  if (::getpid() != main_pid || !next_signal_drains.exchange(false)) die_by_signal(signal_number);
+  ::sem_post(&stop_requested);
+}
+
+void handle_stop_signals() {
+  for (const int signal_number : {SIGTERM, SIGINT}) std::signal(signal_number, on_stop_signal);
+}
+
+/// Raises the soft limit on file descriptors to the hard limit. The default of 1,024 exists for programs that
+/// use select(), and is too low for a node's connections.
+void raise_descriptor_limit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == limit.rlim_max) return;
+  limit.rlim_cur = limit.rlim_max;
+  (void)::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+/// Returns free heap memory to the kernel if it makes up most of the resident size. After a load spike, glibc
+/// can otherwise retain hundreds of megabytes.
+void trim_heap() {
+  constexpr std::size_t min_excess_bytes = 64u << 20;
+  if (os::resident_bytes() > 2 * ::mallinfo2().uordblks + min_excess_bytes) (void)::malloc_trim(0);
+}
+
+/// Blocks until a signal or a shutdown request arrives, or until `is_stopped` reports that the program has
+/// stopped the node itself. Meanwhile it feeds the systemd watchdog and trims the heap. It calls `on_settled`
+/// once, when the other members have had time to start.
+void wait_for_stop_request(const std::function<bool()>& is_stopped, systemd_notifier& notifier,
+                           const std::function<void()>& on_settled) {
+  constexpr int trim_interval_seconds = 10, settling_seconds = 10;
+  for (int seconds = 1; !is_stopped(); ++seconds) {
+    notifier.feed_watchdog();
+    if (seconds == settling_seconds) on_settled();
+    timespec deadline{};
+    ::clock_gettime(CLOCK_MONOTONIC, &deadline);
+    deadline.tv_sec += 1;
+    if (::sem_clockwait(&stop_requested, CLOCK_MONOTONIC, &deadline) == 0) return;
+    if (errno == ETIMEDOUT && seconds % trim_interval_seconds == 0) trim_heap();
+  }
+}
+
+/// Blocks until the `on_start` hooks of all services have returned. Returns false if the node is asked to
+/// stop first, and leaves that request pending.
+bool wait_for_start_hooks(const node_impl& running_node) {
+  while (!running_node.health.check_started()) {
+    int stop_requests = 0;
+    ::sem_getvalue(&stop_requested, &stop_requests);
+    if (stop_requests > 0 || running_node.stopped()) return false;
+    runtime::sleep_for(5ms);
+  }
+  return true;
+}
+
+int report_error(const char* program, const std::string& message, int code) {
+  std::fprintf(stderr, "%s: %s\n", program, message.c_str());
+  return code;
+}
+
+/// Returns the first argument that looks like an option, without its value, or an empty string if there is
+/// none.
+std::string first_option_in(const std::vector<std::string>& arguments) {
+  for (const auto& argument : arguments)
+    if (argument.size() > 2 && argument.starts_with("--")) return without_option_value(argument);
+  return {};
+}
+
+}  // namespace
+
+class program_run {
+ public:
+  program_run(int argc, char** argv, program_options* program_opts, node_options defaults)
+      : program_(argc > 0 ? argv[0] : "troupe"),
+        environment_warnings_(apply_otel_environment(defaults)),
+        command_line_(read_command_line(argc, argv, defaults, program_opts)) {}
+
+  int operator()(const std::function<void(node&)>& setup) {
+    if (!command_line_) return report_error(program_, command_line_.error().message, exit_usage);
+    if (!command_line_->help.empty()) return std::fputs(command_line_->help.c_str(), stdout), exit_ok;
+    const os::crash_handler crash_reports(write_crash_report);
+    raise_descriptor_limit();
+    ::sem_init(&stop_requested, 0, 0);
+    main_pid = ::getpid();
+    std::signal(SIGPIPE, [](int) {});  // writing to a closed connection then fails with EPIPE
+    next_signal_drains = false;
+    handle_stop_signals();
+    KJ_DEFER(restore_stop_signals());
+    try {
+      shutdown_watchdog watchdog(command_line_->options.drain_timeout);
+      auto options = command_line_->options;
+      options.drain_timeout = shutdown_watchdog::request_time_for(options.drain_timeout);
+      node running_node(std::move(options));
+      KJ_DEFER(watchdog.arm());  // If `setup` throws, this still puts a time limit on the shutdown in ~node.
+      for (const auto& warning : environment_warnings_) running_node.impl_->shared->log->warn(warning);
+      running_node.impl_->arguments = command_line_->arguments;
+      running_node.on_shutdown_request([](const std::string&) { ::sem_post(&stop_requested); });
+      systemd_notifier notifier(running_node.impl_->gossip().make_poster());
+      setup(running_node);
+      if (!running_node.impl_->port->is_in_this_process())
+        os::exit_with(
+            "a forked child returned from the setup function and exits because it cannot run its parent's "
+            "node; fork before troupe::run");
+      if (const auto unknown_option = first_option_in(command_line_->arguments);
+          !unknown_option.empty() && !running_node.impl_->arguments_read)
+        return report_error(program_, "unknown option '" + unknown_option + "' (--help lists the options)",
+                            exit_usage);
+      handle_stop_signals();  // again, in case setup has replaced the handlers
+      next_signal_drains = true;
+      running_node.mark_ready();
+      if (wait_for_start_hooks(*running_node.impl_))
+        if (const auto notified = systemd_notifier::notify_ready(); !notified)
+          running_node.impl_->shared->log->warn("{}; the service must be allowed to use that socket",
+                                                notified.error().message);
+      wait_for_stop_request([&running_node] { return running_node.impl_->stopped(); }, notifier,
+                            [&] { warn_about_unknown_services(running_node); });
+      watchdog.arm();
+      systemd_notifier::notify_stopping();
+      (void)running_node.stop();
+      return running_node.impl_->membership_denied
+                 ? report_error(program_, running_node.impl_->stop_reason, exit_failed)
+                 : exit_ok;
+    } catch (const std::exception& failure) {
+      return report_error(program_, failure.what(), exit_failed);
+    }
+  }
+
+ private:
+  const char* program_;
+  // Declared before `command_line_`, because reading the environment changes the defaults.
+  std::vector<std::string> environment_warnings_;
+  result<command_line> command_line_;
+};
+
+int run(int argc, char** argv, const node_options& defaults, const std::function<void(node&)>& setup) {
+  return program_run(argc, argv, nullptr, defaults)(setup);
+}
+
+int run(int argc, char** argv, const std::function<void(node&)>& setup) {
+  return run(argc, argv, node_options{}, setup);
+}
+
+int run(int argc, char** argv, program_options& program, const node_options& defaults,
+        const std::function<void(node&)>& setup) {
+  return program_run(argc, argv, &program, defaults)(setup);
+}
+
+int run(int argc, char** argv, program_options& program, const std::function<void(node&)>& setup) {
+  return run(argc, argv, program, {}, setup);
+}
+
+}  // namespace troupe

@@ -1,0 +1,95 @@
+#include "router/calls/attempt_format.hpp"
+
+#include <algorithm>
+#include <string_view>
+
+#include "router/calls/attempt.hpp"
+#include "router/retry/retry_policy.hpp"
+
+namespace troupe::router {
+
+namespace {
+
+std::string reason_to_retry(rpc::attempt_outcome outcome, rpc::idempotency idempotency) {
+  if (outcome == rpc::attempt_outcome::never_sent) return "the request was never sent";
+  if (!rpc::may_have_executed(outcome)) return "the request was not executed";
+  if (idempotency == rpc::idempotency::exactly_once) return "a virtual actor recognizes retries";
+  return idempotency == rpc::idempotency::read_only ? "the method is read-only" : "the method is idempotent";
+}
+
+const attempt_record* find_by_outcome(std::span<const attempt_record> attempts,
+                                      rpc::attempt_outcome outcome) {
+  const auto found = std::find_if(attempts.begin(), attempts.end(), [outcome](const attempt_record& attempt) {
+    return attempt.outcome == outcome;
+  });
+  return found != attempts.end() ? &*found : nullptr;
+}
+
+}  // namespace
+
+std::string describe_outcome(const attempt_record& record) {
+  std::string text;
+  switch (record.outcome) {
+    case rpc::attempt_outcome::never_sent:
+      text = "not sent";
+      break;
+    case rpc::attempt_outcome::redirected:
+      text = "redirected, not executed";
+      break;
+    case rpc::attempt_outcome::rejected:
+      text = "rejected, not executed";
+      break;
+    case rpc::attempt_outcome::lost:
+      text = "no response";
+      break;
+    case rpc::attempt_outcome::responded:
+      text = to_string(record.code);
+      break;
+  }
+  if (!record.note.empty()) text += ": " + record.note;
+  return text;
+}
+
+std::string describe_next_step(const attempt_record& record, const attempt_record* next,
+                               rpc::idempotency idempotency) {
+  if (record.outcome == rpc::attempt_outcome::responded && !record.is_discarded)
+    return "this response is the result of the call";
+  if (next != nullptr && next->started < record.ended)
+    return "hedged on another replica while waiting for a response";
+  if (record.code == code::cancelled) return "the response is no longer needed";
+  if (record.outcome == rpc::attempt_outcome::never_sent && record.code == code::resource_exhausted)
+    return "not retried: the request is too large";
+  if (is_rate_limited(record)) return "not retried: the caller has exceeded its rate limit";
+  if (record.is_final) return "not retried: the rejection is final";
+  if (next == nullptr)
+    return rpc::may_have_executed(record.outcome) && !retry::may_overlap(idempotency)
+               ? "not retried: the request may have been executed, and the method is non-idempotent"
+               : "no further attempt: out of replicas, attempts, retry budget or time";
+  if (record.outcome == rpc::attempt_outcome::redirected)
+    return next->node == record.node
+               ? "resent to the same replica: it reported a higher load than expected, but is still the best "
+                 "choice"
+               : "sent to another replica: this one reported a higher load than expected";
+  const auto prefix =
+      next->node == record.node ? "retried on the same replica: " : "retried on another replica: ";
+  return prefix + reason_to_retry(record.outcome, idempotency);
+}
+
+bool may_have_executed(std::span<const attempt_record> attempts) {
+  return std::ranges::any_of(attempts, rpc::may_have_executed, &attempt_record::outcome);
+}
+
+void append_unknown_outcome_warning(std::string& message, std::span<const attempt_record> attempts,
+                                    rpc::idempotency idempotency) {
+  constexpr std::string_view warning = "may or may not have been executed";
+  const auto* const lost = find_by_outcome(attempts, rpc::attempt_outcome::lost);
+  if (lost == nullptr || message.find(warning) != std::string::npos) return;
+  if (idempotency == rpc::idempotency::read_only &&
+      find_by_outcome(attempts, rpc::attempt_outcome::responded) != nullptr)
+    return;
+  if (!message.empty()) message += message.ends_with('.') ? " " : ". ";
+  message += "The outcome of attempt " + std::to_string(lost - attempts.data() + 1) +
+             " is unknown, so the call " + std::string(warning) + ".";
+}
+
+}  // namespace troupe::router

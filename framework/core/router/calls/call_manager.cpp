@@ -1,0 +1,612 @@
+#include "router/calls/call_manager.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/escape.hpp"
+#include "router/calls/attempt.hpp"
+#include "router/calls/call_sampler.hpp"
+#include "router/calls/hedge_delay.hpp"
+#include "router/calls/hedging.hpp"
+#include "router/calls/owner_routing.hpp"
+#include "router/calls/targets.hpp"
+#include "router/retry/backoff.hpp"
+#include "router/retry/retry_policy.hpp"
+
+namespace troupe::router {
+
+namespace {
+
+struct found_attempt {
+  call_state* call = nullptr;  // null if the attempt is no longer in flight
+  std::size_t index = 0;
+};
+
+found_attempt find_attempt(call_slab& slab, attempt_id attempt) {
+  call_state* call = slab.find(call_state::call_of(attempt));
+  const std::size_t index = call_state::index_of(attempt);
+  if (call == nullptr || index >= call->states.size() || !call->states[index].in_flight) return {};
+  return {call, index};
+}
+
+bool may_retry_error(const call_state& call, const attempt_response& response) {
+  return call.spec.retry_on.contains(response.code) && !response.is_final &&
+         response.advice == rpc::retry_advice::may_retry &&
+         retry::may_retry_errors(call.spec.traits.idempotency, call.target);
+}
+
+}  // namespace
+
+call_manager::call_manager(const options& settings, service_table& services, peer_manager& peers,
+                           random_source& random, time_point now, std::size_t router_index)
+    : settings_(settings),
+      services_(services),
+      peers_(peers),
+      random_(random),
+      slab_(settings.max_calls, router_index),
+      wheel_(now),
+      recent_(settings.on_call_recorded) {}
+
+// --- Starting attempts ------------------------------------------------------------------------------
+
+call_id call_manager::begin(const call_spec& spec, time_point now, actions& out) {
+  TROUPE_INVARIANT(spec.service < services_.size());
+  ++counters_.calls;
+  const std::uint32_t method_index = services_[spec.service].methods.intern(spec.method);
+  call_state* call = slab_.acquire();
+  if (call == nullptr) {
+    ++counters_.failed;
+    services_[spec.service].metrics.record_rejected_call(method_index, spec.method_name);
+    const call_state& rejected = slab_.acquire_overflow_slot();
+    out.push_back(finish{rejected.id, {}, too_many_calls_error(slab_.live_count())});
+    return rejected.id;
+  }
+  const call_id id = call->id;
+  call->spec = spec;
+  call->method_index = method_index;
+  call->flow = mix(spec.origin ^ mix(mix(spec.method.interface_id) + spec.method.ordinal));
+  call->started = now;
+  call->sampled = spec.trace.is_sampled();
+  service_state& service = service_of(*call);
+  call->target = target_of(spec, service);
+  if (spec.max_attempts == 0) call->spec.max_attempts = service.retry_options.max_attempts;
+  ++service.calls_in_flight;
+  ++service.parked_calls;  // every call counts as parked (waiting for a replica) until its first attempt
+  if (spec.pinned_node) {
+    if (node_state* node = peers_.find(spec.pinned_node)) peers_.subsets().connect_on_demand(*node, now, out);
+  } else if (service.usage == service_state::use::never_called) {
+    peers_.subsets().activate(spec.service, out);
+  }
+  if (!call->is_pinned() && service.may_throttle(*call) &&
+      service.throttle_for(*call).should_reject(spec.traits.criticality_or_normal(), spec.shedding_priority,
+                                                now)) {
+    ++counters_.throttled;
+    service.metrics.record_throttled_call();
+    call->advice = rpc::retry_advice::do_not_retry;
+    finish_call(*call, {}, throttled_error(view_of(*call, now)), now, out);
+    return id;
+  }
+  service.budget->earn(now);
+  if (spec.traits.hedge == rpc::hedging::on) service.hedges.earn(now);
+  start(*call, now, out);
+  return id;
+}
+
+void call_manager::start(call_state& call, time_point now, actions& out) {
+  if (now >= call.spec.deadline) return expire(call, now, out);
+  follow(call,
+         find_route(call, balancing::pick_args::reuse_policy::last_resort, service_of(call), peers_, random_,
+                    now, out),
+         now, out);
+}
+
+void call_manager::follow(call_state& call, const route& found, time_point now, actions& out) {
+  found.replica ? launch(call, *found.replica, now, out) : park(call, found.wait_until, now, out);
+}
+
+void call_manager::launch(call_state& call, const balancing::picked_replica& picked, time_point now,
+                          actions& out) {
+  service_state& service = service_of(call);
+  const std::size_t index = begin_attempt(call, picked, service, now);
+  ++counters_.attempts;
+  service.first_attempt = std::min(service.first_attempt, now);
+  if (call.attempts_in_flight == 1) {
+    const hedge_check check = first_hedge_check(settings_, call, service, now);
+    call.wake_at = check.time;
+    if (check.is_p95_hedge) call.hedge = call_state::hedge::scheduled;
+  }
+  set_phase(call, phase::in_flight);
+  arm_timer(call);
+  // Only the first attempt allows a busy replica to return the request unexecuted (a redirect), so that a
+  // call loses at most one round trip to redirects.
+  auto& redirect_threshold = call.states[index].picked.redirect_threshold;
+  if (index > 0) redirect_threshold = 0;
+  out.push_back(send_attempt{call.id, call.attempt(index), call.records[index].node,
+                             static_cast<std::uint8_t>(index + (call.redirected ? 0 : 1)),
+                             call.spec.deadline - now, redirect_threshold, call.unknown_outcomes});
+  if (index == 0) send_probes(call.spec.service, now, out);
+}
+
+// --- Load probes ------------------------------------------------------------------------------------
+
+// Asks replicas for their current load. Only first attempts trigger these probes, not retries or hedges,
+// which become more frequent when the replicas are already struggling.
+void call_manager::send_probes(service_ref service, time_point now, actions& out) {
+  balancing::replica_set& replicas = services_[service].replicas;
+  while (const auto due = replicas.next_probe_target(random_, now)) {
+    ++counters_.probes;
+    out.push_back(probe{replicas.node_of(*due), service});
+  }
+}
+
+void call_manager::on_probe_response(node_id node, service_ref service, const rpc::load_report& load,
+                                     time_point now) {
+  const auto* replica = peers_.find_replica(node, service);
+  if (replica == nullptr) return;
+  ++counters_.probe_responses;
+  balancing::replica_set& replicas = services_[service].replicas;
+  replicas.on_probe_response(replica->index, replicas.generation_of(replica->index), load, now);
+}
+
+// --- Hedging ----------------------------------------------------------------------------------------
+
+void call_manager::check_stalled(call_state& call, time_point now, actions& out) {
+  const service_state& service = service_of(call);
+  const duration stall_threshold = stall_delay(settings_, call, service, now);
+  if (is_slow_work(call, service, stall_threshold, now)) {
+    call.wake_at = now + stall_threshold;
+    return arm_timer(call);
+  }
+  call.stall_hedge = call_state::stall_hedge::needed;
+  try_stall_hedge(call, now, out);
+}
+
+void call_manager::try_stall_hedge(call_state& call, time_point now, actions& out) {
+  if (now >= call.spec.deadline) return expire(call, now, out);
+  const auto planned = plan_stall_hedge(settings_, call, service_of(call), peers_.nodes(), random_, now);
+  if (planned.budget_exhausted) ++counters_.budget_exhausted;
+  if (!planned.replica) return arm_timer(call);
+  ++counters_.stall_hedges;
+  launch(call, *planned.replica, now, out);
+  call.states.back().hedge = hedge_reason::stalled;
+}
+
+void call_manager::try_hedge(call_state& call, time_point now, actions& out) {
+  const auto planned = plan_hedge(settings_, call, service_of(call), random_, now);
+  if (planned.budget_exhausted) ++counters_.budget_exhausted;
+  if (!planned.replica) return arm_timer(call);
+  ++counters_.hedges;
+  launch(call, *planned.replica, now, out);
+  call.states.back().hedge = hedge_reason::slow;
+}
+
+void call_manager::hedge_attempts_on(node_id node, time_point now, actions& out) {
+  for (std::uint32_t slot = 1; slot < slab_.size(); ++slot) {
+    call_state& call = slab_.at(slot);
+    if (!needs_stall_hedge(call, node, peers_.nodes())) continue;
+    if (call.has_owner()) {
+      // Only the node that owns a virtual actor may execute its calls, so this call cannot be hedged. Keep
+      // waiting unless that node has left the cluster.
+      if (peers_.find(node)->status != node_status::gone) continue;
+      const auto last = call.attempt(call.states.size() - 1);
+      out.push_back(cancel_attempt{last, node});
+      on_response(last,
+                  {rpc::attempt_outcome::lost, code::unavailable, "the node is no longer in the cluster"},
+                  now, out);
+      continue;
+    }
+    call.stall_hedge = call_state::stall_hedge::needed;
+    try_stall_hedge(call, now, out);
+  }
+}
+
+// --- Parked calls -----------------------------------------------------------------------------------
+
+void call_manager::park(call_state& call, time_point until, time_point now, actions& out) {
+  bool is_served = false;
+  bool is_congested = false;
+  bool is_connecting = false;
+  for (const auto& [id, node] : peers_.nodes()) {
+    if (call.spec.pinned_node && id != call.spec.pinned_node) continue;
+    const auto* const replica = node.find(call.spec.service);
+    if (replica == nullptr) continue;
+    if (!call.is_pinned() && service_of(call).availability.should_skip(replica->index, call.method_key()))
+      continue;
+    is_served = true;
+    is_congested |= node.link == link_state::up && node.congested;
+    is_connecting |= node.link == link_state::dialing;
+  }
+  if (!is_congested && !is_connecting && !call.spec.pinned_node)
+    is_connecting = peers_.subsets().connect_outside_subset(call.spec.service, call.method_key(), now, out);
+  if (is_congested && !is_connecting && call.pending_bytes == 0) {
+    if (pending_bytes_ + call.spec.bytes > settings_.max_pending_bytes)
+      return finish_call(call, {}, congested_error(view_of(call, now)), now, out);
+    call.pending_bytes = call.spec.bytes;
+    pending_bytes_ += call.pending_bytes;
+  }
+  set_phase(call, phase::parked);
+  call.wake_at =
+      is_served ? until : std::max(call.started + settings_.wait_for_ready_timeout, now + timer_wheel::tick);
+  arm_timer(call);
+}
+
+bool call_manager::has_parked_call_for(node_id node) const {
+  const bool any_parked = std::any_of(services_.begin(), services_.end(),
+                                      [](const auto& service) { return service->parked_calls > 0; });
+  for (std::uint32_t slot = 1; any_parked && slot < slab_.size(); ++slot)
+    if (const call_state& call = slab_.at(slot); call.phase == phase::parked && call.spec.pinned_node == node)
+      return true;
+  return false;
+}
+
+void call_manager::restart_parked(node_id id, time_point now, actions& out) {
+  const node_state* node = peers_.find(id);
+  if (node == nullptr || !node->accepts_calls()) return;
+  const bool any_parked = std::any_of(
+      node->replicas.begin(), node->replicas.end(),
+      [&](const node_state::replica& replica) { return services_[replica.service].parked_calls > 0; });
+  if (!any_parked) return;
+  for (std::uint32_t slot = 1; slot < slab_.size(); ++slot)
+    if (call_state& call = slab_.at(slot); call.phase == phase::parked) start(call, now, out);
+}
+
+// --- Timers -----------------------------------------------------------------------------------------
+
+void call_manager::set_phase(call_state& call, phase new_phase) {
+  if (call.phase == new_phase) return;
+  if (call.phase == phase::parked) unpark(call);
+  if (new_phase == phase::parked) ++service_of(call).parked_calls;
+  call.phase = new_phase;
+}
+
+void call_manager::unpark(call_state& call) {
+  --service_of(call).parked_calls;
+  pending_bytes_ -= std::exchange(call.pending_bytes, 0);
+}
+
+void call_manager::arm_timer(call_state& call) {
+  wheel_.arm(call_slab::slot_of(call.id), std::min(call.wake_at, call.spec.deadline));
+}
+
+void call_manager::on_timer(call_state& call, time_point now, actions& out) {
+  if (now >= call.spec.deadline) return expire(call, now, out);
+  if (now < call.wake_at) return arm_timer(call);
+  switch (call.phase) {
+    case phase::parked: {
+      const bool is_served = call.spec.pinned_node ? peers_.find(call.spec.pinned_node) != nullptr
+                                                   : service_of(call).replica_count > 0;
+      if (!is_served) return finish_call(call, {}, no_replicas_error(view_of(call, now)), now, out);
+      return start(call, now, out);
+    }
+    case phase::backoff:
+      return start(call, now, out);
+    case phase::in_flight:
+      if (call.hedge == call_state::hedge::scheduled) return try_hedge(call, now, out);
+      return check_stalled(call, now, out);
+    case phase::ended:
+      return;
+  }
+}
+
+void call_manager::tick(time_point now, actions& out) {
+  due_slots_.clear();
+  wheel_.advance(now, due_slots_);
+  for (const std::uint32_t slot : due_slots_)
+    if (call_state& call = slab_.at(slot); call.phase != phase::ended) on_timer(call, now, out);
+}
+
+// --- Finishing calls --------------------------------------------------------------------------------
+
+void call_manager::expire(call_state& call, time_point now, actions& out) {
+  const bool reached_replica = call.counted_attempts() > 0 || call.redirected || call.unknown_outcomes > 0;
+  const bool was_only_rejected = !reached_replica && call.retries.exempt_attempts > 0;
+  service_state& service = service_of(call);
+  for (std::size_t i = 0; i < call.states.size(); ++i) {
+    if (!call.states[i].in_flight) continue;
+    call.records[i].code = code::deadline_exceeded;
+    call.records[i].note = "deadline exceeded";
+    const bool is_replica_failure = had_enough_time(call, i, service, now);
+    if (!call.is_pinned())
+      service.throttle_for(call).on_timeout(call.spec.traits.criticality_or_normal(), call.records[i].started,
+                                            now);
+    out.push_back(cancel_attempt{call.attempt(i), call.records[i].node});
+    end_attempt(call, i, is_replica_failure ? balancing::outcome::failure : balancing::outcome::cancelled,
+                nullptr, service, now);
+  }
+  const failure_view view = view_of(call, now);
+  if (call.pending_bytes > 0) return finish_call(call, {}, congested_error(view), now, out);
+  if (was_only_rejected) return finish_call(call, {}, still_unavailable_error(view), now, out);
+  const bool timed_out = reached_replica || call.spec.deadline <= call.started;
+  finish_call(call, {}, timed_out ? deadline_exceeded_error(view) : unreachable_error(view), now, out);
+}
+
+void call_manager::cancel(call_id id, time_point now, actions& out) {
+  if (call_state* call = slab_.find(id))
+    finish_call(*call, {}, cancelled_error(view_of(*call, now)), now, out);
+}
+
+void call_manager::add_to_recent_calls(const call_state& call, attempt_id winner, const error& failure,
+                                       time_point now) {
+  service_state& service = service_of(call);
+  auto reason = reason_to_record(call, winner, failure.code, service, now);
+  if (!reason && recent_.is_tapped(service.name, call.spec.method_name, now - call.started, now))
+    reason = recent_call::reason::tapped;
+  if (reason) record_call(recent_, *reason, call, winner, failure, service, peers_.nodes(), now);
+}
+
+void call_manager::await_stream_end(const call_state& call, attempt_id winner, time_point now) {
+  // Show a resumption at once, because the stream may stay open for days.
+  const bool is_resumed = !call.spec.resumption.empty();
+  if (is_resumed) add_to_recent_calls(call, winner, {}, now);
+  ++service_of(call).open_streams;
+  streams_.insert_or_assign(winner.value,
+                            streaming_call{call, std::string(call.spec.method_name), is_resumed});
+}
+
+void call_manager::finish_call(call_state& call, attempt_id winner, error failure, time_point now,
+                               actions& out) {
+  service_state& service = service_of(call);
+  for (std::size_t i = 0; i < call.states.size() && call.attempts_in_flight > 0; ++i) {
+    if (!call.states[i].in_flight) continue;
+    call.records[i].code = code::cancelled;
+    call.records[i].note =
+        winner ? "cancelled: another attempt responded first" : "cancelled: the call ended";
+    out.push_back(cancel_attempt{call.attempt(i), call.records[i].node});
+    end_attempt(call, i, balancing::outcome::cancelled, nullptr, service, now);
+  }
+  if (!winner && failure.code != code::cancelled) ++counters_.failed;
+  if (call.phase == phase::parked) unpark(call);
+  --service.calls_in_flight;
+  wheel_.disarm(call_slab::slot_of(call.id));
+  if (std::exchange(call.has_stream, false)) {
+    await_stream_end(call, winner, now);
+  } else if (call.spec.is_recorded) {
+    add_to_recent_calls(call, winner, failure, now);
+    service.metrics.record_call(call, winner ? call.records[call_state::index_of(winner)].code : failure.code,
+                                now);
+  }
+  slab_.release(call);
+  auto& finished = std::get<finish>(out.emplace_back(std::in_place_type<finish>));
+  finished.call = call.id;
+  finished.winner = winner;
+  finished.failure = std::move(failure);
+  if (!winner) finished.advice = call.advice;
+}
+
+std::span<const attempt_record> call_manager::history(call_id id) const {
+  const call_state* call = slab_.find_including_ended(id);
+  return call != nullptr ? std::span<const attempt_record>(call->records) : std::span<const attempt_record>{};
+}
+
+// --- Attempt outcomes -------------------------------------------------------------------------------
+
+bool call_manager::on_response(attempt_id attempt, const attempt_response& response, time_point now,
+                               actions& out) {
+  const auto [call, index] = find_attempt(slab_, attempt);
+  if (call == nullptr) return false;
+  if (response.from && response.from != call->records[index].node) {
+    ++counters_.misrouted_responses;
+    return false;
+  }
+  attempt_response effective = response;
+  // A replica may send a request back unexecuted for another replica to handle (a redirect), but only if the
+  // request allowed that. Otherwise, treat the response as a rejection.
+  if (response.outcome == rpc::attempt_outcome::redirected &&
+      call->states[index].picked.redirect_threshold == 0)
+    effective.outcome = rpc::attempt_outcome::rejected;
+  attempt_record& record = call->records[index];
+  record.outcome = effective.outcome;
+  record.code = effective.code;
+  record.retry_after = effective.retry_after;
+  record.is_final = effective.is_final;
+  const attempt_state& state = call->states[index];
+  service_state& service = service_of(*call);
+  if (is_replica_present(state, service) &&
+      service.replicas.has_flag(state.picked.replica, balancing::health_flag::unresponsive))
+    peers_.mark_responsive(record.node);
+  record_overload(*call, index, effective, service, now);
+  end_attempt(*call, index, classify_response(effective), effective.load, service, now);
+  if (record.outcome == rpc::attempt_outcome::responded) {
+    if (call->has_owner()) service.owners->set_owner(*call->spec.affinity, record.node);
+    if (record.code != code::ok && may_retry_error(*call, response)) {
+      record.note = summarize_message(response.message);
+      record.is_discarded = true;
+      return on_attempt_failed(*call, index, {}, now, out);
+    }
+    call->has_stream = response.opens_stream;
+    finish_call(*call, attempt,
+                record.code == code::ok ? error{} : error{record.code, summarize_message(response.message)},
+                now, out);
+    return true;
+  }
+  record.note = effective.message;
+  if (record.outcome == rpc::attempt_outcome::redirected) call->redirected = true, ++counters_.redirects;
+  if (effective.advice == rpc::retry_advice::do_not_retry) call->advice = effective.advice;
+  replica_report report{.owner = response.owner};
+  if (record.outcome == rpc::attempt_outcome::lost) {
+    ++call->unknown_outcomes;
+    // A virtual actor's owner abandons an attempt if the store fails or the actor moves.
+    const auto* const node = peers_.find(record.node);
+    report = {node == nullptr || node->status == node_status::gone ? node_id{} : record.node, true};
+  }
+  return on_attempt_failed(*call, index, report, now, out);
+}
+
+void call_manager::on_stream_end(attempt_id attempt, const attempt_response& ending, time_point now) {
+  auto entry = streams_.extract(attempt.value);
+  if (entry.empty()) return;
+  auto& [call, method_name, is_resumed] = entry.mapped();
+  call.spec.method_name = method_name;
+  call.spec.resumption = {};
+  const std::size_t index = call_state::index_of(attempt);
+  call.records[index].code = ending.code;
+  end_stream(call, index, ending, service_of(call), now);
+  // The call's latency is the time until its stream opened, because a stream lasts as long as its users want.
+  const time_point opened = call.records[index].ended;
+  service_state& service = service_of(call);
+  service.metrics.record_call(call, ending.code, opened);
+  --service.open_streams;
+  // For traces and recent calls, a stream that was closed or moved is no error.
+  const bool has_failed = ending.code != code::ok && ending.code != code::cancelled;
+  if (!has_failed) call.records[index].code = code::ok;
+  if (has_failed || !is_resumed)
+    add_to_recent_calls(call, attempt,
+                        has_failed ? error{ending.code, summarize_message(ending.message)} : error{}, opened);
+}
+
+void call_manager::on_send_failed(attempt_id attempt, std::string_view reason, time_point now, actions& out) {
+  const auto [call, index] = find_attempt(slab_, attempt);
+  if (call == nullptr) return;
+  call->records[index].outcome = rpc::attempt_outcome::never_sent;
+  call->records[index].code = code::unavailable;
+  call->records[index].note = reason;
+  end_attempt(*call, index, balancing::outcome::lost, nullptr, service_of(*call), now);
+  on_attempt_failed(*call, index, {}, now, out);
+}
+
+void call_manager::on_request_too_large(attempt_id attempt, std::string_view reason, time_point now,
+                                        actions& out) {
+  const auto [call, index] = find_attempt(slab_, attempt);
+  if (call == nullptr) return;
+  call->records[index].outcome = rpc::attempt_outcome::never_sent;
+  call->records[index].code = code::resource_exhausted;
+  end_attempt(*call, index, balancing::outcome::cancelled, nullptr, service_of(*call), now);
+  if (call->attempts_in_flight == 0)
+    finish_call(*call, {}, {code::resource_exhausted, std::string(reason)}, now, out);
+}
+
+void call_manager::lose_attempts_on(node_id node, std::string_view reason, time_point now, actions& out) {
+  for (std::uint32_t slot = 1; slot < slab_.size(); ++slot) {
+    call_state& call = slab_.at(slot);
+    if (call.phase != phase::in_flight || !call.may_have_attempt_on(node)) continue;
+    for (std::size_t i = 0; i < call.states.size(); ++i) {
+      if (!call.states[i].in_flight || call.records[i].node != node) continue;
+      lose_attempt(call.attempt(i), node, reason, now, out);
+      break;  // a call has at most one attempt in flight on a node
+    }
+  }
+}
+
+bool call_manager::is_repeatable(attempt_id attempt) {
+  const auto [call, index] = find_attempt(slab_, attempt);
+  return call != nullptr && retry::may_overlap(call->spec.traits.idempotency);
+}
+
+void call_manager::lose_attempt(attempt_id attempt, node_id node, std::string_view reason, time_point now,
+                                actions& out) {
+  const auto [call, index] = find_attempt(slab_, attempt);
+  if (call == nullptr || call->records[index].node != node) return;
+  call->records[index].outcome = rpc::attempt_outcome::lost;
+  call->records[index].code = code::unavailable;
+  ++call->unknown_outcomes;
+  call->records[index].note = reason.empty() ? "connection lost after sending" : std::string(reason);
+  end_attempt(*call, index, balancing::outcome::lost, nullptr, service_of(*call), now);
+  on_attempt_failed(*call, index, {}, now, out);
+}
+
+std::vector<attempt_id> call_manager::attempts_on(node_id node) const {
+  std::vector<attempt_id> attempts;
+  for (std::uint32_t slot = 1; slot < slab_.size(); ++slot) {
+    const call_state& call = slab_.at(slot);
+    if (call.phase != phase::in_flight) continue;
+    for (std::size_t i = 0; i < call.states.size(); ++i)
+      if (call.states[i].in_flight && call.records[i].node == node) attempts.push_back(call.attempt(i));
+  }
+  return attempts;
+}
+
+bool call_manager::is_in_flight(attempt_id attempt, node_id node) const {
+  const call_state* call = slab_.find_including_ended(call_state::call_of(attempt));
+  const std::size_t index = call_state::index_of(attempt);
+  return call != nullptr && index < call->states.size() && call->states[index].in_flight &&
+         call->records[index].node == node;
+}
+
+// --- Retries ----------------------------------------------------------------------------------------
+
+bool call_manager::on_attempt_failed(call_state& call, std::size_t attempt, replica_report report,
+                                     time_point now, actions& out) {
+  attempt_record& last = call.records[attempt];
+  if (call.attempts_in_flight > 0 && !is_denial(last)) {
+    // Another attempt is still in flight, so no retry is needed. If the call was already hedged because it
+    // seemed stuck, send a new hedge to replace the failed attempt.
+    if (call.stall_hedge == call_state::stall_hedge::none) return false;
+    call.stall_hedge = call_state::stall_hedge::needed;
+    try_stall_hedge(call, now, out);
+    return false;
+  }
+  service_state& service = service_of(call);
+  using reuse = balancing::pick_args::reuse_policy;
+  auto known = facts_of(call, last, report, now);
+  const route untried = call.is_pinned() || known.is_final
+                            ? route{}
+                            : find_route(call, reuse::no, service, peers_, random_, now, out);
+  known.has_untried_replica = untried.replica || untried.wait_until != never;
+
+  auto next = retry::decide(known);
+  if (next.cost == retry::retry_cost::token && !service.budget->spend(now)) {
+    ++counters_.budget_exhausted;
+    next.stop = retry::stop_reason::budget_exhausted;
+  }
+  call.retries = retry::apply(call.retries, last.outcome, next);
+  call.states[attempt].exempt = next.is_exempt;
+  if (last.outcome == rpc::attempt_outcome::responded && next.stop != retry::stop_reason::none) {
+    last.is_discarded = false;
+    finish_call(call, call.attempt(attempt), {last.code, std::exchange(last.note, {})}, now, out);
+    return true;
+  }
+  carry_out(next, call, last, report, untried, now, out);
+  return false;
+}
+
+void call_manager::carry_out(const retry::decision& next, call_state& call, const attempt_record& last,
+                             replica_report report, const route& untried, time_point now, actions& out) {
+  using reuse = balancing::pick_args::reuse_policy;
+  service_state& service = service_of(call);
+  const bool follows_owner = call.has_owner() && next.is_exempt && last.code != code::unimplemented;
+  if (follows_owner) service.owners->set_owner(*call.spec.affinity, report.owner);
+
+  if (next.stop == retry::stop_reason::deadline) return expire(call, now, out);
+  if (next.stop == retry::stop_reason::overloaded) call.advice = rpc::retry_advice::do_not_retry;
+  if (next.stop != retry::stop_reason::none)
+    return finish_call(call, {}, stop_error(view_of(call, now), last, next.stop), now, out);
+  counters_.failovers += next.cost != retry::retry_cost::none;
+  if (next.delay == retry::delay_kind::none)
+    return call.is_pinned() ? start(call, now, out) : follow(call, untried, now, out);
+  // If no replica is usable, the next connection ends the wait, and not a timer.
+  if (!follows_owner && !untried.replica && !pick_replica(call, reuse::last_resort, service, random_, now))
+    return park(call, untried.wait_until, now, out);
+  set_phase(call, phase::backoff);
+  call.wake_at = now + retry::delay_of(next, call.retries, service.retry_options,
+                                       service.replicas.median_round_trip(call.group()),
+                                       call.spec.deadline - now, random_);
+  if (follows_owner) call.wake_at = redirect_retry_time(call, last, call.wake_at, now);
+  arm_timer(call);
+}
+
+retry::facts call_manager::facts_of(const call_state& call, const attempt_record& last, replica_report report,
+                                    time_point now) {
+  service_state& service = service_of(call);
+  const auto& spec = call.spec;
+  return {.outcome = last.outcome,
+          .code = last.code,
+          .is_final = last.is_final || is_rate_limited(last),
+          .is_abandoned = report.is_abandoned,
+          .owner = !report.owner               ? retry::owner_claim::none
+                   : report.owner == last.node ? retry::owner_claim::same_node
+                                               : retry::owner_claim::other_node,
+          .idempotency = spec.traits.idempotency,
+          .target = call.target,
+          .history = call.retries,
+          .counted_attempts = call.counted_attempts(),
+          .max_attempts = spec.max_attempts,
+          .lost_attempts = call.lost_attempts() -
+                           (call.has_owner() && report.is_abandoned && last.code == code::unavailable),
+          .has_time_left = now < spec.deadline,
+          .is_discouraged = call.advice == rpc::retry_advice::do_not_retry,
+          .may_have_method = !service.availability.is_missing_everywhere(call.method_key()),
+          .is_throttling = service.may_throttle(call) && service.throttle_for(call).probability(
+                                                             spec.traits.criticality_or_normal(), now) > 0};
+}
+
+}  // namespace troupe::router

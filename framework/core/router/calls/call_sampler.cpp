@@ -1,0 +1,96 @@
+#include "router/calls/call_sampler.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+#include "balancing/score.hpp"
+#include "base/escape.hpp"
+#include "router/calls/attempt.hpp"
+
+namespace troupe::router {
+
+namespace {
+
+void record_attempt(recorded_attempt& entry, const call_state& call, std::size_t attempt,
+                    const service_state& service, const node_table& nodes) {
+  const attempt_state& state = call.states[attempt];
+  entry.id = call.attempt(attempt);
+  entry.record = call.records[attempt];
+  if (const node_state* node = nodes.find(entry.record.node)) {
+    entry.name = node->name;
+    entry.address = node->address;
+  } else {
+    entry.name = to_hex(entry.record.node.value);
+    entry.address.clear();
+  }
+  entry.terms.clear();
+  if (state.terms)
+    for (std::size_t i = 0; i < balancing::score_term_count; ++i) {
+      const auto term = static_cast<balancing::score_term>(i);
+      if (term == balancing::score_term::metrics && service.balancing.metrics.empty() &&
+          (*state.terms)[i] == 0)
+        continue;
+      entry.terms.push_back(
+          {std::string(to_string(term)), (*state.terms)[i], weight_of(service.balancing.weight, term)});
+    }
+  entry.time_at_replica = state.time_at_replica;
+  entry.hedge = state.hedge;
+  entry.candidates = state.picked.candidates;
+  entry.runner_up_score =
+      std::isfinite(state.picked.runner_up_score) ? static_cast<double>(state.picked.runner_up_score) : 0;
+}
+
+}  // namespace
+
+void capture_score_terms(call_state& call, std::size_t attempt, service_state& service) {
+  if (attempt == 0 && !call.sampled) return;
+  attempt_state& state = call.states[attempt];
+  state.terms = service.replicas.terms_of(state.picked);
+}
+
+std::optional<recent_call::reason> reason_to_record(const call_state& call, attempt_id winner,
+                                                    code failure_code, const service_state& service,
+                                                    time_point now) {
+  if (!winner && failure_code != code::cancelled) return recent_call::reason::failed;
+  if (call.was_retried()) return recent_call::reason::retried;
+  if (winner && call.records.back().code != code::ok) return recent_call::reason::error_response;
+  if (!call.spec.resumption.empty()) return recent_call::reason::resumed;
+  const duration p99 = service.replicas.p99_round_trip(call.group());
+  if (p99 > 0s && now - call.started > p99) return recent_call::reason::slow;
+  if (call.sampled) return recent_call::reason::sampled;
+  return std::nullopt;
+}
+
+void record_call(recent_calls& recent, recent_call::reason reason, const call_state& call, attempt_id winner,
+                 const error& failure, const service_state& service, const node_table& nodes,
+                 time_point now) {
+  recent_call& entry = recent.add(reason);
+  entry.id = call.id;
+  entry.trace = call.spec.trace;
+  entry.local_parent_span = call.spec.local_parent_span;
+  entry.service = service.name;
+  if (call.spec.method_name.empty())
+    entry.method = std::to_string(call.spec.method.ordinal);
+  else
+    entry.method = call.spec.method_name;
+  entry.policy = call.has_owner() ? rpc::owner_policy : service.policy->name();
+  entry.idempotency = call.spec.traits.idempotency;
+  entry.pinned = static_cast<bool>(call.spec.pinned_node);
+  entry.started = call.started;
+  entry.chain_age = call.started - std::min(call.spec.chain_started, call.started);
+  entry.elapsed = now - call.started;
+  entry.timeout = call.spec.deadline - call.started;
+  entry.code = winner ? call.records[call_state::index_of(winner)].code : failure.code;
+  // The message of a final rejection comes from the replica, and all others have been written or summarized
+  // here.
+  const bool is_foreign = !call.records.empty() && is_denial(call.records.back());
+  entry.message = is_foreign ? summarize_message(failure.message) : failure.message;
+  entry.was_retried = call.was_retried();
+  entry.resumption = call.spec.resumption;
+  // A new vector, or every entry would eventually have the capacity for the longest call.
+  entry.attempts = std::vector<recorded_attempt>(call.records.size());
+  for (std::size_t i = 0; i < entry.attempts.size(); ++i)
+    record_attempt(entry.attempts[i], call, i, service, nodes);
+}
+
+}  // namespace troupe::router

@@ -1,0 +1,44 @@
+// Hedging delays: how long an attempt may go without a response before the router considers a second one. A
+// delay must exceed the method's normal latency, yet leave the second attempt enough time to finish.
+#pragma once
+
+#include <troupe/time.hpp>
+
+#include "router/calls/call_state.hpp"
+#include "router/calls/options.hpp"
+#include "router/calls/service_state.hpp"
+
+namespace troupe::router {
+
+/// Returns how long an attempt that started at `since` may go without a response before it is presumed stuck
+/// and hedged. The delay is `stall_hedge_p99_multiplier` times the method's p99 latency
+/// (`default_stall_hedge_delay` if the p99 is unknown), and at least `min_stall_hedge_delay`. It is then
+/// capped at a third of the time from `since` to the deadline, but the cap is never below the p99 or 1 ms.
+duration stall_delay(const options& settings, const call_state& call, const service_state& service,
+                     time_point since);
+
+/// Returns true if the call is probably expensive rather than stuck, so that a hedge would be just as slow.
+/// That is the case if each replica that the call waits for has reported its load within the last
+/// `threshold`, and responds to other calls faster than `threshold`. Always returns false once an attempt has
+/// run for max(the method's p99 latency, (deadline - start of the attempt) / 3).
+/// REQUIRES: an attempt is in flight.
+bool is_slow_work(const call_state& call, const service_state& service, duration threshold, time_point now);
+
+/// Returns true if an attempt that timed out counts as a failure of its replica. That requires the attempt to
+/// have run for twice the method's p99 and twice the replica's queueing time, so that an overloaded replica
+/// is not mistaken for a broken one.
+bool had_enough_time(const call_state& call, std::size_t attempt, const service_state& service,
+                     time_point now);
+
+/// When the router should first consider hedging a call. It is computed when an attempt starts and no other
+/// attempt of the call is in flight.
+struct hedge_check {
+  time_point time = never;  // `never` if the call must not be hedged
+  /// True if `time` is when the attempt exceeds the method's p95 latency, and false if it is when the attempt
+  /// is presumed stuck (see `stall_delay`).
+  bool is_p95_hedge = false;
+};
+hedge_check first_hedge_check(const options& settings, const call_state& call, const service_state& service,
+                              time_point now);
+
+}  // namespace troupe::router

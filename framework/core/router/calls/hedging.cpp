@@ -1,0 +1,89 @@
+#include "router/calls/hedging.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "router/calls/attempt.hpp"
+#include "router/calls/hedge_delay.hpp"
+#include "router/calls/timer_wheel.hpp"
+#include "router/retry/retry_policy.hpp"
+
+namespace troupe::router {
+
+namespace {
+
+/// Returns true if the call has an attempt in flight on a responsive node other than `excluded`.
+bool has_responsive_attempt(const call_state& call, node_id excluded, const node_table& nodes) {
+  for (std::size_t i = 0; i < call.states.size(); ++i) {
+    const node_id attempt_node = call.records[i].node;
+    if (!call.states[i].in_flight || attempt_node == excluded) continue;
+    if (const node_state* node = nodes.find(attempt_node); node != nullptr && !node->unresponsive)
+      return true;
+  }
+  return false;
+}
+
+// Returns true if the call may start another attempt. A call gets one attempt beyond `max_attempts` if all
+// its attempts in flight are on unresponsive nodes, because an unresponsive node does not suggest that the
+// next replica will fail too. It gets only one extra attempt, because the call itself may be what hangs the
+// replicas.
+bool has_attempts_left(const call_state& call, const node_table& nodes) {
+  const auto attempts = call.counted_attempts();
+  const auto max_attempts = call.spec.max_attempts;
+  if (attempts < max_attempts) return true;
+  const bool allows_extra_attempt = max_attempts > 1 && max_attempts < retry::options::max_attempts_limit;
+  return attempts == max_attempts && allows_extra_attempt && !has_responsive_attempt(call, {}, nodes);
+}
+
+/// Picks a replica that the call has not tried, and pays for the attempt from the retry budget. If
+/// `version_group` is set, the replica must be in that group.
+hedge_plan pick_within_budget(const call_state& call, service_state& service, random_source& random,
+                              time_point now, std::optional<std::uint32_t> version_group = {}) {
+  const auto picked = pick_replica(call, balancing::pick_args::reuse_policy::no, service, random, now);
+  if (picked && version_group && service.split.group_of(picked->replica) != *version_group) return {};
+  if (picked && !service.budget->spend(now)) return {.replica = std::nullopt, .budget_exhausted = true};
+  return {.replica = picked};
+}
+
+}  // namespace
+
+hedge_plan plan_stall_hedge(const options& settings, call_state& call, service_state& service,
+                            const node_table& nodes, random_source& random, time_point now) {
+  call.wake_at = never;
+  if (!has_attempts_left(call, nodes) || call.advice != rpc::retry_advice::may_retry) return {};
+  const auto plan = pick_within_budget(call, service, random, now);
+  call.wake_at =
+      now + (plan.replica ? stall_delay(settings, call, service, now) : settings.min_stall_hedge_delay);
+  if (plan.replica) call.stall_hedge = call_state::stall_hedge::sent;
+  return plan;
+}
+
+hedge_plan plan_hedge(const options& settings, call_state& call, service_state& service,
+                      random_source& random, time_point now) {
+  call.hedge = call_state::hedge::decided;
+  const auto first = std::find_if(call.states.begin(), call.states.end(),
+                                  [](const attempt_state& state) { return state.in_flight; });
+  const time_point since = call.records[static_cast<std::size_t>(first - call.states.begin())].started;
+  call.wake_at = std::max(now + timer_wheel::tick, since + stall_delay(settings, call, service, since));
+  if (call.counted_attempts() >= call.spec.max_attempts ||
+      !service.hedges.is_open(service.replica_count, now))
+    return {};
+  // These hedges are routine, so sending them to another version would distort a canary's share and latency.
+  const auto plan =
+      pick_within_budget(call, service, random, now, service.split.group_of(first->picked.replica));
+  if (plan.replica) service.hedges.spend(now);
+  return plan;
+}
+
+bool needs_stall_hedge(const call_state& call, node_id node, const node_table& nodes) {
+  if (call.phase != phase::in_flight || !retry::may_overlap(call.spec.traits.idempotency)) return false;
+  if (!call.may_have_attempt_on(node)) return false;
+  bool is_on_node = false;
+  for (std::size_t i = 0; i < call.states.size(); ++i)
+    is_on_node |= call.states[i].in_flight && call.records[i].node == node;
+  return is_on_node && !has_responsive_attempt(call, node, nodes);
+}
+
+}  // namespace troupe::router

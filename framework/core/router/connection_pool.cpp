@@ -1,0 +1,476 @@
+#include "router/connection_pool.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/clock.hpp"
+#include "wire/chunks.hpp"
+#include "wire/control_frames.hpp"
+#include "wire/hello.hpp"
+
+namespace troupe::router {
+
+namespace {
+
+using when_full = net::connection::when_full;
+using keepalive_status = net::keep_alive::status;
+
+// The interval between calls to `check` while any connection exists. It bounds how late a keepalive timeout
+// is detected.
+constexpr duration check_interval = 50ms;
+// If the periodic `check` is late by this much, assume that this process was paused. That time does not
+// count toward keepalive timeouts.
+constexpr duration local_stall_threshold = 200ms;
+constexpr duration connect_timeout = 2s;
+constexpr const char* certificate_expired =
+    "a certificate used by the connection has expired; renew certificates before they expire";
+
+/// Returns the time until the certificate of either side expires.
+duration remaining_validity(const net::connection& connection) {
+  constexpr std::int64_t max_expiry = duration::max() / 1s;  // the expiry is INT64_MAX without certificates
+  return std::chrono::seconds(std::min(connection.auth_expiry(), max_expiry)) - runtime::wall_time();
+}
+
+/// Returns the maximum total size, in bytes, of the partly received messages that a well-behaved peer can
+/// have on one connection. The peer interrupts a response only to send one that is smaller than the unsent
+/// remainder, so all partial responses add up to less than one maximum-size message. One stream item may be
+/// incomplete as well.
+std::size_t max_partial_bytes(const wire::frame_limits& limits) {
+  return (1 + wire::max_chunked_items) * (limits.max_message_size + wire::max_unchunked_bytes);
+}
+
+/// Frees partly received messages whose attempts are no longer in flight, without waiting for more data from
+/// the peer.
+void discard_abandoned_messages(net::connection& connection, const connection_pool::attempt_owner& attempts) {
+  connection.filter_partial_messages([&](std::span<const capnp::word> received, std::size_t) {
+    const auto attempt = wire::peek_attempt(received);
+    return !attempt || attempts.is_in_flight(*attempt, node_id{connection.tag});
+  });
+}
+
+}  // namespace
+
+// --- Membership ----------------------------------------------------------------------------------------
+
+void connection_pool::update_node(const node_change& change, time_point now) {
+  const auto id = change.view.self.node;
+  auto& remote = peers_[id];
+  const auto has_moved = remote.connection && remote.address != change.address;
+  const auto is_gone = change.view.status == router::node_status::gone;
+  // A draining node closes its connections itself, so do not close the connection here when such a node
+  // leaves. The membership update that reports the node's exit may arrive before the node's last responses.
+  const auto was_draining = remote.view.status == router::node_status::draining;
+  remote.id = id;
+  remote.name = change.view.name;
+  remote.address = change.address;
+  remote.view = change.view;
+  // Notify the router before closing. Otherwise it would still consider the node usable and redial at once.
+  listener_.on_node_change(change.view, now);
+  if (remote.connection && (has_moved || (is_gone && !was_draining)))
+    remote.connection->close(is_gone ? "the node is no longer a cluster member"
+                                     : "the node's address has changed");
+  if (is_gone && !remote.connection) peers_.erase(id);
+}
+
+connection_pool::node_label connection_pool::label_of(node_id node) const {
+  if (node == context_.self.node()) return {context_.name, "local"};
+  const auto found = peers_.find(node);
+  if (found == peers_.end()) return {to_hex(node.value), ""};
+  return {found->second.name, to_string(found->second.address)};
+}
+
+// --- Opening and closing connections -------------------------------------------------------------------
+
+void connection_pool::dial(node_id node, time_point now) {
+  const auto found = peers_.find(node);
+  if (found == peers_.end()) return listener_.on_connection_down(node, "the node's address is unknown", now);
+  auto& remote = found->second;
+  if (remote.connection) {
+    if (remote.is_established) listener_.on_connection_up(node, now);
+    return;
+  }
+  auto dialed = context_.connector_for(loop_).dial(remote.address, *this);
+  if (!dialed) return listener_.on_connection_down(node, dialed.error().message, now);
+  remote.connection = std::move(*dialed);
+  remote.connection->tag = node.value;
+  remote.is_established = false;
+  remote.dial_deadline = now + connect_timeout;
+  remote.connection->start();
+  next_check_ = std::min(next_check_, now + check_interval);
+}
+
+void connection_pool::disconnect(node_id node, const std::string& reason) {
+  const auto found = peers_.find(node);
+  if (found != peers_.end() && found->second.connection) found->second.connection->close(reason);
+}
+
+std::optional<connection_pool::established_connection> connection_pool::find(node_id node) {
+  const auto found = peers_.find(node);
+  if (found == peers_.end() || !found->second.is_established || !found->second.connection)
+    return std::nullopt;
+  return established_connection{found->second.connection.get(), found->second.features,
+                                found->second.max_message_size};
+}
+
+std::optional<connection_pool::established_connection> connection_pool::assign(node_id node,
+                                                                               attempt_id attempt) {
+  const auto found = peers_.find(node);
+  if (found == peers_.end() || !found->second.is_established || !found->second.connection)
+    return std::nullopt;
+  // The router resends a rejected attempt under the same id, so remove the id from any old connection.
+  for (auto& old : found->second.draining) old.attempts.erase(attempt);
+  return established_connection{found->second.connection.get(), found->second.features,
+                                found->second.max_message_size};
+}
+
+net::connection* connection_pool::connection_for(node_id node, attempt_id attempt) {
+  const auto found = peers_.find(node);
+  if (found == peers_.end() || !found->second.is_established) return nullptr;
+  for (const auto& old : found->second.draining)
+    if (old.attempts.contains(attempt)) return old.connection.get();
+  return found->second.connection.get();
+}
+
+void connection_pool::close_all(const std::string& reason) {
+  for (auto& [id, remote] : peers_)
+    if (remote.connection) remote.connection->close(reason);
+}
+
+void connection_pool::on_open(net::connection& connection) {
+  // After a key rotation, the old (retired) cluster key is accepted only so that gossip can deliver the new
+  // keys. It must not be used for calls.
+  if (connection.authentication() == net::peer_auth::retired_key)
+    return connection.close(
+        "the only cluster key shared with the peer is retired, so it cannot be used for calls");
+  (void)connection.send(wire::handshake_frame(context_.make_hello()), when_full::append);
+}
+
+void connection_pool::on_closed(net::connection& connection, const std::string& reason) {
+  auto& remote = peers_.at(node_id{connection.tag});
+  const auto now = runtime::now();
+  if (&connection != remote.connection.get()) return on_secondary_closed(remote, connection, reason, now);
+  if (remote.replacement) remote.replacement->close(reason);
+  // Take the old, draining connections out of `remote` before closing them, so that their attempts are
+  // reported as lost only once, by `on_connection_down`.
+  for (auto& old : std::exchange(remote.draining, {})) {
+    old.connection->close(reason);
+    loop_.dispose(std::move(old.connection));
+  }
+  context_.log->debug("connection to {} at {} closed: {}", remote.name, to_string(remote.address), reason);
+  loop_.dispose(std::move(remote.connection));
+  remote.is_established = false;
+  remote.dial_deadline = never;
+  // If the peer rejected only the credential that was offered, redial immediately. The next connection tries
+  // another cluster key, or none.
+  if (connection.rejection() == net::auth_rejection::this_credential)
+    dial(remote.id, now);
+  else
+    listener_.on_connection_down(remote.id, reason, now);
+  listener_.on_batch_end(now);
+}
+
+void connection_pool::on_congestion(net::connection& connection, congestion state) {
+  if (&connection != peers_.at(node_id{connection.tag}).connection.get()) return;
+  listener_.on_congestion(node_id{connection.tag}, state, runtime::now());
+}
+
+// --- Frames --------------------------------------------------------------------------------------------
+
+void connection_pool::on_frames(net::connection& connection, std::vector<wire::frame>& frames) {
+  auto& remote = peers_.at(node_id{connection.tag});
+  const auto now = runtime::now();
+  if (&connection == remote.connection.get()) remote.health.keepalive.on_receive(now);
+  if (remote.is_established && &connection != remote.replacement.get()) listener_.on_activity(remote.id, now);
+  for (auto& frame : frames) {
+    const auto handled = &connection == remote.replacement.get()
+                             ? switch_to_replacement(remote, std::move(frame), now)
+                             : read_frame(remote, std::move(frame), now);
+    if (!handled) {
+      ++malformed_frames_;
+      connection.close(handled.error().message);
+    }
+    if (connection.state() != net::connection::phase::open) break;
+  }
+  listener_.on_batch_end(now);
+}
+
+void connection_pool::on_partial_input(net::connection& connection, std::size_t partial_bytes) {
+  if (const auto limit = max_partial_bytes(context_.connection_limits.frames); partial_bytes > limit) {
+    ++malformed_frames_;
+    return connection.close("the peer's incomplete messages exceed " + std::to_string(limit) +
+                            " bytes, which violates the wire format");
+  }
+  const node_id node{connection.tag};
+  const auto now = runtime::now();
+  connection.filter_partial_messages([&](std::span<const capnp::word> received, std::size_t bytes) {
+    const auto attempt = wire::peek_attempt(received);
+    return !attempt || listener_.on_partial_message(node, *attempt, bytes, now);
+  });
+  listener_.on_batch_end(now);
+}
+
+result<void> connection_pool::read_frame(peer& remote, wire::frame&& frame, time_point now) {
+  auto opened = wire::open(std::move(frame), context_.connection_limits.frames);
+  if (!opened) return opened.error();
+  const auto& message = **opened;
+  const auto kind = message.kind();
+  if (kind == wire::frame_kind::reply && remote.is_established)
+    return listener_.on_response(remote.id, std::move(*opened), now);
+  if ((kind == wire::frame_kind::item || kind == wire::frame_kind::credit) && remote.is_established)
+    return listener_.on_stream_message(remote.id, std::move(*opened));
+  if (kind == wire::frame_kind::pong) return {};  // already counted as keepalive activity
+  if (!remote.is_established) return complete_handshake(remote, message, now), result<void>{};
+  if (kind == wire::frame_kind::load_response)
+    listener_.on_load_response(remote.id, wire::read_load_response(message), now);
+  else if (kind == wire::frame_kind::go_away)
+    on_go_away(remote, wire::read_go_away(message), now);
+  else
+    return error{code::invalid_argument,
+                 "the peer sent a frame that only the client side of a connection may send"};
+  return {};
+}
+
+result<std::pair<wire::welcome, wire::feature_set>> connection_pool::validate_welcome(
+    const peer& remote, const net::connection& connection, const wire::message& message) const {
+  auto welcome = wire::read_welcome(message);
+  const auto negotiated = welcome
+                              ? wire::negotiate(*welcome, context_.make_hello(), connection.peer_identity())
+                              : welcome.error();
+  if (!negotiated) return error{negotiated.error().code, "handshake rejected: " + negotiated.error().message};
+  if (welcome->from.node != remote.id)
+    return error{code::failed_precondition,
+                 "a different node, " + welcome->name + ", is listening at " + to_string(remote.address)};
+  return std::pair(std::move(*welcome), *negotiated);
+}
+
+void connection_pool::complete_handshake(peer& remote, const wire::message& message, time_point now) {
+  const auto negotiated = validate_welcome(remote, *remote.connection, message);
+  if (!negotiated) return remote.connection->close(negotiated.error().message);
+  const auto& [welcome, features] = *negotiated;
+  remote.is_established = true;
+  remote.instance = welcome.from;
+  remote.features = features;
+  remote.max_message_size = welcome.max_message_size;
+  remote.connection->complete_handshake();
+  remote.dial_deadline = never;
+  remote.renewal = router::link_renewal(context_.connection_limits.max_connection_age,
+                                        remaining_validity(*remote.connection), now);
+  context_.log->debug("connected to {} at {} with features {}", welcome.name, to_string(remote.address),
+                      to_string(features));
+  remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
+  listener_.on_connection_up(remote.id, now);
+}
+
+void connection_pool::on_go_away(peer& remote, wire::go_away notice, time_point now) {
+  if (remote.view.status == router::node_status::gone) return;  // a newer membership update arrived first
+  context_.log->info("node {} is draining and accepts no new calls: {}", remote.name, notice.reason);
+  remote.view.status = router::node_status::draining;
+  listener_.on_node_change(remote.view, now);
+}
+
+// --- Replacing a connection ----------------------------------------------------------------------------
+
+void connection_pool::check_replacement(peer& remote, time_point now, close_list& to_close) {
+  if (remote.replacement) {
+    if (now >= remote.dial_deadline)
+      to_close.emplace_back(remote.replacement.get(), "timed out while connecting to the node");
+  } else if (remote.health.keepalive.is_unresponsive()) {
+    // The peer may be healthy, for example if a firewall has lost the state of this connection.
+    if (remote.dial_deadline == never || now >= remote.dial_deadline) dial_replacement(remote, now);
+  } else if (const auto validity = remaining_validity(*remote.connection);
+             remote.renewal.is_due(validity, now)) {
+    remote.renewal.on_dial(validity, now);
+    dial_replacement(remote, now);
+  }
+}
+
+void connection_pool::dial_replacement(peer& remote, time_point now) {
+  remote.dial_deadline = now + connect_timeout;
+  auto dialed = context_.connector_for(loop_).dial(remote.address, *this);
+  if (!dialed)
+    return context_.log->debug("could not replace the connection to {}: {}", remote.name,
+                               dialed.error().message);
+  remote.replacement = std::move(*dialed);
+  remote.replacement->tag = remote.id.value;
+  remote.replacement->start();
+}
+
+result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame welcome, time_point now) {
+  const auto opened = wire::open(std::move(welcome), context_.connection_limits.frames);
+  if (!opened) return opened.error();
+  const auto negotiated = validate_welcome(remote, *remote.replacement, **opened);
+  if (!negotiated) return remote.replacement->close(negotiated.error().message), result<void>{};
+  // The router keeps using the protocol features of the old connection, so the new one must have the same.
+  if (negotiated->second != remote.features)
+    return remote.replacement->close(
+               "the peer's protocol features differ from those of the existing connection"),
+           result<void>{};
+  const bool is_silent = remote.health.keepalive.is_unresponsive();
+  if (!is_silent && !remote.renewal.is_too_old(now) &&
+      remote.replacement->auth_expiry() <= remote.connection->auth_expiry())
+    return remote.replacement->close("the certificate has not been renewed yet"), result<void>{};
+  remote.replacement->complete_handshake();
+  std::set<attempt_id> attempts;
+  for (const auto attempt : attempt_owner_.attempts_on(remote.id))
+    if (connection_for(remote.id, attempt) == remote.connection.get()) attempts.insert(attempt);
+  const bool was_congested = remote.connection->is_congested();
+  const auto time_left =
+      std::min(remaining_validity(*remote.connection), context_.connection_limits.max_connection_age);
+  remote.draining.push_back({std::exchange(remote.connection, std::move(remote.replacement)), remote.health,
+                             attempts, is_silent ? now + context_.keepalive.timeout : never});
+  remote.dial_deadline = never;
+  remote.instance = negotiated->first.from;
+  remote.max_message_size = negotiated->first.max_message_size;
+  remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
+  remote.renewal = router::link_renewal(context_.connection_limits.max_connection_age,
+                                        remaining_validity(*remote.connection), now);
+  listener_.on_activity(remote.id, now);
+  // A silent connection stays open in case it recovers, but streams that can be resumed leave it at once.
+  attempt_owner_.on_connection_replaced(remote.id, attempts, is_silent ? duration::zero() : time_left, now);
+  if (was_congested) listener_.on_congestion(remote.id, congestion::cleared, now);
+  return {};
+}
+
+void connection_pool::check_draining(peer& remote, duration local_pause, time_point now,
+                                     close_list& to_close) {
+  for (auto& [connection, health, attempts, stranded_at] : remote.draining) {
+    while (!attempts.empty() && !attempt_owner_.is_in_flight(*attempts.begin(), remote.id))
+      attempts.erase(attempts.begin());
+    discard_abandoned_messages(*connection, attempt_owner_);
+    health.update(*connection, local_pause, now);
+    const auto status = health.keepalive.check(now);
+    if (now >= stranded_at) {
+      stranded_at = never;
+      if (status == keepalive_status::unresponsive)
+        attempt_owner_.on_attempts_stranded(remote.id, attempts, now);
+    }
+    if (attempts.empty())
+      to_close.emplace_back(connection.get(), "the connection was replaced");
+    else if (remaining_validity(*connection) <= 0s)
+      to_close.emplace_back(connection.get(), certificate_expired);
+    else if (status == keepalive_status::dead)
+      to_close.emplace_back(connection.get(), "the node was unresponsive for too long");
+    else if (status == keepalive_status::send_ping)
+      (void)connection->send(wire::encode(wire::ping{}), when_full::append);
+  }
+}
+
+void connection_pool::on_secondary_closed(peer& remote, const net::connection& connection,
+                                          const std::string& reason, time_point now) {
+  if (&connection == remote.replacement.get()) {
+    context_.log->debug("could not replace the connection to {}: {}", remote.name, reason);
+    return loop_.dispose(std::move(remote.replacement));
+  }
+  const auto found =
+      std::find_if(remote.draining.begin(), remote.draining.end(),
+                   [&](const draining_connection& old) { return old.connection.get() == &connection; });
+  if (found == remote.draining.end()) return;
+  auto closed = std::move(*found);
+  remote.draining.erase(found);
+  // If the peer notices an expired certificate first, it closes the connection without giving a reason.
+  const std::string loss_reason = remaining_validity(connection) <= 0s
+                                      ? "the connection's certificate expired while this call was in flight"
+                                      : reason;
+  loop_.dispose(std::move(closed.connection));
+  if (closed.attempts.empty()) return;
+  attempt_owner_.on_attempts_lost(remote.id, closed.attempts, loss_reason, now);
+  listener_.on_batch_end(now);
+}
+
+// --- Periodic checks and keepalive ---------------------------------------------------------------------
+
+void connection_pool::check(time_point now) {
+  const bool was_paused = now - next_check_ > local_stall_threshold;
+  const auto local_pause = was_paused ? now - next_check_ + check_interval : duration::zero();
+  next_check_ = never;
+  std::erase_if(peers_, [](const auto& entry) {
+    return entry.second.view.status == router::node_status::gone && !entry.second.connection;
+  });
+  close_list to_close;
+  std::vector<identity> alive_peers;
+  for (auto& [id, remote] : peers_) {
+    if (!remote.connection) continue;
+    next_check_ = now + check_interval;
+    if (remaining_validity(*remote.connection) <= 0s) {
+      to_close.emplace_back(remote.connection.get(), certificate_expired);
+      continue;
+    }
+    if (!remote.is_established) {
+      if (now >= remote.dial_deadline)
+        to_close.emplace_back(remote.connection.get(), "timed out while connecting to the node");
+      continue;
+    }
+    discard_abandoned_messages(*remote.connection, attempt_owner_);
+    check_replacement(remote, now, to_close);
+    check_draining(remote, local_pause, now, to_close);
+    if (remote.health.update(*remote.connection, local_pause, now)) alive_peers.push_back(remote.instance);
+    if (const auto* reason = check_keepalive(remote, now))
+      to_close.emplace_back(remote.connection.get(), reason);
+  }
+  for (const auto& [connection, reason] : to_close) connection->close(reason);
+  if (on_peers_alive_ && !alive_peers.empty()) on_peers_alive_(std::move(alive_peers));
+}
+
+bool connection_pool::liveness::update(const net::connection& connection, duration local_pause,
+                                       time_point now) {
+  // Progress on a large message in either direction shows that the peer is alive. Sent bytes count only while
+  // more are queued, because the kernel accepts a short write even if the peer is frozen.
+  const auto received = connection.received_bytes();
+  const auto sent = connection.sent_bytes();
+  const auto is_uploading = connection.queued_bytes() > 0 && sent != sent_bytes;
+  const auto has_received = received != received_bytes;
+  keepalive.on_local_pause(local_pause);
+  if (is_uploading || has_received) keepalive.on_receive(now);
+  received_bytes = received;
+  sent_bytes = sent;
+  return has_received && local_pause == duration::zero();
+}
+
+const char* connection_pool::check_keepalive(peer& remote, time_point now) {
+  if (attempt_owner_.needs_keepalive(remote.id))
+    remote.health.keepalive.expect_data();
+  else
+    remote.health.keepalive.postpone_ping(now);
+  switch (remote.health.keepalive.check(now)) {
+    case keepalive_status::send_ping:
+      (void)remote.connection->send(wire::encode(wire::ping{to_micros(now.time_since_epoch())}),
+                                    when_full::append);
+      return nullptr;
+    case keepalive_status::became_unresponsive:
+      ++keepalive_timeouts_;
+      context_.log->warn("node {} at {} is unresponsive; routing calls to other replicas", remote.name,
+                         to_string(remote.address));
+      listener_.on_unresponsive(remote.id, now);
+      return nullptr;
+    case keepalive_status::dead:
+      return "the node was unresponsive for too long";
+    case keepalive_status::ok:
+    case keepalive_status::unresponsive:
+      return nullptr;
+  }
+  return nullptr;
+}
+
+// --- Statistics ----------------------------------------------------------------------------------------
+
+void connection_pool::collect_stats(std::vector<runtime::connection_stats>& connection_list,
+                                    runtime::counters& counters) const {
+  for (const auto& [id, remote] : peers_) {
+    if (!remote.connection) continue;
+    const auto* state = !remote.is_established                      ? "connecting"
+                        : remote.health.keepalive.is_unresponsive() ? "unresponsive"
+                                                                    : "open";
+    connection_list.push_back(
+        runtime::make_connection_stats(*remote.connection, remote.name, to_string(remote.address), state));
+    for (const auto& old : remote.draining)
+      connection_list.push_back(runtime::make_connection_stats(*old.connection, remote.name,
+                                                               to_string(remote.address), "draining"));
+  }
+  using enum metric_kind;
+  counters.insert(
+      counters.end(),
+      {{counter, "malformed_responses", malformed_frames_, "Responses that could not be decoded"},
+       {counter, "keepalive_timeouts", keepalive_timeouts_, "Keepalive pings without a response"}});
+}
+
+}  // namespace troupe::router

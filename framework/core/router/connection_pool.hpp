@@ -1,0 +1,214 @@
+// The pool of this node's outbound connections, with one current connection per peer.
+//
+// The pool tracks peer addresses, dials, performs the handshake, dispatches incoming frames and runs
+// keepalive checks. It also replaces a connection that has become silent, that reaches its maximum age, or
+// whose certificate is about to expire. It reports events to the router, which decides how they affect calls.
+// Used only on the event loop.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include <troupe/endpoint.hpp>
+#include <troupe/ids.hpp>
+#include <troupe/result.hpp>
+#include <troupe/time.hpp>
+
+#include "actors/connection_stats.hpp"
+#include "actors/node_context.hpp"
+#include "net/connection.hpp"
+#include "net/keepalive.hpp"
+#include "router/calls/connection_renewal.hpp"
+#include "router/node_change.hpp"
+#include "wire/control_frames.hpp"
+#include "wire/features.hpp"
+#include "wire/hello.hpp"
+#include "wire/message.hpp"
+
+namespace troupe::router {
+
+class connection_pool final : public net::connection::owner {
+ public:
+  /// Receives connection events. Every callback except `on_unresponsive` may call back into the pool to send,
+  /// dial or disconnect.
+  class listener {
+   public:
+    virtual ~listener() = default;
+    virtual void on_node_change(const router::node_view& view, time_point now) = 0;
+    /// The handshake has completed, and the connection is ready for requests.
+    virtual void on_connection_up(node_id node, time_point now) = 0;
+    /// The connection was closed or could not be established. `reason` is human-readable.
+    virtual void on_connection_down(node_id node, const std::string& reason, time_point now) = 0;
+    virtual void on_congestion(node_id node, congestion state, time_point now) = 0;
+    /// Frames have arrived on an established connection. Called before the callbacks for the individual
+    /// frames.
+    virtual void on_activity(node_id node, time_point now) = 0;
+    /// A response has arrived. Returning an error closes the connection.
+    virtual result<void> on_response(node_id node, wire::message_ptr response, time_point now) = 0;
+    /// A stream item or a credit frame has arrived. Returning an error closes the connection.
+    virtual result<void> on_stream_message(node_id node, wire::message_ptr message) = 0;
+    /// Part of a large response or stream item has arrived, and `bytes` is its full size. Called again as
+    /// more of it arrives. If this returns false, the message is discarded and never delivered.
+    virtual bool on_partial_message(node_id node, attempt_id attempt, std::size_t bytes, time_point now) = 0;
+    virtual void on_load_response(node_id node, const wire::load_response& response, time_point now) = 0;
+    /// The keepalive timed out, but the connection is still open. `check` calls this once each time the node
+    /// becomes unresponsive.
+    virtual void on_unresponsive(node_id node, time_point now) = 0;
+    /// Called after a group of related callbacks, such as those for the frames of one read.
+    virtual void on_batch_end(time_point now) = 0;
+  };
+
+  /// Tells the pool which call attempts are in flight. After the pool replaces a connection, it keeps the old
+  /// one open until the attempts on it have completed.
+  class attempt_owner {
+   public:
+    virtual ~attempt_owner() = default;
+    /// Returns the attempts that are in flight on `node`, including open streams.
+    virtual std::vector<attempt_id> attempts_on(node_id node) const = 0;
+    virtual bool is_in_flight(attempt_id attempt, node_id node) const = 0;
+    /// Returns false if the connection to `node` currently needs no keepalive pings.
+    virtual bool needs_keepalive(node_id node) const = 0;
+    /// The pool has switched to a new connection to `node`. `attempts` remain on the old connection, which
+    /// can stay open for at most `time_left`.
+    virtual void on_connection_replaced(node_id node, const std::set<attempt_id>& attempts,
+                                        duration time_left, time_point now) = 0;
+    /// The replaced connection that carries `attempts` is still silent, although the new one works. Must not
+    /// call the pool.
+    virtual void on_attempts_stranded(node_id node, const std::set<attempt_id>& attempts, time_point now) = 0;
+    /// An old, replaced connection has closed and `attempts` were lost with it, although the current
+    /// connection to `node` is still open. `attempts` may include some that have already completed.
+    virtual void on_attempts_lost(node_id node, const std::set<attempt_id>& attempts,
+                                  const std::string& reason, time_point now) = 0;
+  };
+
+  /// All arguments must outlive the pool.
+  connection_pool(const runtime::node_context& context, net::event_loop& loop, listener& event_listener,
+                  attempt_owner& attempt_tracker)
+      : context_(context), loop_(loop), listener_(event_listener), attempt_owner_(attempt_tracker) {}
+  connection_pool(const connection_pool&) = delete;
+  connection_pool& operator=(const connection_pool&) = delete;
+
+  /// Applies a membership update for another node. Closes the connection if the node has changed its address,
+  /// or has left the cluster without draining first.
+  void update_node(const node_change& change, time_point now);
+  struct node_label {
+    std::string name;
+    std::string address;
+  };
+  /// Returns the node's name and address for display. The name of an unknown node is its id in hexadecimal.
+  node_label label_of(node_id node) const;
+
+  /// Connects to `node` and reports the result through `on_connection_up` or `on_connection_down`. If a
+  /// connection is already established, `on_connection_up` is called immediately.
+  void dial(node_id node, time_point now);
+  void disconnect(node_id node, const std::string& reason);
+  struct established_connection {
+    net::connection* connection;
+    wire::feature_set features;      // negotiated in the handshake
+    std::uint64_t max_message_size;  // the peer's limit in bytes
+  };
+  /// Returns the current connection to `node`, or nullopt if its handshake has not completed.
+  std::optional<established_connection> find(node_id node);
+  /// Like `find`, but also records that `attempt` is about to be sent on the returned connection.
+  std::optional<established_connection> assign(node_id node, attempt_id attempt);
+  /// Returns the connection that carries `attempt`, which may be an old connection that is draining. Returns
+  /// null if there is no established connection to `node`.
+  net::connection* connection_for(node_id node, attempt_id attempt);
+
+  /// Runs the periodic checks: connect timeouts, keepalives, certificate expiry and connection replacement.
+  /// Must be called at `next_check()`.
+  void check(time_point now);
+  time_point next_check() const { return next_check_; }
+  /// Sets a callback that each `check` invokes with the peers that have sent data since the previous check.
+  void set_liveness_callback(std::function<void(std::vector<identity>)> on_peers_alive) {
+    on_peers_alive_ = std::move(on_peers_alive);
+  }
+
+  void close_all(const std::string& reason);
+  void collect_stats(std::vector<runtime::connection_stats>& connection_list,
+                     runtime::counters& counters) const;
+
+ private:
+  /// The keepalive state of one connection.
+  struct liveness {
+    net::keep_alive keepalive{{}, {}};
+    std::uint64_t received_bytes = 0;  // the connection's total at the previous keepalive check
+    std::uint64_t sent_bytes = 0;
+
+    /// Resets the keepalive timer if the connection's byte counters show progress, and returns true if bytes
+    /// arrived since the previous check. If this process was paused for `local_pause`, extends the timer and
+    /// returns false.
+    bool update(const net::connection& connection, duration local_pause, time_point now);
+  };
+  /// A connection that was replaced. It stays open until its attempts complete or its certificate expires.
+  struct draining_connection {
+    std::unique_ptr<net::connection> connection;
+    liveness health;
+    std::set<attempt_id> attempts;   // completed attempts are removed lazily
+    time_point stranded_at = never;  // when to call `on_attempts_stranded` if the connection is still silent
+  };
+  /// Connections to close at the end of `check`, each with its reason.
+  using close_list = std::vector<std::pair<net::connection*, const char*>>;
+
+  struct peer {
+    node_id id;
+    std::string name;
+    endpoint address;
+    router::node_view view;
+    std::unique_ptr<net::connection> connection;
+    bool is_established = false;
+    identity instance;           // the process instance that completed the handshake
+    wire::feature_set features;  // negotiated in the handshake
+    std::uint64_t max_message_size = 0;
+    time_point dial_deadline = never;
+    liveness health;
+    router::link_renewal renewal;
+    // The new connection that is being dialed to replace `connection`, or null.
+    std::unique_ptr<net::connection> replacement;
+    std::vector<draining_connection> draining;
+  };
+
+  void on_open(net::connection& connection) override;
+  void on_frames(net::connection& connection, std::vector<wire::frame>& frames) override;
+  void on_partial_input(net::connection& connection, std::size_t bytes) override;
+  void on_closed(net::connection& connection, const std::string& reason) override;
+  void on_congestion(net::connection& connection, congestion state) override;
+
+  // If one of the following functions returns an error, the connection must be closed.
+  result<void> read_frame(peer& remote, wire::frame&& frame, time_point now);
+  void complete_handshake(peer& remote, const wire::message& message, time_point now);
+  /// Parses and validates the peer's handshake response. Returns it together with the negotiated features.
+  result<std::pair<wire::welcome, wire::feature_set>> validate_welcome(const peer& remote,
+                                                                       const net::connection& connection,
+                                                                       const wire::message& message) const;
+  void on_go_away(peer& remote, wire::go_away notice, time_point now);
+  void dial_replacement(peer& remote, time_point now);
+  result<void> switch_to_replacement(peer& remote, wire::frame welcome, time_point now);
+  void check_replacement(peer& remote, time_point now, close_list& to_close);
+  void check_draining(peer& remote, duration local_pause, time_point now, close_list& to_close);
+  /// Handles the closing of a replacement or draining connection, rather than the peer's current one.
+  void on_secondary_closed(peer& remote, const net::connection& connection, const std::string& reason,
+                           time_point now);
+  /// Sends a ping or reports an unresponsive peer if necessary. Returns the reason to close the connection,
+  /// or null to keep it open.
+  const char* check_keepalive(peer& remote, time_point now);
+
+  const runtime::node_context& context_;
+  net::event_loop& loop_;
+  listener& listener_;
+  attempt_owner& attempt_owner_;
+  std::unordered_map<node_id, peer> peers_;
+  std::function<void(std::vector<identity>)> on_peers_alive_;
+  time_point next_check_ = never;
+  std::uint64_t malformed_frames_ = 0;
+  std::uint64_t keepalive_timeouts_ = 0;
+};
+
+}  // namespace troupe::router

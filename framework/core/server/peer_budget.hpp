@@ -1,0 +1,105 @@
+// The memory budget of one peer. It bounds the memory that this node holds on the peer's behalf, across all
+// of the peer's connections, by applying backpressure and rejecting requests.
+//
+// With a limit of L bytes (`memory_limits::per_peer`):
+//
+//   condition                         action
+//   unsent responses > L/4            start no handlers for the peer, and pause its streams and connections
+//   total > L/2 and unsent > 1 MiB    as above
+//   requests and open streams > L/2   reject further requests as overload
+//   partial messages > L/8            of the connections with a partial message, read only the largest
+//   total > L                         stop reading from the peer's connections
+//   total > L + one message           discard the responses of handlers that were already running
+//
+// These rules cannot deadlock. A paused handler waits only for the peer to read its responses, never for
+// another handler. Requests and partial messages alone stay below L (partial_messages.hpp), so they cannot
+// stop the reads that would complete them.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "actors/budget.hpp"
+#include "admission/admission_decision.hpp"
+
+namespace troupe::server {
+
+/// Limits the memory that this node holds on behalf of one peer. All sizes are in bytes. Thread-safe.
+class peer_budget {
+ public:
+  /// The estimated memory that a request or an open stream uses in addition to its message, in bytes.
+  static constexpr std::size_t request_overhead = 4u << 10;
+  /// The limit on a peer's unsent responses while the peer or the node is under memory pressure.
+  static constexpr std::size_t max_backlog_under_pressure = 1u << 20;
+
+  /// `limit` is the memory that this node may use for the peer. A message of the maximum size,
+  /// `max_message_bytes`, can be received even if `limit` is smaller. `node_responses` holds the unsent
+  /// responses of all peers.
+  peer_budget(std::size_t limit, std::size_t max_message_bytes, runtime::budget_ptr node_responses)
+      : requests(limit / 2),
+        responses(limit / 4, std::move(node_responses)),
+        // A connection can be partway through two messages at once: one for a call and one for a stream item.
+        buffers(std::max(limit, limit / 8 + 2 * max_message_bytes)),
+        max_bytes_(limit),
+        max_message_bytes_(max_message_bytes) {}
+
+  /// Returns true if the peer must read some of its responses before more are produced for it.
+  bool is_backlogged() const {
+    return responses.used() > max_backlog_under_pressure &&
+           (!responses.has_room(0) || total() > max_total_bytes() / 2);
+  }
+  /// Returns whether a request of `bytes` fits into the peer's budget. If the peer has no requests in flight,
+  /// a request of any size fits.
+  bool can_admit(std::size_t bytes) const { return requests.used() == 0 || requests.has_room(bytes); }
+  /// Returns the rejection for a request that `can_admit` does not allow.
+  admission::rejection rejection() const {
+    return {admission::reject_reason::peer_memory_limit, requests.used(), max_bytes()};
+  }
+  bool may_read() const { return !is_backlogged() && total() <= max_total_bytes(); }
+  /// Returns whether the budget has space for another `bytes` of unsent responses.
+  bool may_keep_response(std::size_t bytes) const {
+    return responses.used() <= max_backlog_under_pressure ||
+           total() + bytes <= max_total_bytes() + max_message_bytes_;
+  }
+  /// The limit on bytes of partially received messages across the peer's connections. The connection with the
+  /// most such bytes is exempt, so that one message can always complete.
+  std::size_t max_partial_bytes() const { return max_bytes_ / 8; }
+  std::size_t max_bytes() const { return max_bytes_; }
+
+  // Each has its own cache line, because the event loop writes `requests` for every call while handler
+  // threads read `responses`.
+  alignas(64) runtime::budget requests;  // Admitted requests and open streams.
+  alignas(
+      64) runtime::budget responses;    // Responses and stream items that have not been written to a socket.
+  alignas(64) runtime::budget buffers;  // Connection buffers, partial messages and unread uploaded items.
+
+ private:
+  std::size_t total() const { return requests.used() + responses.used() + buffers.used(); }
+  /// The buffers may take all of the peer's memory.
+  std::size_t max_total_bytes() const { return buffers.limit(); }
+
+  const std::size_t max_bytes_;
+  const std::size_t max_message_bytes_;
+};
+
+/// Counts `bytes` against one of the budgets of `peer`. A caller in this process has none, and counts
+/// nothing.
+inline runtime::permit charge_peer(const std::shared_ptr<peer_budget>& peer,
+                                   runtime::budget peer_budget::*use, std::size_t bytes = 0) {
+  return runtime::permit(peer ? runtime::budget_ptr(peer, &(*peer.*use)) : nullptr, bytes);
+}
+
+/// Counts the memory of a decoded value against `peer`, as far as it exceeds the charge for a request with
+/// its message. Returns nothing if the peer's other requests have used up the budget.
+inline std::optional<runtime::permit> charge_decoded(const std::shared_ptr<peer_budget>& peer,
+                                                     std::size_t decoded_bytes, std::size_t message_bytes) {
+  const auto charged = message_bytes + peer_budget::request_overhead;
+  if (decoded_bytes <= charged || !peer) return runtime::permit();
+  if (peer->requests.used() > peer->requests.limit() + charged) return std::nullopt;
+  return charge_peer(peer, &peer_budget::requests, decoded_bytes - charged);
+}
+
+}  // namespace troupe::server

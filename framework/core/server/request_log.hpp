@@ -1,0 +1,66 @@
+// A ring buffer of recently executed requests, from which server spans are exported. Of the requests that
+// have a trace context, it keeps those that are sampled or have failed. Used only on the event loop.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <troupe/result.hpp>
+#include <troupe/time.hpp>
+#include <troupe/trace_context.hpp>
+
+#include "actors/batch_signal.hpp"
+#include "base/ring_buffer.hpp"
+#include "base/rpc/load_report.hpp"
+#include "base/rpc/span_attributes.hpp"
+#include "server/incoming_request.hpp"
+
+namespace troupe::server {
+
+/// Observes every request that the node has executed. Trace export and traffic recording implement it.
+class request_observer {
+ public:
+  virtual ~request_observer() = default;
+
+  /// Called on the request's event loop before the response is sent. Must not modify `request` or throw.
+  virtual void on_request_completed(incoming_request& request, code status) = 0;
+};
+
+struct served_request {
+  rpc::trace_context trace;  // The span id is that of the caller's attempt.
+  std::string service;
+  std::uint64_t method = 0;  // Identifies the method within its service (`hosted_method::number`).
+  std::string caller;
+  rpc::span_attributes attributes;  // Set by the handler.
+  time_point arrived{};
+  time_point completed{};
+  rpc::time_spent timings;
+  troupe::code code = troupe::code::ok;
+  std::string message;         // The error message, shortened and escaped. Empty if the request succeeded.
+  std::uint64_t sequence = 0;  // Numbered from 1, in order of completion.
+};
+
+class request_log final : public request_observer {
+ public:
+  static constexpr std::size_t capacity = 2048;
+
+  /// `export_signal` counts the requests that are kept. It must not be null.
+  explicit request_log(std::shared_ptr<runtime::batch_signal> export_signal)
+      : export_signal_(std::move(export_signal)) {}
+
+  void on_request_completed(incoming_request& request, code status) override;
+  /// Returns up to `limit` requests whose sequence number is greater than `sequence`, oldest first.
+  std::vector<served_request> since(std::uint64_t sequence, std::size_t limit) const;
+
+ private:
+  std::shared_ptr<runtime::batch_signal> export_signal_;
+  ring_buffer<served_request> entries_{capacity};
+  std::uint64_t last_sequence_ = 0;
+};
+
+}  // namespace troupe::server

@@ -1,0 +1,219 @@
+#include "server/server_actor.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/clock.hpp"
+
+namespace troupe::server {
+
+namespace {
+
+constexpr duration check_interval = admission::stuck_detector::interval;
+// Connections do not signal when their output has been written, so graceful shutdown polls at this interval.
+constexpr duration flush_poll_interval = 2ms;
+
+}  // namespace
+
+server_actor::server_actor(const runtime::node_context& shared, net::event_loop& loop,
+                           const server::options& options, connection_registry& registry, node_usage& usage,
+                           collaborators callbacks)
+    : runtime::pinned_actor("server"),
+      loop_(loop),
+      timer_(std::make_unique<net::timer>(loop_, [this] { on_timer(); })),
+      supervisor_(shared, loop, make_poster(),
+                  {.on_health_changed = std::move(callbacks.on_health_changed),
+                   .on_instance_exited = [this] { on_stopped_ ? check_services_stopped() : arm_timer(); }}),
+      dispatcher_(shared, loop, options, usage,
+                  {.send_local = std::move(callbacks.send_local),
+                   .wake_by = [this](time_point time) { timer_->fire_by(time); }}),
+      ingress_(shared, loop, options, registry, supervisor_.services(), dispatcher_,
+               std::move(callbacks.connections)),
+      on_periodic_check_(std::move(callbacks.on_periodic_check)),
+      stuck_timeout_(options.stuck_timeout),
+      last_check_(runtime::now()) {}
+
+server_actor::~server_actor() = default;
+
+void server_actor::begin() {
+  dispatcher_.open(make_direct_waker(loop_), [this] { check_drained(); });
+  ingress_.start(make_waker());
+  timer_->start();
+  deadlines_.set(deadline::periodic_check, runtime::now() + check_interval);
+  arm_timer();
+}
+
+void server_actor::turn() {
+  ingress_.read_local(runtime::now());
+  dispatcher_.process_outbox();
+  check_drained();
+  loop_.flush();
+}
+
+// --- Services ------------------------------------------------------------------------------------------
+
+void server_actor::host(std::shared_ptr<hosted_service> service, std::function<void(result<void>)> on_ready) {
+  post([this, service = std::move(service), on_ready = std::move(on_ready)]() mutable {
+    supervisor_.host(service, std::move(on_ready));
+  });
+}
+
+void server_actor::attach(std::shared_ptr<hosted_service> service, std::function<void()> on_attached) {
+  post([this, service = std::move(service), on_attached = std::move(on_attached)] {
+    supervisor_.attach(service);
+    on_attached();
+  });
+}
+
+void server_actor::detach(std::shared_ptr<hosted_service> service) {
+  post([this, service = std::move(service)] { supervisor_.detach(service); });
+}
+
+void server_actor::post_to_ingress(std::function<void(ingress&)> action) {
+  post([this, action = std::move(action)] { action(ingress_); });
+}
+
+void server_actor::set_fault(std::string service, admission::injected_fault fault,
+                             std::function<void(result<void>)> on_applied) {
+  post([this, service = std::move(service), fault, on_applied = std::move(on_applied)] {
+    on_applied(supervisor_.set_fault(service, fault));
+  });
+}
+
+void server_actor::set_rate_limiter(std::string service, std::shared_ptr<admission::rate_limiter> limiter) {
+  post([this, service = std::move(service), limiter = std::move(limiter)] {
+    auto* const found = find_service(supervisor_.services(), service);
+    if (found == nullptr) return;
+    const auto guard = found->lock();
+    found->admission.set_rate_limiter(limiter);
+  });
+}
+
+void server_actor::set_methods(service_spec spec, std::function<void()> on_applied) {
+  post([this, spec = std::move(spec), on_applied = std::move(on_applied)] {
+    if (auto* const found = find_service(supervisor_.services(), spec.name)) {
+      const auto guard = found->lock();
+      found->set_methods(spec.authorizer, spec.formats);
+    }
+    on_applied();
+  });
+}
+
+// --- Timers --------------------------------------------------------------------------------------------
+
+void server_actor::on_timer() {
+  const auto now = runtime::now();
+  supervisor_.restart_due(now);
+  dispatcher_.deliver_due(now);
+  ingress_.keep_paused_connections_alive(now);
+  if (deadlines_.take_if_due(deadline::periodic_check, now)) {
+    deadlines_.set(deadline::periodic_check, now + check_interval);
+    ingress_.close_expired_connections(now);
+    ingress_.release_overdue_slots(now);
+    supervisor_.check_health(now, stuck_timeout_);
+    last_check_ = now;
+    if (on_periodic_check_) on_periodic_check_(now);
+  }
+  check_drained();
+  arm_timer();
+}
+
+time_point server_actor::stuck_at() const { return last_check_.load() + check_interval + stuck_timeout_; }
+
+void server_actor::arm_timer() {
+  timer_->fire_by(std::min({deadlines_.next(), supervisor_.next_restart(), dispatcher_.next_delivery()}));
+}
+
+// --- Shutdown ------------------------------------------------------------------------------------------
+
+void server_actor::drain(std::string reason, duration timeout, std::function<void(std::size_t)> on_drained) {
+  post([this, reason = std::move(reason), timeout, on_drained = std::move(on_drained)]() mutable {
+    const auto drain_deadline = runtime::now() + timeout;
+    dispatcher_.drain(drain_deadline);
+    ingress_.send_go_away(reason);
+    loop_.flush();
+    on_drained_ = std::move(on_drained);
+    deadlines_.set(deadline::end_drain, drain_deadline);
+    arm_timer();
+  });
+}
+
+void server_actor::check_drained() {
+  if (!on_drained_) return;
+  const auto now = runtime::now();
+  if (!dispatcher_.is_drained(now)) return;
+  const auto unflushed = ingress_.count_unflushed_connections();
+  if (unflushed > 0 && !deadlines_.is_due(deadline::end_drain, now))
+    return timer_->fire_by(now + flush_poll_interval);
+  deadlines_.clear(deadline::end_drain);
+  std::exchange(on_drained_, nullptr)(dispatcher_.in_flight() + unflushed);
+}
+
+void server_actor::wind_down(time_point until, std::shared_ptr<void> pending) {
+  post([this, until, pending = std::move(pending)] { supervisor_.wind_down(until, pending); });
+}
+
+void server_actor::close_connections() {
+  post([this] {
+    ingress_.stop_accepting();
+    ingress_.close("the node is stopping");
+  });
+}
+
+void server_actor::stop_services(std::function<void()> on_stopped) {
+  post([this, on_stopped = std::move(on_stopped)]() mutable {
+    on_stopped_ = std::move(on_stopped);
+    on_drained_ = nullptr;
+    deadlines_.clear(deadline::end_drain);
+    dispatcher_.drain(never);
+    dispatcher_.deliver_due(never);
+    ingress_.stop_accepting();
+    supervisor_.stop();
+    check_services_stopped();
+  });
+}
+
+void server_actor::check_services_stopped() {
+  if (on_stopped_ && supervisor_.have_all_exited()) std::exchange(on_stopped_, nullptr)();
+}
+
+void server_actor::stop() {
+  post([this] {
+    turn();  // Send the responses from the services that have just stopped.
+    dispatcher_.close();
+    ingress_.close("the node is stopping");
+    supervisor_.remove_all();
+    timer_->stop();
+    loop_.dispose(std::move(timer_));
+    quit();
+  });
+}
+
+// --- Introspection -------------------------------------------------------------------------------------
+
+void server_actor::add_observer(std::weak_ptr<request_observer> observer) {
+  post([this, observer = std::move(observer)] { dispatcher_.add_observer(observer); });
+}
+
+void server_actor::enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal) {
+  post([this, export_signal] { dispatcher_.enable_request_log(export_signal); });
+}
+
+void server_actor::read_request_log(std::uint64_t since, std::size_t max_count,
+                                    std::function<void(std::vector<served_request>)> on_result) {
+  post([this, since, max_count, on_result = std::move(on_result)] {
+    const auto* const log = dispatcher_.recent_requests();
+    on_result(log != nullptr ? log->since(since, max_count) : std::vector<served_request>());
+  });
+}
+
+void server_actor::inspect(std::function<void(report)> on_result) {
+  post([this, on_result = std::move(on_result)] {
+    report snapshot{.traffic = loop_.total_traffic()};
+    supervisor_.collect_stats(snapshot.services, runtime::now());
+    ingress_.collect_stats(snapshot.connections, snapshot.counters);
+    on_result(std::move(snapshot));
+  });
+}
+
+}  // namespace troupe::server

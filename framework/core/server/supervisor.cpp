@@ -1,0 +1,312 @@
+#include "server/supervisor.hpp"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "actors/clock.hpp"
+#include "base/os/thread.hpp"
+
+namespace troupe::server {
+
+namespace {
+
+using phase = admission::service_lifecycle::phase;
+
+// Each change of readiness is gossiped to the whole cluster, so a service that flaps is reported less often.
+constexpr duration min_report_interval = 1s;
+
+error stopping_error() { return {code::unavailable, "the node is stopping"}; }
+
+}  // namespace
+
+error duplicate_service_error(const std::string& name) {
+  return {code::already_exists,
+          "this node already hosts a service named " + name + "; service names must be unique within a node"};
+}
+
+supervisor::supervisor(const runtime::node_context& shared, net::event_loop& loop, runtime::poster post,
+                       collaborators callbacks)
+    : shared_(shared), loop_(loop), post_(std::move(post)), callbacks_(std::move(callbacks)) {}
+
+// --- Starting ------------------------------------------------------------------------------------------
+
+void supervisor::host(const std::shared_ptr<hosted_service>& service,
+                      std::function<void(result<void>)> on_ready) {
+  const auto& spec = service->spec;
+  if (stopping_) return on_ready(stopping_error());
+  const auto key = wire::service_key_of(spec.name);
+  if (services_.contains(key)) return on_ready(duplicate_service_error(spec.name));
+  service->on_ready = std::move(on_ready);
+  attach(service);
+  auto& hosted = *services_.emplace(key, service).first->second;
+  if (hosted.spec.has_start_hook)
+    for (auto& instance : hosted.instances) instance.status = {ready_state::starting};
+  launch(hosted, hosted.instances.front());
+}
+
+/// Starts one instance of a service. `supervisor::host` launches only the first instance, to find out whether
+/// the service can be constructed; `on_instance_started` then launches the others.
+void supervisor::launch(hosted_service& service, service_instance& instance) {
+  const auto now = runtime::now();
+  instance.lifecycle.on_launch(now);
+  instance.handler = nullptr;
+  const auto queue =
+      shared_.engine.make_run_queue(is_event_loop(service.spec.config.runs_on) ? &loop_ : nullptr);
+  auto* const loop = loop_for(service, *queue);
+  os::executor* executor = loop != nullptr ? loop : &shared_.engine.pool();
+  if (loop == nullptr && service.spec.config.runs_on == placement::thread) {
+    try {
+      if (!instance.thread) instance.thread = std::make_unique<runtime::dedicated_thread>();
+    } catch (const os::thread_error& failure) {
+      return handle_failure(service, instance, failure.what());
+    }
+    executor = instance.thread.get();
+  } else if (loop == nullptr && service.instances.size() == 1) {
+    // A service with several instances has asked for several cores, so it always uses the pool's threads.
+    if (!instance.pool) instance.pool = std::make_unique<runtime::adaptive_executor>(*executor);
+    executor = instance.pool.get();
+  }
+  instance.requests.queue->set_readiness(instance.requests.instance, instance.status.state);
+  auto actor = std::make_shared<service_actor>(make_factory(service, instance), instance.requests, queue,
+                                               loop, instance.pool.get());
+  {
+    const auto guard = service.lock();
+    instance.queue = queue;
+    instance.actor = std::move(actor);
+    if (service.admission.lifecycle().current_phase() != phase::serving)
+      service.admission.lifecycle().on_launch(now);
+  }
+  shared_.engine.start(instance.actor, *executor, [this, post = post_, &service, &instance](auto failure) {
+    post([this, &service, &instance, failure] { on_instance_exited(service, instance, failure); });
+  });
+}
+
+net::event_loop* supervisor::loop_for(const hosted_service& service, const runtime::run_queue& queue) const {
+  if (is_event_loop(service.spec.config.runs_on)) return &loop_;
+  return shared_.engine.has_threads() ? nullptr : &shared_.engine.loop(queue.loop_index());
+}
+
+service_actor::handler_factory supervisor::make_factory(hosted_service& service, service_instance& instance) {
+  const auto index = static_cast<std::size_t>(&instance - service.instances.data());
+  return [index, factory = service.spec.make_handler, post = post_, name = service.spec.name,
+          has_start_hook = service.spec.has_start_hook, timeout = service.spec.config.start_timeout,
+          load_metrics = &service.shared_state.load_metrics, this, &instance] {
+    auto handler = factory(index);
+    post([this, name, &instance, constructed = handler.get()] {
+      on_instance_started(name, instance, constructed);
+    });
+    const auto on_readiness = [this, post, name, &instance](readiness_status status) {
+      post([this, name, &instance, status = std::move(status)] {
+        on_readiness_changed(name, instance, status);
+      });
+    };
+    handler->begin({has_start_hook, timeout, on_readiness, load_metrics});
+    return handler;
+  };
+}
+
+std::string supervisor::log_name(const hosted_service& service) const {
+  const bool is_per_loop =
+      service.spec.config.runs_on == placement::per_loop && shared_.engine.loop_count() > 1;
+  return service.spec.name + (is_per_loop ? " on event loop " + std::to_string(loop_.index()) : "");
+}
+
+void supervisor::on_instance_started(const std::string& name, service_instance& instance,
+                                     request_handler* handler) {
+  auto* const service = find_service(services_, name);
+  if (service == nullptr) return;  // The service was removed, so `instance` is dangling.
+  instance.lifecycle.on_ready();
+  instance.handler = handler;
+  update_health(*service, runtime::now());
+  {
+    const auto guard = service->lock();
+    service->admission.lifecycle().on_ready();
+  }
+  if (service->on_ready) finish_hosting(*service);
+}
+
+void supervisor::finish_hosting(hosted_service& service) {
+  const auto on_ready = std::exchange(service.on_ready, nullptr);
+  if (!stopping_)
+    for (auto& other : std::span(service.instances).subspan(1)) launch(service, other);
+  on_ready({});
+}
+
+result<void> supervisor::set_fault(std::string_view service, const admission::injected_fault& fault) {
+  auto* const found = find_service(reachable_, service);
+  if (found == nullptr)
+    return error{code::not_found, "node " + shared_.name + " does not serve " + std::string(service)};
+  const auto guard = found->lock();
+  found->admission.set_fault(fault);
+  return {};
+}
+
+// --- Failure and restart -------------------------------------------------------------------------------
+
+void supervisor::on_instance_exited(hosted_service& service, service_instance& instance,
+                                    const std::string& failure) {
+  {
+    const auto guard = service.lock();
+    instance.actor = nullptr;
+  }
+  if (!stopping_)
+    handle_failure(service, instance, failure);
+  else if (service.on_ready)
+    std::exchange(service.on_ready, nullptr)(stopping_error());
+  callbacks_.on_instance_exited();
+}
+
+void supervisor::handle_failure(hosted_service& service, service_instance& instance,
+                                const std::string& reason) {
+  if (!service.on_ready) return schedule_restart(service, instance, reason);
+  if (loop_.index() != 0) {
+    schedule_restart(service, instance, reason);
+    return finish_hosting(service);
+  }
+  const auto on_ready = std::exchange(service.on_ready, nullptr);
+  const auto name = service.spec.name;
+  const auto key = wire::service_key_of(name);
+  reachable_.erase(key);
+  services_.erase(key);  // Safe, because a service that never started has admitted no requests.
+  on_ready(error{code::internal, name + " could not be constructed: " + reason});
+}
+
+/// Marks `instance` as crashed, so that `restart_due` restarts it after a backoff. The service as a whole
+/// counts as down only if all of its instances are down.
+void supervisor::schedule_restart(hosted_service& service, service_instance& instance,
+                                  const std::string& reason) {
+  const auto now = runtime::now();
+  const auto backoff = instance.lifecycle.on_crash(now);
+  {
+    const auto guard = service.lock();
+    instance.status = {};
+    if (service.spec.has_start_hook)
+      instance.status = {ready_state::starting, "it last failed with: " + reason};
+    if (std::none_of(service.instances.begin(), service.instances.end(),
+                     [](const auto& other) { return static_cast<bool>(other.actor); }))
+      (void)service.admission.lifecycle().on_crash(now);
+  }
+  shared_.log->error("service {} crashed ({}); restarting in {}", log_name(service), reason,
+                     format_duration(backoff));
+  update_health(service, now);
+}
+
+void supervisor::restart_due(time_point now) {
+  for (auto& [key, service] : services_)
+    for (auto& instance : service->instances)
+      if (instance.lifecycle.restart_at() <= now) {
+        shared_.log->info("restarting service {}", log_name(*service));
+        launch(*service, instance);
+      }
+}
+
+time_point supervisor::next_restart() const {
+  auto next = never;
+  for (const auto& [key, service] : services_)
+    for (const auto& instance : service->instances) next = std::min(next, instance.lifecycle.restart_at());
+  return next;
+}
+
+// --- Health --------------------------------------------------------------------------------------------
+
+void supervisor::on_readiness_changed(const std::string& name, service_instance& instance,
+                                      readiness_status status) {
+  auto* const service = find_service(services_, name);
+  if (service == nullptr || !instance.actor) return;
+  {
+    const auto guard = service->lock();
+    instance.status = std::move(status);
+  }
+  instance.requests.queue->set_readiness(instance.requests.instance, instance.status.state);
+  update_health(*service, runtime::now());
+}
+
+void supervisor::update_health(hosted_service& service, time_point now) {
+  service_health health{service.combined_status(), service.stuck};
+  {
+    const auto guard = service.lock();
+    service.admission.set_readiness(health.status.state);
+  }
+  if (health.status.state != service.reported.status.state && !service.on_ready) {
+    if (now < service.next_report_at) {
+      health.status = service.reported.status;
+    } else {
+      service.next_report_at = now + min_report_interval;
+      if (health.status.state == ready_state::not_ready)
+        shared_.log->warn("service {} is {}", log_name(service), health.status.describe());
+      else
+        shared_.log->info("service {} is {}", log_name(service), health.status.describe());
+    }
+  }
+  if (health == service.reported) return;
+  service.reported = std::move(health);
+  if (callbacks_.on_health_changed) callbacks_.on_health_changed(service.spec.name, service.reported);
+}
+
+void supervisor::check_health(time_point now, duration threshold) {
+  for (auto& [key, service] : services_) {
+    if (service->on_ready) continue;  // The service is still being constructed, which has no time limit.
+    std::size_t live = 0, stuck = 0;
+    for (auto& instance : service->instances) {
+      const bool is_live = static_cast<bool>(instance.actor);
+      instance.progress.observe(is_live ? instance.queue->steps() : 0, is_live && instance.queue->has_work(),
+                                now);
+      const auto guard = service->lock();
+      const bool was_stuck = std::exchange(instance.stuck, instance.progress.is_stuck(threshold));
+      if (instance.stuck && !was_stuck)
+        shared_.log->error(
+            "an instance of service {} is stuck: it has work, but made no progress for {} "
+            "(server.stuck_timeout); look for a handler that blocks or loops, in this service or in one that "
+            "shares the thread pool",
+            service->spec.name, format_duration(threshold));
+      if (was_stuck && !instance.stuck)
+        shared_.log->info("an instance of service {} is no longer stuck", service->spec.name);
+      live += is_live ? 1 : 0;
+      stuck += instance.stuck ? 1 : 0;
+    }
+    // If each request needs a particular instance, the others cannot stand in for a stuck one.
+    service->stuck = stuck > 0 && (stuck == live || service->spec.choose_instance);
+    update_health(*service, now);
+  }
+}
+
+// --- Shutdown ------------------------------------------------------------------------------------------
+
+void supervisor::wind_down(time_point deadline, const std::shared_ptr<void>& pending) {
+  stopping_ = true;
+  for (auto& [key, service] : services_)
+    for (auto& instance : service->instances) {
+      instance.lifecycle.on_stop();
+      if (instance.actor && instance.handler != nullptr)
+        instance.queue->post(
+            [handler = instance.handler, deadline, pending] { handler->wind_down(deadline, pending); });
+    }
+}
+
+void supervisor::stop() {
+  stopping_ = true;
+  for (auto& [key, service] : services_) {
+    const auto guard = service->lock();
+    service->admission.lifecycle().on_stop();
+    service->shared_state.stopping = true;
+    for (auto& instance : service->instances) {
+      instance.lifecycle.on_stop();
+      if (instance.actor) instance.actor->request_exit();
+    }
+  }
+}
+
+bool supervisor::have_all_exited() const {
+  return std::all_of(services_.begin(), services_.end(), [](const auto& entry) {
+    return std::none_of(entry.second->instances.begin(), entry.second->instances.end(),
+                        [](const auto& instance) { return static_cast<bool>(instance.actor); });
+  });
+}
+
+void supervisor::collect_stats(std::vector<service_report>& services, time_point now) const {
+  for (const auto& [key, service] : services_) services.push_back(make_report(*service, now));
+  std::ranges::sort(services, {}, &service_report::name);
+}
+
+}  // namespace troupe::server

@@ -1,0 +1,70 @@
+// Tests how clients follow the member list and how nodes join, with real nodes in virtual time.
+#include <string>
+
+#include <doctest/doctest.h>
+
+#include <troupe/admin.troupe.hpp>
+
+#include "components/testing/shop_fixture.hpp"
+
+using namespace troupe;
+
+namespace {
+
+void host_nothing(node&) {}
+
+std::uint64_t counter_of(node& member, const std::string& name) {
+  const auto reply = member.client<admin::Admin>().connections().to_node(member.self().node).wait();
+  REQUIRE(reply);
+  for (const auto entry : reply->getCounters())
+    if (entry.getName() == name.c_str()) return entry.getValue();
+  FAIL("no such counter");
+  return 0;
+}
+
+/// Returns true if the test's client can call the node with the id `target`.
+bool can_call(testing::cluster& cluster, node_id target) {
+  return static_cast<bool>(cluster.client<admin::Admin>().node().to_node(target).timeout(100ms).wait());
+}
+
+}  // namespace
+
+TEST_CASE("an idle client opens no connections") {
+  CHECK(testing::simulate(3, [](testing::simulation& cluster) {
+    cluster.add("web", 1, host_nothing);
+    cluster.wait(5s);
+    const auto accepted = counter_of(cluster[0], "connections_accepted");
+    cluster.wait(10min);
+    CHECK(counter_of(cluster[0], "connections_accepted") == accepted);
+  }));
+}
+
+TEST_CASE("a client drops the members of a cluster that was replaced at once") {
+  CHECK(testing::simulate(10, [](testing::simulation& cluster) {
+    for (const auto index : cluster.add("old", 3, host_nothing)) cluster.kill(index);
+    cluster.add("new", 3, host_nothing);
+    CHECK(cluster.eventually([&] { return cluster.has_converged(); }, 2s));
+  }));
+}
+
+TEST_CASE("a client keeps learning of changes while any one member is frozen") {
+  for (std::size_t frozen = 0; frozen < 3; ++frozen)
+    CHECK(testing::simulate(3, [frozen](testing::simulation& cluster) {
+      cluster.add("web", 3, host_nothing);
+      cluster.freeze(frozen);
+      CHECK(cluster.eventually([&] { return cluster.has_converged(); }, 5s));
+    }));
+}
+
+TEST_CASE("a client can call the larger side of a partition, whichever member it subscribed to") {
+  for (std::size_t alone = 0; alone < 3; ++alone)
+    CHECK(testing::simulate(3, [alone](testing::simulation& cluster) {
+      cluster.add("web", 3, host_nothing);
+      const testing::cluster::nodes others{(alone + 1) % 3, (alone + 2) % 3};
+      cluster.partition({alone}, others);
+      cluster.wait(30s);
+      for (const auto index : others) CHECK(can_call(cluster, cluster[index].self().node));
+      cluster.heal();
+      CHECK(cluster.eventually([&] { return cluster.has_converged(); }));
+    }));
+}

@@ -1,0 +1,337 @@
+// Tests inboxes, and what happens to messages and calls that fail or crash nodes. To try more random seeds,
+// set TROUPE_SEEDS.
+#include <numeric>
+
+#include "puppet.hpp"
+#include "router/outgoing_call.hpp"
+#include "support/service_metrics.hpp"
+
+namespace popular {
+
+namespace {
+
+/// The step "send" sends the step "receive" to the actor "shop", with the same number.
+void add_sending(const puppet_cluster& cluster) {
+  cluster.script["send"] = [](puppet& self, context& ctx, std::uint64_t number) -> task<> {
+    co_return self.send_message(ctx.client<Puppet>().run("shop", "receive", number));
+  };
+}
+
+/// Returns the numbers in the history of the actor "shop".
+std::vector<std::uint64_t> received_by_shop(const puppet_cluster& cluster) {
+  auto& numbers = cluster.sim.make_fixture<std::vector<std::uint64_t>>();
+  cluster.script["collect"] = [&numbers](puppet& self, context&, std::uint64_t) -> task<> {
+    const auto items = co_await self.history.read(0, 100'000);
+    numbers.clear();
+    for (const auto& item : items) numbers.push_back(item.value.last_number);
+  };
+  cluster.run("shop", "collect");
+  return numbers;
+}
+
+/// Returns the number of waiting messages, and the age of the oldest in microseconds.
+std::pair<std::uint64_t, std::uint64_t> inbox_gauges(simulation& sim) {
+  const auto hosted = troupe::test::service_metrics_of(sim[0], "popular.Puppet");
+  return {hosted.count("actor_inbox_messages"),
+          static_cast<std::uint64_t>(hosted.value("actor_inbox_age_seconds") * 1e6)};
+}
+
+std::vector<std::uint64_t> numbers_from(std::uint64_t first, std::size_t count) {
+  std::vector<std::uint64_t> numbers(count);
+  std::iota(numbers.begin(), numbers.end(), first);
+  return numbers;
+}
+
+/// Defines the step "crash", and then kills and restarts each node that runs it, until `watch` returns.
+struct crash_watcher {
+  explicit crash_watcher(const puppet_cluster& puppets)
+      : sim(puppets.sim), victim(puppets.sim.make_fixture<std::string>()) {
+    puppets.script["crash"] = [&name = victim](puppet& self, context&, std::uint64_t) -> task<> {
+      name = self.host;
+      co_await std::suspend_always();
+    };
+  }
+  /// Returns the number of crashes.
+  int watch(troupe::duration quiet_time) {
+    int crashes = 0;
+    for (; sim.eventually([&] { return !victim.empty(); }, quiet_time); ++crashes) {
+      std::size_t index = 0;
+      while (sim.name(index) != victim) ++index;
+      victim.clear();
+      sim.kill(index);
+      sim.restart(index);
+    }
+    return crashes;
+  }
+
+  simulation& sim;
+  std::string& victim;
+};
+
+}  // namespace
+
+TEST_CASE("a message arrives without waiting for a scan, also at another node") {
+  simulate(2, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 3);
+    add_sending(cluster);
+    for (std::uint64_t i = 1; i <= 10; ++i) {
+      cluster.run(std::to_string(i), "send");
+      sim.wait(50ms);
+      sim.check(cluster.count_of("shop") == i, "the receiver has been woken");
+    }
+  });
+}
+
+TEST_CASE("a busy receiver has a longer inbox, and its messages use up no attempts") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1, {.actors = {.max_attempts = 1}});
+    cluster.script["send many"] = [](puppet& self, context& ctx, std::uint64_t) -> task<> {
+      for (int i = 0; i < 3000; ++i) self.send_message(ctx.client<Puppet>().run("shop", "", 0).timeout(1s));
+      co_return;
+    };
+    cluster.script["block"] = [](puppet&, context& ctx, std::uint64_t) -> task<> { co_await ctx.sleep(10s); };
+    cluster.run("shop", "");
+    cluster.run("customer", "send many");
+    cluster.stub().run("shop", "block", 0).then([](const auto&) {});
+    const auto inbox = [&] { return inbox_gauges(sim); };
+    sim.wait(8s);
+    sim.check(inbox().first > 2000 && inbox().second > 6'000'000, "the backlog is reported");
+    sim.check(sim.eventually([&] { return cluster.count_of("shop") == 3002; }, 30s), "all messages arrive");
+    sim.wait(3s);
+    sim.check(inbox().first == 0 && inbox().second == 0, "the inbox is empty again");
+  });
+}
+
+TEST_CASE("a failing message holds back only its own sender, whose messages then arrive in order") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1, {.actors = {.max_attempts = 3}});
+    add_sending(cluster);
+    auto& failures = sim.make_fixture<std::map<std::uint64_t, int>>();
+    failures = {{2, 2}, {150, 1}, {200, 100}};
+    cluster.script["receive"] = [&failures](puppet& self, context&, std::uint64_t number) -> task<> {
+      if (failures[number]-- > 0) throw std::runtime_error("not now");
+      self.history.append(*self.state);
+      co_return;
+    };
+    for (std::uint64_t number = 1; number <= 300; ++number) cluster.run("ann", "send", number);
+    cluster.run("bob", "send", 1000);
+    sim.wait(500ms);
+    sim.check(received_by_shop(cluster) == std::vector<std::uint64_t>{1, 1000}, "another sender passes");
+    sim.check(cluster.has_logged("is retried later: INTERNAL"), "the failure is logged");
+    for (std::uint64_t number = 301; number <= 600; ++number, sim.wait(50ms))
+      cluster.run("ann", "send", number);
+    auto expected = numbers_from(1, 600);
+    std::erase(expected, 200);
+    expected.insert(expected.begin() + 1, 1000);
+    sim.check(received_by_shop(cluster) == expected, "the order is kept, apart from the dead letter");
+    sim.check(
+        cluster.has_logged(
+            "from popular.Puppet 'ann' to run() of popular.Puppet 'shop' is a dead letter after attempt 3"),
+        "the dead letter is logged");
+    const auto dead = cluster.dead_letters();
+    sim.check(dead.value().getItems().size() == 1, "it is listed");
+  });
+}
+
+TEST_CASE("the messages that wait behind a failing one count as part of the inbox") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1);
+    add_sending(cluster);
+    cluster.script["receive"] = [](puppet&, context&, std::uint64_t) -> task<> {
+      throw std::runtime_error("not now");
+    };
+    for (int i = 0; i < 11; ++i) cluster.run("ann", "send");
+    sim.wait(75s);
+    sim.check(inbox_gauges(sim).first == 10 && inbox_gauges(sim).second > 60'000'000, "they are reported");
+  });
+}
+
+TEST_CASE("the messages and reminders of an actor keep up while its calls keep it busy") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1);
+    auto& handled = sim.make_fixture<int>(0);
+    cluster.script["slow"] = [](puppet&, context& ctx, std::uint64_t) -> task<> { co_await ctx.sleep(20ms); };
+    cluster.script["receive"] = cluster.script["reminder"] =
+        [&handled](puppet&, context&, std::uint64_t) -> task<> { co_return void(++handled); };
+    cluster.script["schedule"] = [](puppet& self, context& ctx, std::uint64_t) -> task<> {
+      for (int i = 0; i < 2000; ++i) self.send_message(ctx.client<Puppet>().run("shop", "receive", 0));
+      for (int i = 0; i < 200; ++i) self.set_reminder(std::to_string(i), {.delay = 1s});
+      co_return;
+    };
+    sim.impair_whole_store({.delay = 2ms});
+    sim.run(17, [&](std::size_t user) -> task<> {
+      const auto puppets = cluster.stub();
+      const char* const step = user == 0 ? "schedule" : "slow";
+      for (int i = 0; i < (user == 0 ? 1 : 20); ++i) {
+        const auto reply = co_await puppets.run("shop", step, 0);
+        sim.check(reply, "each call succeeds");
+        if (i == 18) sim.check(handled == 2200, "all were handled while the calls continued");
+      }
+    });
+  });
+}
+
+TEST_CASE("a message that ends its actor's activation blocks no other message") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1, {.actors = {.max_attempts = 2}});
+    add_sending(cluster);
+    auto& deletions = sim.make_fixture<int>(0);
+    cluster.script["receive"] = [&deletions](puppet& self, context&, std::uint64_t number) -> task<> {
+      if (number == 1) throw troupe::restart_service("confused");
+      ++deletions;
+      co_return self.delete_actor();
+    };
+    cluster.run("ann", "send", 1);
+    for (int i = 0; i < 50; ++i) cluster.run("bob", "send", 0);
+    sim.wait(500ms);
+    sim.check(deletions == 50, "the other sender's messages arrive at once");
+    sim.check(sim.eventually([&] { return cluster.has_logged("is a dead letter after attempt 2"); }, 5s),
+              "the failures count");
+  });
+}
+
+TEST_CASE("a message is not repeated after its handler has committed") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1);
+    add_sending(cluster);
+    cluster.script["receive"] = [](puppet& self, context& ctx, std::uint64_t number) -> task<> {
+      co_await self.state.commit();
+      if (number == 1) throw std::runtime_error("too late");
+      if (number == 2) co_await ctx.sleep(10s);
+    };
+    for (const std::uint64_t number : {0u, 1u, 2u, 0u}) cluster.run("ann", "send", number);
+    sim.wait(2s);
+    sim.kill(0);
+    sim.restart(0);
+    sim.wait(30s);
+    const auto dead = cluster.dead_letters();
+    sim.check(cluster.count_of("shop") == 4 && dead.value().getItems().size() == 2, "two are dead letters");
+  });
+}
+
+TEST_CASE("messages take effect once and in order under random faults, while some attempts fail") {
+  simulate(8, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 3, {.actors = {.max_attempts = 0, .max_backoff = 1s}});
+    auto& attempts = sim.make_fixture<int>(0);
+    cluster.script["send"] = [](puppet& self, context& ctx, std::uint64_t sender) -> task<> {
+      co_return self.send_message(
+          ctx.client<Puppet>().run("shop", "receive", 1000 * sender + self.state->count - 1));
+    };
+    cluster.script["receive"] = [&attempts](puppet& self, context&, std::uint64_t) -> task<> {
+      if (++attempts % 11 == 0) throw std::runtime_error("not now");
+      self.history.append(*self.state);
+      co_return;
+    };
+    sim.start_faults();
+    sim.run(3, [&](std::size_t sender) -> task<> {
+      const auto puppets = cluster.stub();
+      const auto key = std::to_string(sender);
+      for (int i = 0; i < 40; ++i, co_await troupe::sleep(300ms))
+        (void)co_await puppets.run(key, "send", sender);
+    });
+    sim.stop_faults();
+    sim.wait(90s);  // a clock may have been a minute ahead
+    const auto received = received_by_shop(cluster);
+    for (std::uint64_t sender = 0; sender < 3; ++sender) {
+      cluster.run(std::to_string(sender), "");  // a write replaces an outdated activation
+      auto own = received;
+      std::erase_if(own, [&](auto number) { return number / 1000 != sender; });
+      sim.check(own == numbers_from(1000 * sender, cluster.count_of(std::to_string(sender)) - 1),
+                "none is lost or moved");
+    }
+  });
+}
+
+TEST_CASE("a message that crashes nodes becomes a dead letter after three crashes, and no other does") {
+  simulate(4, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 3);
+    crash_watcher crashes(cluster);
+    cluster.script["slow"] = [](puppet&, context& ctx, std::uint64_t) -> task<> { co_await ctx.sleep(5s); };
+    cluster.script["send"] = [](puppet& self, context& ctx, std::uint64_t) -> task<> {
+      for (int i = 0; i < 20; ++i) self.send_message(ctx.client<Puppet>().run(std::to_string(i), "slow", 0));
+      for (const auto* const step : {"", "crash", ""})
+        self.send_message(ctx.client<Puppet>().run("shop", step, 0));
+      co_return;
+    };
+    cluster.run("ann", "send");
+    sim.check(crashes.watch(150s) == 3, "three nodes crash");
+    sim.check(
+        cluster.has_logged("of popular.Puppet 'shop' is a dead letter after attempt 2: 3 nodes crashed"),
+        "it is logged");
+    sim.check(cluster.count_of("shop") == 2, "the other messages arrive");
+    for (int i = 0; i < 20; ++i)
+      sim.check(cluster.count_of(std::to_string(i)) == 1, "so do those that ran with it");
+  });
+}
+
+TEST_CASE("a call that crashes nodes is not retried after two crashes, and is quarantined after three") {
+  simulate(3, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 3);
+    crash_watcher crashes(cluster);
+    auto& message = sim.make_fixture<std::string>();
+    for (const int expected : {2, 1, 0}) {
+      cluster.stub().run("shop", "crash", 0).timeout(60s).then([&message](const auto& reply) {
+        message = reply.error().message;
+      });
+      sim.check(crashes.watch(30s) == expected, "each repetition crashes fewer nodes");
+      sim.check(std::exchange(message, "").find("nodes crashed while they ran it") != std::string::npos,
+                "the error says why");
+    }
+    sim.check(
+        cluster.has_logged("3 nodes crashed while they ran the same call to run() of popular.Puppet 'shop'"),
+        "it is logged");
+    cluster.run("shop", "");
+    cluster.script.erase("crash");
+    sim.wait(10min);
+    cluster.run("shop", "crash");
+  });
+}
+
+TEST_CASE("a read that crashes nodes is not retried after two crashes") {
+  simulate(2, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 3);
+    crash_watcher crashes(cluster);
+    cluster.script["read"] = cluster.script["crash"];
+    cluster.stub().read("shop").timeout(60s).then([](const auto&) {});
+    sim.check(crashes.watch(30s) == 2, "two nodes crash");
+    cluster.script.erase("read");
+    sim.check(cluster.count_of("shop") == 0, "a new call may run");
+  });
+}
+
+TEST_CASE("a peer cannot deliver a message, and the handler sees the node that sent it") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 3);
+    auto& senders = sim.make_fixture<std::vector<std::string>>();
+    auto& callers = sim.make_fixture<std::vector<std::string>>();
+    cluster.script["send"] = [&senders](puppet& self, context& ctx, std::uint64_t) -> task<> {
+      senders.push_back(self.host);
+      co_return self.send_message(ctx.client<Puppet>().run("shop", "receive", 0));
+    };
+    cluster.script["receive"] = [&callers](puppet&, context& ctx, std::uint64_t) -> task<> {
+      co_return callers.push_back(ctx.caller());
+    };
+    for (int i = 0; i < 10; ++i, sim.wait(100ms)) cluster.run(std::to_string(i), "send");
+    sim.check(callers == senders, "the caller is the sender's node");
+
+    auto& status = sim.make_fixture<troupe::code>(troupe::code::ok);
+    cluster.script["forge"] = [&](puppet& self, context& ctx, std::uint64_t) -> task<> {
+      const auto& method = PuppetService::descriptor().methods[0];
+      auto forged = troupe::router::outgoing_call::make();
+      forged->init({"popular.Puppet", method.interface_id, method.ordinal}, method.name);
+      forged->params().initAs<zero_copy::Puppet::RunParams>().setKey("shop");
+      forged->spec.policy = PuppetService::descriptor().policy;
+      forged->spec.affinity = method.affinity(forged->params().asReader());
+      forged->envelope().set_deduplication(
+          {.delivery = 1, .sender_node = self.host, .sender_principal = "node:other"});
+      troupe::call<void> request({std::move(forged), troupe::detail::context_access::channel(ctx)});
+      const auto reply = co_await std::move(request);
+      if (status != troupe::code::permission_denied) status = reply.error().code;
+    };
+    for (int i = 0; i < 10; ++i) cluster.run(std::to_string(i), "forge");
+    sim.check(status == troupe::code::permission_denied && cluster.count_of("shop") == 10,
+              "a forged delivery is denied");
+  });
+}
+
+}  // namespace popular

@@ -1,0 +1,276 @@
+// Tests that API misuse in a handler or a callback fails only that call, with an error that names the
+// mistake.
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <troupe/interceptor.hpp>
+#include <troupe/troupe.hpp>
+
+#include "core/api/lab.hpp"
+#include "node/config/options.hpp"
+#include "store.troupe.hpp"
+
+using namespace troupe;
+
+namespace {
+
+/// Echoes each line. The greeting "twice" makes two tasks send on the stream at the same time, and "late"
+/// sends the results after an item.
+class line_echo final : public store::StoreService {
+ public:
+  task<std::uint64_t> append(context&, source<byte_vector> parts) override {
+    while (const auto part = co_await parts.next()) continue;
+    co_return 0;
+  }
+  task<> talk(context& ctx, std::string greeting, source<std::string> input,
+              sink<std::string, std::string> output) override {
+    if (greeting == "late") {
+      co_await output.send("first");
+      co_await output.open("results");
+    }
+    if (greeting == "twice") {
+      ctx.spawn(send_line(output));
+      co_await output.send("second");
+    }
+    while (const auto line = co_await input.next()) co_await output.send(*line);
+  }
+
+ private:
+  static task<> send_line(sink<std::string> output) { co_await output.send("first"); }
+};
+
+struct misuse_fixture {
+  using script = task<> (*)(context&, misuse_fixture&);
+
+  /// A service whose `relay` handler runs the function that the test stored in `misuse_fixture::current`.
+  class scripted final : public lab::BenchService {
+   public:
+    explicit scripted(misuse_fixture* fixture) : fixture_(fixture) { ++fixture->constructed; }
+    task<RelayResults> relay(context& ctx, std::string) override {
+      co_await fixture_->current.load()(ctx, *fixture_);
+      co_return {};
+    }
+
+   private:
+    misuse_fixture* fixture_;
+  };
+
+  explicit misuse_fixture(node_options options = lab::options_of("server")) : server(std::move(options)) {
+    server.host<scripted>({}, this);
+    server.host<lab::aide>({}, server.name());
+    server.host<line_echo>();
+  }
+  ~misuse_fixture() { server.stop(); }
+
+  auto run(script handler) {
+    current = handler;
+    return bench.relay("").wait();
+  }
+  void check_fails(const char* message, script handler) {
+    const std::string expected(message);
+    CAPTURE(expected);
+    const auto reply = run(handler);
+    REQUIRE_FALSE(reply);
+    CHECK(reply.error().code == code::internal);
+    CHECK_MESSAGE(reply.error().message.find(expected) != std::string::npos, reply.error().message);
+    CHECK(run([](context&, misuse_fixture&) -> task<> { co_return; }));
+    CHECK(constructed == 1);
+  }
+
+  std::atomic<script> current{nullptr};
+  std::atomic<int> constructed{0}, started{0};
+  std::atomic<bool> released{false};
+  node server;
+  client<lab::Bench> bench = server.client<lab::Bench>();
+  client<lab::Aide> aide = server.client<lab::Aide>();
+  client<store::Store> files = server.client<store::Store>();
+};
+
+task<> do_nothing() { co_return; }
+
+template <class Stream>
+task<> read_one(std::shared_ptr<Stream> stream) {
+  (void)co_await stream->next();
+}
+
+}  // namespace
+
+// NOLINTBEGIN(bugprone-use-after-move): these tests use moved-from objects on purpose
+
+TEST_CASE_FIXTURE(misuse_fixture,
+                  "reading the results of a failed call or the error of a successful one fails the handler") {
+  check_fails("lab.Bench.missing failed with UNIMPLEMENTED",
+              [](context& ctx, misuse_fixture& test) -> task<> {
+                const auto reply = co_await test.bench.missing(ctx);
+                (void)*reply;
+              });
+  check_fails("read the error of a successful call", [](context& ctx, misuse_fixture& test) -> task<> {
+    const auto reply = co_await test.aide.about(ctx, 0);
+    (void)reply.error();
+  });
+  check_fails("a response that was moved from", [](context& ctx, misuse_fixture& test) -> task<> {
+    auto reply = co_await test.aide.about(ctx, 0);
+    const auto other = std::move(reply);
+    (void)reply.value();
+  });
+}
+
+TEST_CASE_FIXTURE(misuse_fixture, "using a call or task or oneshot twice fails the handler") {
+  check_fails("a call was sent twice", [](context& ctx, misuse_fixture& test) -> task<> {
+    auto call = test.aide.about(ctx, 0);
+    (void)co_await std::move(call);
+    (void)co_await std::move(call);
+  });
+  check_fails("a call was sent twice", [](context& ctx, misuse_fixture& test) -> task<> {
+    std::vector copies(2, test.aide.about(ctx, 0));
+    (void)co_await when_all(std::move(copies));
+  });
+  check_fails("a call was sent twice", [](context& ctx, misuse_fixture& test) -> task<> {
+    std::vector copies(2, test.aide.about(ctx, 0));
+    (void)co_await when_quorum(1, std::move(copies));
+  });
+  check_fails("a task was awaited twice", [](context&, misuse_fixture&) -> task<> {
+    auto work = do_nothing();
+    co_await std::move(work);
+    co_await std::move(work);
+  });
+  check_fails("a oneshot was awaited twice", [](context&, misuse_fixture&) -> task<> {
+    const oneshot<int> done;
+    done.set(1);
+    (void)co_await done;
+    (void)co_await done;
+  });
+}
+
+TEST_CASE_FIXTURE(misuse_fixture, "invalid use of a task or client or oneshot or size fails with an error") {
+  check_fails("was moved from or is empty", [](context&, misuse_fixture&) -> task<> { return {}; });
+  check_fails("was moved from or is empty",
+              [](context& ctx, misuse_fixture&) -> task<> { co_return ctx.spawn({}); });
+  check_fails("a client was used after", [](context& ctx, misuse_fixture& test) -> task<> {
+    auto original = test.aide;
+    const auto other = std::move(original);
+    (void)co_await original.about(ctx, 0);
+  });
+  check_fails("a oneshot was used outside of a service",
+              [](context&, misuse_fixture&) -> task<> { co_await on_thread([] { oneshot<int> done; }); });
+  CHECK_THROWS_AS(troupe::detail::checked_size(std::size_t{1} << 29), std::length_error);
+}
+
+TEST_CASE_FIXTURE(misuse_fixture, "misusing a stream fails the handler") {
+  check_fails("past the end of a stream", [](context& ctx, misuse_fixture& test) -> task<> {
+    const auto zero_copy_files = test.server.client<store::zero_copy::Store>();
+    auto lines = co_await zero_copy_files.talk(ctx, "");
+    lines.close_send();
+    const auto line = co_await lines.next();
+    (void)line->size();
+  });
+  check_fails("after finish() or close_send()", [](context& ctx, misuse_fixture& test) -> task<> {
+    auto lines = co_await test.files.talk(ctx, "");
+    lines.close_send();
+    (void)co_await lines.send("late");
+  });
+  check_fails("after finish() or close_send()", [](context& ctx, misuse_fixture& test) -> task<> {
+    auto file = co_await test.files.append(ctx);
+    (void)co_await file.finish();
+    (void)co_await file.finish();
+  });
+  check_fails("a stream was used after it was moved from", [](context& ctx, misuse_fixture& test) -> task<> {
+    auto lines = co_await test.files.talk(ctx, "");
+    const auto other = std::move(lines);
+    (void)co_await lines.next();
+  });
+  check_fails("two tasks use one stream", [](context& ctx, misuse_fixture& test) -> task<> {
+    auto opened = co_await test.files.talk(ctx, "");
+    const auto lines = std::make_shared<decltype(opened)>(std::move(opened));
+    ctx.spawn(read_one(lines));
+    (void)co_await lines->next();
+  });
+  const auto read_all = [this](const char* greeting) {
+    auto lines = files.talk(greeting).wait();
+    while (lines.next().wait()) continue;
+  };
+  CHECK_THROWS_WITH_AS(read_all("twice"), doctest::Contains("two tasks use one stream"), call_failed);
+  CHECK_THROWS_WITH_AS(read_all("late"), doctest::Contains("after the stream had started"), call_failed);
+}
+
+// NOLINTEND(bugprone-use-after-move)
+
+TEST_CASE_FIXTURE(misuse_fixture, "an async_mutex may be unlocked on another thread") {
+  CHECK(run([](context&, misuse_fixture&) -> task<> {
+    async_mutex mutex;
+    auto permit = co_await mutex.lock();
+    auto held = std::make_unique<async_semaphore::permit>(std::move(permit));
+    std::thread other([&held] { held.reset(); });
+    other.join();
+    const auto second_permit = co_await mutex.lock();
+  }));
+}
+
+TEST_CASE_FIXTURE(
+    misuse_fixture,
+    "a stream callback that throws on the event loop runs once and does not affect other calls") {
+  auto lines = files.talk("").wait();
+  REQUIRE(lines.send("line").wait());
+  std::move(lines).for_each([](auto) { throw 5; },
+                            [this](const call_error* failure) {
+                              started += failure != nullptr ? 1 : 100;
+                              throw std::runtime_error("from ended");
+                            });
+  auto file = files.append().wait();
+  file.finish().then([this](auto) {
+    ++started;
+    throw std::runtime_error("from answered");
+  });
+  CHECK(lab::eventually([&] { return started == 2; }));
+  CHECK(aide.about(0).wait());
+  CHECK(started == 2);
+}
+
+TEST_CASE("an exception in a client interceptor fails only that call") {
+  struct throwing final : client_interceptor {
+    task<> intercept(context&, intercepted_call& call) override {
+      if (call.method() == "urgent") throw std::runtime_error("no token");
+      co_await call.proceed();
+    }
+  };
+  auto options = lab::options_of("server");
+  options.interceptors.client = {std::make_shared<throwing>()};
+  const misuse_fixture test(options);
+  CHECK(test.aide.urgent().wait().error().message ==
+        "client interceptor 1 of 1 threw an exception: no token");
+  CHECK(test.aide.about(0).wait());
+}
+
+TEST_CASE("on_thread fails with RESOURCE_EXHAUSTED while its queue is full") {
+  auto options = lab::options_of("server");
+  options.server.max_blocking_threads = 2;
+  tune(options).server.max_blocking_queue_size = 3;
+  std::atomic<int> succeeded{0}, rejected{0};
+  misuse_fixture test(options);
+  test.current = [](context&, misuse_fixture& fixture) -> task<> {
+    co_await on_thread([&fixture] {
+      ++fixture.started;
+      lab::eventually([&fixture] { return fixture.released.load(); });
+    });
+  };
+  for (int i = 0; i < 8; ++i)
+    test.bench.relay("").then([&](auto reply) {
+      if (reply)
+        ++succeeded;
+      else if (reply.error().code == code::resource_exhausted &&
+               reply.error().message.find("server.max_blocking_threads") != std::string::npos)
+        ++rejected;
+    });
+  CHECK(lab::eventually([&] { return rejected == 3 && test.started == 2; }));
+  test.released = true;
+  CHECK(lab::eventually([&] { return succeeded == 5; }));
+  CHECK(test.bench.relay("").wait());
+}

@@ -1,0 +1,26 @@
+# Every policy in policies.def must have a test file named policies/<policy>_test.cpp.
+file(STRINGS "${PROJECT_SOURCE_DIR}/framework/core/balancing/policies.def" policy_tests REGEX "^TROUPE_POLICY\\(")
+list(TRANSFORM policy_tests REPLACE "^TROUPE_POLICY\\(([a-z0-9_]+)\\).*" "policies/\\1_test.cpp")
+
+troupe_add_test(balancing
+  SOURCES
+    ${policy_tests}
+    allocation_test.cpp
+    aperture_test.cpp
+    redirect_threshold_test.cpp
+    outlier_detector_test.cpp
+    stats/service_stats_test.cpp
+    explain_test.cpp
+    stats/latency_histogram_test.cpp
+    stats/method_stats_test.cpp
+    stats/outcome_counts_test.cpp
+    policy_kind_test.cpp
+    policy_test.cpp
+    replica_table_test.cpp
+    probing_test.cpp
+    replica_set_test.cpp
+    min_score_index_test.cpp
+    score_cache_test.cpp
+  LINKS troupe_balancing)
+# allocation_test.cpp replaces the global operator new, so it is compiled separately.
+set_source_files_properties(allocation_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -1,0 +1,32 @@
+troupe_add_test(node
+  SOURCES
+    authorization_test.cpp
+    certificate_test.cpp
+    cluster_test.cpp
+    greedy_test.cpp
+    hostile_test.cpp
+    joining_test.cpp
+    logging/log_formatter_test.cpp
+    node_test.cpp
+    config/registry_test.cpp
+    config/help_test.cpp
+    config/options_test.cpp
+    config/otel_variables_test.cpp
+    process_test.cpp
+    protocol_test.cpp
+    config/program_options_test.cpp
+    config/traffic_policy_file_test.cpp
+    run_test.cpp
+    encryption_test.cpp
+    logging/stderr_sink_test.cpp
+    trust_test.cpp
+  LINKS troupe_test_schemas troupe_static_gateway OpenSSL::Crypto
+  SECONDS 240)
+troupe_add_idl(troupe_test_node guard.capnp)
+
+# Runs the tests with misbehaving peers again over TLS, with a cluster key that the nodes and the peers share. The
+# excluded cases send unencrypted gossip, which a node with a key rejects.
+add_test(NAME node_private COMMAND troupe_test_node "--source-file=*hostile_test*,*greedy_test*"
+  "--test-case-exclude=UDP*,*or a second sync closes*,*unresponsive after the handshake*")
+troupe_configure_test(node_private SECONDS 120
+  ENVIRONMENT "TROUPE_CLUSTER_KEY=AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=")

@@ -1,0 +1,104 @@
+// Tests that real nodes use chunks, load queries, redirects and sync pings, and that they work with peers
+// that lack the optional protocol features.
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include <doctest/doctest.h>
+
+#include <troupe/admin.troupe.hpp>
+
+#include "core/node/fake_replica.hpp"
+#include "core/node/raw_peer_fixture.hpp"
+#include "membership/codec/gossip_codec.hpp"
+#include "wire/stream.hpp"
+
+using namespace troupe;
+using lab::eventually;
+using test::fake_replica;
+using test::raw_peer;
+using test::server_fixture;
+using wire::feature_set;
+
+namespace {
+
+std::uint64_t counter(node& target, const std::string& name) {
+  const auto reply = target.client<admin::Admin>().connections().to_node(target.self().node).wait();
+  REQUIRE(reply);
+  std::uint64_t sum = 0;
+  for (const auto entry : reply->getCounters())
+    if (entry.getName() == name) sum += entry.getValue();
+  return sum;
+}
+
+}  // namespace
+
+TEST_CASE("nodes exchange calls, chunked messages and load queries without a protocol error") {
+  const auto bench_state = std::make_shared<lab::bench_state>();
+  node first(lab::options_of("one"));
+  lab::host_bench(first, bench_state);
+  node second(lab::options_of("two", {lab::address_of(first)}));
+  lab::host_bench(second, bench_state);
+  node caller(lab::options_of("caller", {lab::address_of(first)}));
+  REQUIRE(eventually([&] { return lab::known_replica_count(caller, "lab.Bench") == 2; }));
+  const auto replica_counter = [&](const std::string& name) {
+    return counter(first, name) + counter(second, name);
+  };
+
+  const auto bench = caller.client<lab::Bench>();
+  for (int i = 0; i < 50; ++i) CHECK(bench.echo("x").wait());
+  const auto large_reply = bench.bulk(300'000, byte_vector(200'000)).wait();
+  REQUIRE_MESSAGE(large_reply, large_reply.error().explain());
+  CHECK(large_reply->size() == 300'000);
+  CHECK(eventually([&] { return bench.echo("x").wait() && replica_counter("load_queries") > 0; }));
+  CHECK(replica_counter("bad_frames") == 0);
+  CHECK(counter(caller, "malformed_responses") == 0);
+}
+
+TEST_CASE("a caller uses redirects, load queries and sync pings whichever features a replica has") {
+  node caller(lab::options_of("caller"));
+  const fake_replica full("full", feature_set::all());
+  const fake_replica plain("plain", feature_set{});
+  for (const auto* replica : {&full, &plain}) replica->announce_to(caller);
+  REQUIRE(eventually([&] { return lab::known_replica_count(caller, "lab.Bench") == 2; }));
+  const auto has_received_all = [](const fake_replica& replica) {
+    return replica.requests > 50 && replica.redirectable_requests > 0 && replica.load_queries > 0 &&
+           replica.sync_pings > 0;
+  };
+  const auto bench = caller.client<lab::Bench>();
+  CHECK(eventually(
+      [&] { return bench.echo("x").wait() && has_received_all(full) && has_received_all(plain); }));
+}
+
+TEST_CASE("a server responds to a sync ping") {
+  server_fixture fixture;
+  membership::sync_message ping;
+  ping.kind = membership::sync_kind::ping;
+  ping.from = test::default_hello().from;
+  ping.target = fixture.server->self();
+  raw_peer peer(fixture.server->address());
+  peer.handshake();
+  peer.send(wire::encode(wire::sync_bytes{membership::encode(ping, membership::cluster_hash("lab"))}));
+  const auto response = peer.receive_message();
+  REQUIRE(response);
+  REQUIRE(response->kind() == wire::frame_kind::sync);
+  const auto pong = membership::decode_sync(wire::read_sync(*response), membership::cluster_hash("lab"));
+  REQUIRE(pong);
+  CHECK(pong->kind == membership::sync_kind::pong);
+  CHECK(fixture.is_serving());
+}
+
+TEST_CASE("a server lists its own features and serves a client that has none") {
+  server_fixture fixture;
+  raw_peer peer(fixture.server->address());
+  auto hello = test::default_hello();
+  hello.features = {};
+  peer.send_control(hello);
+  const auto welcome = peer.receive_message();
+  REQUIRE(welcome);
+  CHECK(wire::read_welcome(*welcome).value().features == feature_set::all());
+  peer.send_control(wire::load_query{"lab.Bench"});
+  const auto load = peer.receive_message();
+  REQUIRE(load);
+  CHECK(load->kind() == wire::frame_kind::load_response);
+}

@@ -1,0 +1,36 @@
+troupe_add_test(router_core
+  SOURCES
+    attempt_test.cpp
+    attempt_format_test.cpp
+    hedge_delay_test.cpp
+    call_manager_hedging_test.cpp
+    call_manager_owners_test.cpp
+    call_manager_probes_test.cpp
+    call_manager_retries_test.cpp
+    call_manager_test.cpp
+    call_sampler_test.cpp
+    call_slab_test.cpp
+    call_state_test.cpp
+    dialer_test.cpp
+    error_messages_test.cpp
+    final_outcomes_test.cpp
+    hedge_gate_test.cpp
+    peer_manager_test.cpp
+    node_table_test.cpp
+    options_test.cpp
+    rate_limited_test.cpp
+    recent_calls_test.cpp
+    method_availability_test.cpp
+    replica_selection_test.cpp
+    router_core_test.cpp
+    random_schedule_test.cpp
+    service_options_test.cpp
+    service_table_test.cpp
+    shard_placement_test.cpp
+    subsetting_test.cpp
+    replica_health_test.cpp
+    timer_wheel_test.cpp
+    error_retry_test.cpp
+    load_metrics_test.cpp
+    traffic_split_test.cpp
+  LINKS troupe_router_calls troupe_admission)

@@ -1,0 +1,72 @@
+# Tests of the generated value types, of their codec, and of the services and stubs that use them.
+add_library(troupe_test_value_schemas STATIC)
+troupe_add_idl(troupe_test_value_schemas
+  schemas/common.capnp schemas/depot.capnp schemas/legacy.capnp schemas/sample.capnp
+  IMPORT_DIRS schemas)
+target_link_libraries(troupe_test_value_schemas PUBLIC troupe_static_troupe)
+troupe_skip_optimization(troupe_test_value_schemas)
+
+troupe_add_test(values
+  SOURCES
+    co_await_test.cpp
+    codec_test.cpp
+    format_test.cpp
+    hostile_input_test.cpp
+    kept_reader_test.cpp
+    service_test.cpp
+  LINKS troupe_test_value_schemas troupe_static_testing)
+
+# The remaining tests run the compiler, with the options in this file.
+set(options "${CMAKE_CURRENT_BINARY_DIR}/compiler_options.txt")
+set(definitions "$<TARGET_PROPERTY:troupe_test_value_schemas,COMPILE_DEFINITIONS>")
+set(directories "$<REMOVE_DUPLICATES:$<TARGET_PROPERTY:troupe_test_value_schemas,INCLUDE_DIRECTORIES>>")
+list(TRANSFORM CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES REPLACE "[+]" "[+]" OUTPUT_VARIABLE system_directories)
+list(JOIN system_directories "|" system_directories)
+file(GENERATE OUTPUT "${options}" CONTENT "-std=c++20 -D$<JOIN:${definitions}, -D> \"-I${PROJECT_SOURCE_DIR}/tests\"
+\"-I$<JOIN:$<FILTER:${directories},EXCLUDE,^(${system_directories})$>,\" \"-I>\"\n")
+set(compiler "${CMAKE_CXX_COMPILER}" "@${options}")
+
+troupe_add_test(values_random
+  SOURCES older_schema.cpp random_schema_test.cpp
+  LINKS troupe_test_random_schema troupe_static_troupe
+  SECONDS 120)
+add_dependencies(troupe_test_values_random capnpc-troupe)
+set(libraries troupe_wire_values troupe_base CapnProto::capnp CapnProto::kj fmt::fmt)
+list(TRANSFORM libraries REPLACE ".+" "'$<TARGET_FILE:\\0>'")
+list(JOIN libraries " " libraries)
+target_compile_definitions(troupe_test_values_random PRIVATE
+  "GENERATE_COMMAND=\"'${CAPNP_EXECUTABLE}' compile -I '${PROJECT_SOURCE_DIR}/idl' '-o$<TARGET_FILE:capnpc-troupe>'\""
+  "COMPILE_COMMAND=\"'${CMAKE_CXX_COMPILER}' '@${options}' ${CMAKE_CXX_FLAGS}\""
+  "LINK_ARGUMENTS=\"${libraries}\"")
+
+set(inputs "${CMAKE_CURRENT_SOURCE_DIR}/compiler")
+function(add_compiler_test name)
+  add_test(NAME values_${name} COMMAND ${ARGN} WORKING_DIRECTORY "${inputs}")
+  troupe_configure_test(values_${name} NEEDS troupe_test_value_schemas)
+endfunction()
+
+add_compiler_test(import_cycle "${inputs}/check_import_cycle.sh" "$<TARGET_FILE:capnpc-troupe>" ${compiler})
+add_compiler_test(uncommitted_import
+  "${inputs}/check_uncommitted_import.sh" "$<TARGET_FILE:import-proto>" "$<TARGET_FILE:capnpc-troupe>" ${compiler})
+add_dependencies(troupe_test_value_schemas import-proto)
+
+set(strict_check -Wall -Wextra -Wshadow -Wconversion -Werror -fsyntax-only warnings.cpp)
+add_compiler_test(warnings ${compiler} ${strict_check})
+find_program(TROUPE_CLANG clang++)
+if(TROUPE_CLANG)
+  add_compiler_test(warnings_clang "${TROUPE_CLANG}" "@${options}" ${strict_check})
+else()
+  troupe_skip_test(values_warnings_clang unit "clang++ is not installed")
+endif()
+
+# Requires that g++ before `fixed_version` rejects the functions in the file `name`.cpp.
+function(add_rejection_test name fixed_version)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS ${fixed_version})
+    add_compiler_test(rejected_${name} "${inputs}/check_errors.py" ${name}.cpp ${compiler} ${ARGN})
+  else()
+    troupe_skip_test(values_rejected_${name} unit "only g++ before ${fixed_version} miscompiles this code")
+  endif()
+endfunction()
+add_rejection_test(captures 13)
+add_rejection_test(initializers 13)
+add_rejection_test(conditions 12.3 -O1)

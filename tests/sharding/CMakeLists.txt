@@ -1,5 +1,0 @@
-troupe_add_test(sharding
-  SOURCES
-    shard_placement_test.cpp
-    shard_lease_manager_test.cpp
-  LINKS troupe_sharding)

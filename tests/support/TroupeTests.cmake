@@ -1,0 +1,91 @@
+# The functions that add tests. Every test has one of these labels, and the target <label>_tests builds the test programs
+# of that label. .github/CONTRIBUTING.md describes the labels.
+foreach(label unit loops cluster docs style budget long package reported)
+  add_custom_target(${label}_tests)
+endforeach()
+
+# The functions below pass on optional arguments even if they are empty.
+if(POLICY CMP0174)
+  cmake_policy(SET CMP0174 NEW)
+endif()
+
+# The options for all code that includes doctest. Its fast assertions do not catch exceptions, so an exception fails
+# the test case instead of the single assertion.
+add_library(troupe_doctest INTERFACE)
+target_link_libraries(troupe_doctest INTERFACE doctest::doctest)
+target_compile_definitions(troupe_doctest INTERFACE DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
+target_include_directories(troupe_doctest INTERFACE "${PROJECT_SOURCE_DIR}/tests")
+
+# doctest's implementation and main(), compiled once for all test programs.
+add_library(troupe_test_main OBJECT support/main.cpp)
+target_link_libraries(troupe_test_main PRIVATE troupe_doctest)
+troupe_optimize_lightly(troupe_test_main)
+
+# One precompiled header is for tests of single modules, and one for tests that link a whole component.
+set(common_headers <doctest/doctest.h> <algorithm> <chrono> <cmath> <filesystem> <fstream> <functional> <future> <map>
+  <memory> <optional> <random> <set> <span> <string> <thread> <variant> <vector>)
+troupe_add_precompiled(troupe_module_test_headers HEADERS ${common_headers} LINKS troupe_doctest)
+troupe_add_precompiled(troupe_component_test_headers
+  HEADERS ${common_headers} <capnp/capability.h> <troupe/testing/simulation.hpp> <troupe/troupe.hpp>
+  LINKS troupe_doctest troupe_static_troupe)
+troupe_skip_optimization(troupe_module_test_headers troupe_component_test_headers)
+
+# troupe_add_test(<name> SOURCES <file>... [LINKS <target>...] [LABEL <label>] [SECONDS <limit>] [SERIAL] [OPTIMIZED])
+#
+# Adds the doctest program troupe_test_<name>, and registers it with ctest as <name>. SERIAL runs it alone, for tests
+# that start many processes. Test code is built without optimization, which compiles several times faster; use OPTIMIZED
+# for CPU-heavy tests. Include shared fixtures by their path relative to tests/.
+function(troupe_add_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "SERIAL;OPTIMIZED" "LABEL;SECONDS" "SOURCES;LINKS")
+  set(target troupe_test_${name})
+  troupe_add_tool(${target} SOURCES ${arg_SOURCES} LINKS ${arg_LINKS} troupe_test_main troupe_doctest)
+  # Unlike GCC, clang enables this warning with -Wconversion. It fires on loops over lists of literals.
+  target_compile_options(${target} PRIVATE -Wno-sign-conversion)
+  if(NOT arg_OPTIMIZED)
+    troupe_skip_optimization(${target})
+    if(arg_LINKS MATCHES "troupe_static_")
+      target_precompile_headers(${target} REUSE_FROM troupe_component_test_headers)
+    else()
+      target_precompile_headers(${target} REUSE_FROM troupe_module_test_headers)
+    endif()
+  endif()
+  add_test(NAME ${name} COMMAND ${target})
+  troupe_configure_test(${name} LABEL ${arg_LABEL} SECONDS ${arg_SECONDS} NEEDS ${target})
+  set_tests_properties(${name} PROPERTIES RUN_SERIAL ${arg_SERIAL})
+  # tools/test runs two tests for each core. A CPU-heavy test counts as two.
+  if(arg_OPTIMIZED OR arg_LABEL STREQUAL "long")
+    set_tests_properties(${name} PROPERTIES PROCESSORS 2)
+  endif()
+endfunction()
+
+# troupe_configure_test(<name> [LABEL <label>] [SECONDS <limit>] [NEEDS <target>...] [ENVIRONMENT <name=value>...])
+#
+# Sets a test's label (default: unit), its timeout (default: 60 seconds), and the programs under tests/ that it runs.
+# Every test runs with TROUPE_BIN_DIR (the directory of the built programs) and TROUPE_SOURCE_DIR set.
+function(troupe_configure_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "LABEL;SECONDS" "NEEDS;ENVIRONMENT")
+  if(NOT arg_LABEL)
+    set(arg_LABEL unit)
+  endif()
+  if(NOT arg_SECONDS)
+    set(arg_SECONDS 60)
+  endif()
+  if(TROUPE_TEST_TIMEOUT_FACTOR)  # Slow builds, such as those with sanitizers, scale all timeouts.
+    math(EXPR arg_SECONDS "${arg_SECONDS} * ${TROUPE_TEST_TIMEOUT_FACTOR}")
+  endif()
+  if(arg_NEEDS)
+    add_dependencies(${arg_LABEL}_tests ${arg_NEEDS})
+  endif()
+  list(APPEND arg_ENVIRONMENT "TROUPE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}" "TROUPE_SOURCE_DIR=${PROJECT_SOURCE_DIR}")
+  # ctest starts the tests with the highest COST first, so that no long test is left to run alone at the end.
+  set_tests_properties("${name}" PROPERTIES
+    LABELS ${arg_LABEL} TIMEOUT ${arg_SECONDS} COST ${arg_SECONDS} ENVIRONMENT "${arg_ENVIRONMENT}")
+endfunction()
+
+# troupe_skip_test(<name> <label> <reason>)
+#
+# Stands in for a test that cannot run on this machine, so that ctest lists it as skipped.
+function(troupe_skip_test name label reason)
+  add_test(NAME ${name} COMMAND "${CMAKE_COMMAND}" -E echo "skipped: ${reason}")
+  set_tests_properties(${name} PROPERTIES LABELS ${label} SKIP_REGULAR_EXPRESSION skipped)
+endfunction()

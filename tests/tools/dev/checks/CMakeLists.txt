@@ -1,0 +1,21 @@
+# Self-tests for the checkers that tools/dev/check runs. Each checker runs on a tree with violations and on a clean tree.
+# A checker that needs a clang tool is tested only if that tool is installed; only CI and tools/dev/check install them.
+find_program(TROUPE_PYTHON python3 REQUIRED)
+find_program(TROUPE_CLANG_FORMAT clang-format-14)
+find_program(TROUPE_CLANG_TIDY clang-tidy-14)
+find_program(TROUPE_CLANG clang++-14)
+
+set(checkers layers size names snippets public_api)
+if(TROUPE_CLANG_FORMAT)
+  list(APPEND checkers format)
+endif()
+if(TROUPE_CLANG_TIDY)
+  list(APPEND checkers tidy)
+endif()
+if(TROUPE_CLANG)
+  list(APPEND checkers headers)
+endif()
+foreach(checker IN LISTS checkers)
+  add_test(NAME check_${checker}_self_test COMMAND sh "${CMAKE_CURRENT_SOURCE_DIR}/self_test.sh" ${checker})
+  troupe_configure_test(check_${checker}_self_test LABEL style)
+endforeach()

@@ -1,0 +1,8 @@
+#include <caf/actor.hpp>
+#include <capnp/message.h>
+
+#include "actors/inbox.hpp"
+#include <troupe/call.capnp.h>
+capnp::MallocMessageBuilder message;
+caf::actor whom;
+spdlog::logger* log;

@@ -1,0 +1,135 @@
+// Tests the load generator and traffic recording against an in-process node.
+#include "load/generator.hpp"
+
+#include <future>
+#include <string>
+
+#include <doctest/doctest.h>
+
+#include <troupe/admin.troupe.hpp>
+#include <troupe/reflection/dynamic_client.hpp>
+#include <troupe/troupe.hpp>
+
+#include "components/reflection/vault.hpp"
+#include "vault.troupe.hpp"
+
+using namespace troupe;
+
+namespace {
+
+/// A service whose `open` method sleeps before it responds. Its parameter `box` is the delay in milliseconds.
+class slow_vault final : public vault::VaultService {
+ public:
+  task<OpenResults> open(context& ctx, vault::Owner owner, std::string, std::int8_t box) override {
+    co_await ctx.sleep(1ms * box);
+    co_return {.name = owner.name, .token = "hush"};
+  }
+};
+
+struct vault_fixture {
+  explicit vault_fixture(bool allow_recording = true)
+      : local_node({.trust = {.allow_recording = allow_recording}, .log = {.level = "off"}}) {
+    local_node.host<slow_vault>({});
+    local_node.mark_ready();
+  }
+
+  load::report run_load(const std::string& json, load::plan load_plan) {
+    const vault::params call_params(json);
+    const auto start_call = [&](auto, auto done) {
+      local_node.dynamic_client()
+          .start(vault::open_method(), call_params.builder.asReader())
+          .timeout(1min)
+          .then([this, done](const auto& reply) {
+            ++completed;
+            done(reply);
+          });
+    };
+    return load::generator(std::move(load_plan), start_call).wait();
+  }
+  auto record(const char* name) const {
+    return local_node.client<admin::Admin>().record(name, "", 1).timeout(1min).wait();
+  }
+
+  node local_node;
+  int completed = 0;
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(vault_fixture, "the latency of a delayed call is measured from its scheduled time") {
+  const auto report = run_load(
+      R"({"box": 5})", {.scheduled_time = [](auto) { return 0ns; }, .max_in_flight = 1, .max_calls = 20});
+  CHECK(report.all.calls == 20);
+  CHECK(report.all.latencies.quantile(.5) >= 10 * 5ms);  // the median call queues behind nine others
+  CHECK(report.schedule_lag.quantile(1) >= 19 * 5ms);
+}
+
+TEST_CASE_FIXTURE(vault_fixture,
+                  "an open loop sends every scheduled call and measures only those after the warm-up") {
+  duration batch_interval{0};
+  SUBCASE("without batching") {}
+  SUBCASE("with batching") { batch_interval = 3ms; }
+  const auto report = run_load("{}", {.scheduled_time = [](auto number) { return duration(1ms * number); },
+                                      .max_in_flight = 100,
+                                      .warm_up = 10ms,
+                                      .max_duration = 30ms,
+                                      .batch_interval = batch_interval});
+  CHECK(completed == 40);
+  CHECK(report.by_replica.at(node_id_of(local_node.cluster(), local_node.name())).calls == 30);
+}
+
+TEST_CASE("a call without a response counts as failed, even if the response arrives after the test") {
+  std::promise<load::completion> first_call;
+  load::generator calls({.keep_history = true}, [&](auto, auto done) { first_call.set_value(done); });
+  const auto respond = first_call.get_future().get();
+  CHECK(calls.finish(0s).all.errors == 1);
+  respond(code::ok);
+  CHECK(calls.totals().calls == 1);
+  CHECK(calls.summarize().failed == 1);
+}
+
+TEST_CASE("calls that complete immediately do not overflow the stack of a closed loop") {
+  const load::generator calls({.max_calls = 100'000}, [](auto, auto done) { done(code::ok); });
+  CHECK(calls.wait().all.calls == 100'000);
+}
+
+TEST_CASE("a closed loop waits for its start time") {
+  const auto start_time = runtime::now() + 5ms;
+  const load::generator calls(
+      {.max_calls = 3}, [](auto, auto done) { done(code::ok); }, start_time);
+  CHECK(calls.wait().all.calls == 3);
+  CHECK(runtime::now() >= start_time);
+}
+
+TEST_CASE("a node rejects recording unless allow_recording is set") {
+  CHECK(vault_fixture(false).record("test.Vault").error().code == code::failed_precondition);
+}
+
+TEST_CASE_FIXTURE(vault_fixture,
+                  "a recording node omits secret fields and counts oversized calls as missed") {
+  CHECK(record("troupe.Admin").error().code == code::invalid_argument);
+  auto items = record("test.Vault");
+  run_load(R"({"owner": {"name": "ann"}, "password": "hush"})", {.max_calls = 1});
+  const auto first = items.next().wait();
+  const auto results = first->getCall().getResults().getAs<vault::zero_copy::Vault::OpenResults>();
+  CHECK(results.getName() == "ann");
+  CHECK_FALSE(results.hasToken());
+  CHECK_FALSE(first->getCall().getParams().getAs<vault::zero_copy::Vault::OpenParams>().hasPassword());
+
+  run_load(R"({"owner": {"name": ")" + std::string(300'000, 'a') + "\"}}", {.max_calls = 1});
+  const auto second = items.next().wait();
+  CHECK(second->isMissed());
+}
+
+TEST_CASE_FIXTURE(vault_fixture, "a slow reader of a recording misses calls instead of blocking them") {
+  auto items = record("test.Vault");
+  const auto report =
+      run_load(R"({"owner": {"name": ")" + std::string(200'000, 'a') + "\"}}", {.max_calls = 100});
+  CHECK(report.all.errors == 0);
+  std::uint64_t recorded = 0, missed = 0;
+  while (recorded + missed < 100) {
+    const auto item = items.next().wait();
+    (item->isCall() ? recorded : missed) += item->isCall() ? 1 : item->getMissed();
+  }
+  CHECK(missed > 0);
+}

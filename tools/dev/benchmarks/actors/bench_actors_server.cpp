@@ -1,0 +1,40 @@
+// Server for `bench_actors`. It hosts the same `get` method in three services: an ordinary service, stateless
+// virtual actors, and virtual actors with persistent state.
+#include <string>
+
+#include <troupe/troupe.hpp>
+
+#include "actors.troupe.hpp"
+#include "components/virtual_actors/cell.hpp"
+
+namespace {
+
+template <class Base>
+class constant_service final : public Base {
+ public:
+  explicit constant_service(const troupe::actor_key& = {}) {}
+
+  troupe::task<typename Base::GetResults> get(troupe::context&, std::int64_t) override {
+    co_return {.value = 1, .node = "keeper-1"};
+  }
+};
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  std::string store_uri;
+  bool on_event_loop = false, with_leases = false;
+  troupe::program_options options;
+  options.add_required("store", store_uri, "SQLite file or PostgreSQL URI where actor state is stored.");
+  options.add("event_loop", on_event_loop, "Run the services on the event loop instead of the thread pool.");
+  options.add("leases", with_leases, "Use leases, so that reads are linearizable as well as writes.");
+  return troupe::run(argc, argv, options, [&](troupe::node& node) {
+    troupe::service_config config;
+    if (on_event_loop) config.runs_on = troupe::placement::event_loop;
+    if (with_leases) config.actors.consistency = troupe::consistency::lease;
+    const auto store = troupe::open_store(store_uri);
+    node.host<constant_service<bench::OrdinaryService>>(config);
+    node.host_virtual<constant_service<bench::StatelessService>>(config, store);
+    node.host_virtual<troupe::test::cell>(config, store, node.name());
+  });
+}

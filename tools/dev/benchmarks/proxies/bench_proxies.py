@@ -1,0 +1,222 @@
+#!/usr/bin/env python3
+"""Compares Troupe's load balancing with that of HAProxy and nginx.
+
+All contenders get the same calls at the same time, over loopback. A replica has a fixed number of slots, and a call
+sleeps in one of them. Each caller has its own Troupe router or its own proxy, as with sidecars.
+"""
+import argparse
+import asyncio
+import contextlib
+import dataclasses
+import pathlib
+import random
+import socket
+import statistics
+import string
+import tempfile
+from typing import Callable
+
+FAILS = -1
+WARM_UP_SECONDS = 8
+
+
+@dataclasses.dataclass
+class Scenario:
+    description: str
+    rate: float  # calls per second
+    slowdown: Callable = lambda replica, time: 1  # multiplies a call's work, or is FAILS
+    work: Callable = lambda rng: .08 * rng.lognormvariate(-.125, .5)  # seconds
+    replicas: int = 6
+    slots: int = 2
+    callers: int = 4
+    timeout: float = 3
+    seconds: float = 33
+
+    def plan_calls(self, seed):
+        """Returns (time, caller, method, microseconds of work at each replica) for each call."""
+        rng, time, calls = random.Random(seed), 0, []
+        while (time := time + rng.expovariate(self.rate)) < self.seconds:
+            work = self.work(rng)
+            micros = [round(1e6 * work * self.slowdown(replica, time)) for replica in range(self.replicas)]
+            calls.append((time, rng.randrange(self.callers), "POST" if rng.random() < .2 else "GET", micros))
+        return calls
+
+
+def last_replica_after_warm_up(slowdown):
+    return lambda replica, time: slowdown if replica == 5 and time >= WARM_UP_SECONDS else 1
+
+
+SCENARIOS = {
+    "equal": Scenario("Equal replicas, 80% load", 120),
+    "variable": Scenario("Equal replicas, exponential work, one caller, 70% load", 21, replicas=3, slots=1, callers=1,
+                         work=lambda rng: rng.expovariate(10), timeout=10, seconds=68),
+    "unequal": Scenario("Service times differ up to sixfold, 65% load", 111,
+                        lambda replica, time: (.5, .5, 1, 1, 2, 3)[replica]),
+    "slow": Scenario("One replica becomes 10 times slower, 60% load", 90, last_replica_after_warm_up(10)),
+    "failing": Scenario("One replica fails every call, 60% load", 90, last_replica_after_warm_up(FAILS)),
+    "overload": Scenario("Equal replicas, 150% load", 112, replicas=3),
+}
+
+
+class Run:
+    """The processes, ports and files of one scenario."""
+
+    def __init__(self, scenario, seed, stack):
+        self.scenario, self.stack = scenario, stack
+        self.calls = scenario.plan_calls(seed)
+        self.directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        self.ports = set()
+
+    def free_port(self):
+        while True:
+            with socket.create_server(("127.0.0.1", 0)) as probe:
+                port = probe.getsockname()[1]
+            if port not in self.ports:
+                self.ports.add(port)
+                return port
+
+    def write(self, text):
+        path = self.directory / str(len(list(self.directory.iterdir())))
+        path.write_text(text)
+        return path
+
+    async def start(self, *command, stdout=asyncio.subprocess.DEVNULL):
+        process = await asyncio.create_subprocess_exec(*map(str, command), stdout=stdout)
+
+        async def stop():
+            with contextlib.suppress(ProcessLookupError):
+                process.kill()
+            await process.wait()
+
+        self.stack.push_async_callback(stop)
+        return process
+
+
+async def run_troupe(run, style, policy="dynamic_score"):
+    """Returns the latency of each call in seconds, which is negative if the call failed."""
+    scenario, seed_address = run.scenario, f"127.0.0.1:{run.free_port()}"
+    for index in range(scenario.replicas):
+        address = ["--listen", "127.0.0.1:0", "--join", seed_address] if index else ["--listen", seed_address]
+        await run.start("bench_proxies_node", "--name", f"replica-{index}", "--index", index, "--style", style,
+                        "--slots", scenario.slots, "--pool-threads", scenario.slots, *address)
+    await asyncio.sleep(1)
+    plan = run.write("".join(f"{time} {caller} {method} {' '.join(map(str, micros))}\n"
+                             for time, caller, method, micros in run.calls))
+    callers = await run.start("bench_proxies_node", "--calls", plan, scenario.replicas, scenario.callers,
+                              round(scenario.timeout * 1000), seed_address, policy, stdout=asyncio.subprocess.PIPE)
+    output, _ = await callers.communicate()
+    if callers.returncode != 0:
+        raise SystemExit(f"Troupe's callers exited with status {callers.returncode}")
+    return [float(line) for line in output.split()]
+
+
+async def start_http_replica(run, index):
+    """Serves paths that list the work at each replica, and returns the port."""
+    slots = asyncio.Semaphore(run.scenario.slots)
+
+    async def serve(reader, writer):
+        with contextlib.suppress(asyncio.IncompleteReadError, ConnectionError, asyncio.CancelledError):
+            while True:
+                path = (await reader.readuntil(b"\r\n\r\n")).split()[1]
+                micros = int(path.split(b"/")[-1].split(b",")[index])
+                async with slots:
+                    if micros > 0 and not reader.at_eof():  # Like Troupe, skip requests whose caller has left.
+                        await asyncio.sleep(micros / 1e6)
+                status = b"200 OK" if micros >= 0 else b"503 Service Unavailable"
+                writer.write(b"HTTP/1.1 " + status + b"\r\nContent-Length: 0\r\n\r\n")
+        writer.close()
+
+    server = await asyncio.start_server(serve, "127.0.0.1", 0)
+    run.stack.callback(server.close)
+    return server.sockets[0].getsockname()[1]
+
+
+def write_config(run, template, **values):
+    """Fills in one of the configuration templates next to this script. A GET has time for three attempts."""
+    text = (pathlib.Path(__file__).parent / template).read_text()
+    millis = round(run.scenario.timeout * 1000)
+    timeouts = {"call_timeout": f"{millis}ms", "attempt_timeout": f"{millis // 3}ms"}
+    return run.write(string.Template(text).substitute(values | timeouts))
+
+
+def haproxy_command(run, port, replica_ports):
+    servers = "\n  ".join(f"server replica-{replica} 127.0.0.1:{replica}" for replica in replica_ports)
+    config = write_config(run, "haproxy.cfg", port=port, servers=servers, limit=run.scenario.slots + 1)
+    return ["haproxy", "-db", "-q", "-f", config]
+
+
+def nginx_command(run, port, replica_ports):
+    # All proxies together may send a replica 12 requests at once, which bounds the wait there.
+    limits = f"max_fails=3 fail_timeout=5s max_conns={12 // run.scenario.callers}"
+    servers = "\n    ".join(f"server 127.0.0.1:{replica} {limits};" for replica in replica_ports)
+    config = write_config(run, "nginx.conf", port=port, servers=servers)
+    return ["nginx", "-e", "/dev/null", "-p", run.directory, "-c", config]
+
+
+async def run_proxy(run, make_command):
+    """Like `run_troupe`, for a proxy in front of HTTP replicas."""
+    replica_ports = [await start_http_replica(run, index) for index in range(run.scenario.replicas)]
+    ports = [run.free_port() for _ in range(run.scenario.callers)]
+    for port in ports:
+        await run.start(*make_command(run, port, replica_ports))
+    clock = asyncio.get_running_loop().time
+    start = clock() + 2
+
+    async def request(caller, method, micros):
+        reader, writer = await asyncio.open_connection("127.0.0.1", ports[caller])
+        with contextlib.closing(writer):
+            path = ",".join(map(str, micros))
+            writer.write(f"{method} /{method}/{path} HTTP/1.1\r\nHost: bench\r\nContent-Length: 0\r\n\r\n".encode())
+            return b" 200 " in await reader.readline()
+
+    async def measure(time, *call):
+        await asyncio.sleep(start + time - clock())
+        with contextlib.suppress(asyncio.TimeoutError, ConnectionResetError):
+            if await asyncio.wait_for(request(*call), run.scenario.timeout):
+                return clock() - start - time
+        return FAILS
+
+    return await asyncio.gather(*(measure(*call) for call in run.calls))
+
+
+CONTENDERS = {
+    "Troupe, blocking": lambda run: run_troupe(run, "blocking"),
+    "Troupe, semaphore": lambda run: run_troupe(run, "semaphore"),
+    "Troupe, `on_pool`": lambda run: run_troupe(run, "on_pool"),
+    "Troupe, external": lambda run: run_troupe(run, "external"),
+    "HAProxy": lambda run: run_proxy(run, haproxy_command),
+    "nginx": lambda run: run_proxy(run, nginx_command),
+}
+
+
+def summarize(calls, latencies):
+    """Returns the p99 latency of the successful calls in ms, and the percentage of failed calls."""
+    measured = [latency for call, latency in zip(calls, latencies, strict=True) if call[0] >= WARM_UP_SECONDS]
+    successes = sorted(latency for latency in measured if latency >= 0)
+    p99 = successes[len(successes) * 99 // 100] * 1000 if successes else float("inf")
+    return p99, 100 * (1 - len(successes) / len(measured))
+
+
+async def compare(scenario, seed):
+    async with contextlib.AsyncExitStack() as stack:
+        run = Run(scenario, seed, stack)
+        results = await asyncio.gather(*(contender(run) for contender in CONTENDERS.values()))
+        return [summarize(run.calls, latencies) for latencies in results]
+
+
+def main():
+    parser = argparse.ArgumentParser(prog="tools/dev/bench proxies", description=__doc__)
+    parser.add_argument("--scenarios", nargs="+", choices=SCENARIOS, default=list(SCENARIOS))
+    parser.add_argument("--seeds", type=int, default=1, help="runs of each scenario; the table shows the medians")
+    arguments = parser.parse_args()
+    print("p99 latency of the successful calls in ms, and the share of failed calls\n")
+    print("| Scenario |", " | ".join(CONTENDERS), "|\n|---|" + "--:|" * len(CONTENDERS))
+    for name in arguments.scenarios:
+        runs = [asyncio.run(compare(SCENARIOS[name], seed)) for seed in range(arguments.seeds)]
+        medians = [map(statistics.median, zip(*results)) for results in zip(*runs)]
+        cells = [f"{p99:,.0f}" + (f" ({failed:.1f}%)" if failed else "") for p99, failed in medians]
+        print(f"| {SCENARIOS[name].description} |", " | ".join(cells), "|", flush=True)
+
+
+if __name__ == "__main__":
+    main()

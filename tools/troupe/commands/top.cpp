@@ -1,0 +1,132 @@
+// `troupe top` shows live request rates, latency and errors per method and replica. It polls the replicas'
+// cumulative counters and reports the difference between consecutive polls.
+#include <algorithm>
+#include <cstdio>
+#include <map>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include <unistd.h>
+
+#include "../cluster_status.hpp"
+#include "../connection.hpp"
+#include "../output.hpp"
+#include "../until_interrupted.hpp"
+
+namespace troupe::command {
+
+namespace {
+
+using json = nlohmann::ordered_json;
+
+struct top_options {
+  std::string node;
+  std::string service;
+  duration interval = std::chrono::seconds(1);
+  duration run_time = duration::max();
+  std::size_t max_rows = 30;
+};
+
+/// The requests to one method on one replica.
+struct top_row {
+  std::string service, method, node;
+  cluster_view::call_counts calls;
+  double rate = 0;
+  double share = 0;  // This replica's fraction of all calls to the method.
+
+  /// Returns 0 if no request was executed.
+  std::uint64_t percentile_micros(double fraction) const {
+    return calls.executed() > 0 ? static_cast<std::uint64_t>(calls.percentile(fraction) * 1e6) : 0;
+  }
+};
+
+/// Covers all services but the admin service if `only_service` is empty.
+std::vector<top_row> compute_top_rows(const traffic_sample& sample, const std::string& only_service) {
+  std::vector<top_row> rows;
+  std::map<std::pair<std::string, std::string>, double> rates;
+  for (const auto& [replica, counters] : sample.replicas) {
+    const auto& [service, node] = replica;
+    if (only_service.empty() ? service == admin_service_name : service != only_service) continue;
+    for (const auto& [method, calls] : counters.methods) {
+      if (calls.total() <= 0) continue;
+      rows.push_back({service, method, node, calls, calls.total() / sample.seconds});
+      rates[{service, method}] += rows.back().rate;
+    }
+  }
+  for (auto& row : rows) row.share = row.rate / rates[{row.service, row.method}];
+  std::stable_sort(rows.begin(), rows.end(), [&](const auto& a, const auto& b) { return a.rate > b.rate; });
+  return rows;
+}
+
+std::string format_rounded(double number) { return format_fixed(number, number < 10 ? 1 : 0); }
+
+void print_top_table(const std::vector<top_row>& rows, std::size_t max_rows) {
+  if (::isatty(STDOUT_FILENO) == 1) std::fputs("\x1b[H\x1b[J", stdout);
+  table output({{"METHOD"},
+                {"REPLICA"},
+                {"CALLS/S", align::right},
+                {"SHARE", align::right},
+                {"P50", align::right},
+                {"P99", align::right},
+                {"ERRORS"}});
+  for (std::size_t i = 0; i < std::min(rows.size(), max_rows); ++i) {
+    const auto& row = rows[i];
+    output.add_row({row.service + "." + row.method, row.node, format_rounded(row.rate),
+                    format_rounded(100 * row.share) + " %", format_micros(row.percentile_micros(.5)),
+                    format_micros(row.percentile_micros(.99)),
+                    format_error_rate(row.calls, error_code_display::shown)});
+  }
+  output.print();
+  if (rows.empty()) std::puts("no calls were observed");
+  if (rows.size() > max_rows)
+    std::printf("%zu more rows are hidden; raise --limit to show them\n", rows.size() - max_rows);
+  std::fflush(stdout);
+}
+
+void print_top_json(const std::vector<top_row>& rows) {
+  json methods = json::array();
+  for (const auto& row : rows)
+    methods.push_back(json::object({{"service", row.service},
+                                    {"method", row.method},
+                                    {"replica", row.node},
+                                    {"callsPerSecond", row.rate},
+                                    {"share", row.share},
+                                    {"p50Micros", row.percentile_micros(.5)},
+                                    {"p99Micros", row.percentile_micros(.99)},
+                                    {"errorShare", row.calls.error_share()}}));
+  std::puts(format_json(json::object({{"methods", std::move(methods)}}), layout::one_line).c_str());
+  std::fflush(stdout);
+}
+
+void run_top(const common_options& common, const top_options& options) {
+  const connection cluster(common);
+  if (!options.service.empty()) (void)cluster.members_serving(options.service);
+  traffic_sampler sampler(cluster, options.node);
+  const until_interrupted interrupt_guard(options.run_time);
+  while (interrupt_guard.should_continue()) {
+    interrupt_guard.pause(options.interval);
+    const auto rows = compute_top_rows(sampler.next(), options.service);
+    common.format == format::json ? print_top_json(rows) : print_top_table(rows, options.max_rows);
+  }
+}
+
+}  // namespace
+
+void add_top_command(command_line& cli) {
+  const auto options = std::make_shared<top_options>();
+  auto* command = cli.add_command(
+      "top", "Show live request rates, latency and errors per method and replica",
+      "  troupe top\n  troupe top shop.Cart --interval 5s\n  troupe top --duration 1s -o json\n",
+      [&common = cli.common, options] { run_top(common, *options); });
+  command->add_option("SERVICE", options->service, "show only this service");
+  command->add_option("--node", options->node, "show only requests served by this node")->type_name("NODE");
+  add_duration_option(command, "--interval", options->interval, "time between updates (default: 1s)");
+  add_duration_option(command, "--duration", options->run_time,
+                      "stop after this time (default: run until interrupted)");
+  command->add_option("--limit", options->max_rows, "maximum number of table rows (default: 30)")
+      ->check(CLI::Range(1, 1000))
+      ->type_name("N");
+}
+
+}  // namespace troupe::command
