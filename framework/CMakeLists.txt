@@ -20,22 +20,19 @@ troupe_optimize_fully(troupe_admission troupe_api troupe_balancing troupe_net tr
 troupe_optimize_lightly(troupe_node_admin troupe_node_admin_cluster_view troupe_node_config troupe_membership troupe_membership_codec troupe_membership_encryption
   troupe_membership_swim troupe_node troupe_base_os troupe_net_security troupe_node_logging troupe_virtual_actors_storage)
 
-# These modules all include Cap'n Proto and spdlog. Those on the call path are left out, because GCC optimizes the
-# functions of a precompiled header at the level at which it was compiled.
+# The modules that use Cap'n Proto and spdlog share a precompiled header. A compiler accepts it only at the optimization
+# level at which it was compiled.
 if(CMAKE_UNITY_BUILD)
   troupe_add_precompiled(troupe_dependencies
-    HEADERS <capnp/capability.h> <capnp/dynamic.h> <capnp/message.h>
-      <spdlog/logger.h> <deque> <future> <map> <optional> <ranges> <set> <span> <variant>
+    HEADERS <capnp/capability.h> <capnp/dynamic.h> <capnp/message.h> <spdlog/logger.h>
+      <algorithm> <deque> <future> <map> <optional> <ranges> <set> <span> <variant>
     LINKS CapnProto::capnp spdlog::spdlog)
-  set(precompiled_modules actors virtual_actors reflection gateway_protobuf gateway capnp_rpc frontends
-    dashboard testing)
-  # GCC 13 and later reject a header that was precompiled at another optimization level.
-  if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-    list(APPEND precompiled_modules node_admin node_config membership node monitoring node_logging)
-  endif()
-  foreach(module IN LISTS precompiled_modules)
-    if(TARGET troupe_${module})
-      target_precompile_headers(troupe_${module} REUSE_FROM troupe_dependencies)
+  get_directory_property(modules TROUPE_ALL_MODULES)
+  foreach(module IN LISTS modules)
+    get_target_property(links ${module} INTERFACE_LINK_LIBRARIES)
+    get_target_property(options ${module} COMPILE_OPTIONS)
+    if(links MATCHES "troupe_(actors|api|node_config)(;|$)|spdlog" AND NOT options MATCHES "-O[13]")
+      target_precompile_headers(${module} REUSE_FROM troupe_dependencies)
     endif()
   endforeach()
 endif()
@@ -100,21 +97,19 @@ if(TARGET troupe_frontends)
   troupe_optimize_lightly(troupe_monitoring troupe_dashboard_core)
 endif()
 
-troupe_add_component(gateway MODULES frontends capnp_rpc dashboard dashboard_core gateway monitoring http http_codec gateway_protobuf
-  LINKS prometheus-cpp::core cjose::cjose OpenSSL::SSL
-    Boost::headers nghttp2::nghttp2 protobuf::libprotobuf ZLIB::ZLIB)
-troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite LINKS SQLite::SQLite3)
-troupe_add_component(postgres MODULES virtual_actors_storage_postgres LINKS PostgreSQL::PostgreSQL)
+troupe_add_component(gateway
+  MODULES frontends capnp_rpc dashboard dashboard_core gateway monitoring http http_codec gateway_protobuf)
+troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite)
+troupe_add_component(postgres MODULES virtual_actors_storage_postgres)
 troupe_add_component(testing MODULES testing)
-troupe_add_component(caf MODULES caf LINKS CAF::core)
+troupe_add_component(caf MODULES caf)
 # troupe/caf.hpp includes CAF, so the programs that use it need CAF too.
-target_link_libraries(troupe_static_caf INTERFACE CAF::core)
-if(TROUPE_INSTALL)
-  target_link_libraries(troupe_shared_caf INTERFACE CAF::core)
-endif()
-# The core component consists of all remaining modules.
-troupe_add_core_component(LINKS CAF::core OpenSSL::SSL tomlplusplus::tomlplusplus xxHash::xxhash Threads::Threads
-  libbacktrace::libbacktrace)
+foreach(target troupe_static_caf troupe_shared_caf)
+  if(TARGET ${target})
+    target_link_libraries(${target} INTERFACE CAF::core)
+  endif()
+endforeach()
+troupe_add_core_component()
 
 get_target_property(public_schema_headers troupe_idl TROUPE_INSTALLED_HEADERS)
 troupe_hide_symbols("${CMAKE_CURRENT_SOURCE_DIR}/include" ${public_stubs} ${public_schema_headers})

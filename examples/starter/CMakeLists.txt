@@ -1,4 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
+include(ChooseCompiler.cmake)
 project(starter LANGUAGES CXX)
 
 find_package(troupe REQUIRED)

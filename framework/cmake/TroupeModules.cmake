@@ -3,10 +3,11 @@
 # A module is a row of framework/layers.txt. Its static library, troupe_<module> with "_" for "/", is internal: only
 # Troupe's own tools and tests link it.
 #
-# A component is what applications link: troupe::troupe (the core), troupe::gateway, troupe::sqlite, troupe::postgres,
-# troupe::caf and troupe::testing. Each exists in two forms. troupe_static_<component> links the modules' libraries and
-# exposes the internal headers. troupe_shared_<component> is the installed shared library. troupe::<component> is the
-# shared one if TROUPE_INSTALL is on, and the static one otherwise. A program must not mix the two forms.
+# A component is what applications link: troupe::troupe (the core), or an optional one such as troupe::gateway. Each
+# exists in two forms.
+# troupe_static_<component> links the modules' libraries and exposes the internal headers. troupe_shared_<component> is
+# the installed shared library. troupe::<component> is the shared one if TROUPE_INSTALL is on, and the static one
+# otherwise. A program must not mix the two forms.
 
 # Maps the "libraries" column of layers.txt to CMake targets. Public libraries are used in a module's headers.
 set(public_capnp CapnProto::capnp CapnProto::capnp-rpc)
@@ -31,38 +32,58 @@ set(private_xxhash xxHash::xxhash)
 set(private_zlib ZLIB::ZLIB)
 
 # task.hpp makes a missing co_return an error with a pragma, but GCC forgets pragmas in precompiled headers.
-set(missing_return_is_error $<$<COMPILE_LANGUAGE:CXX>:-Werror=return-type>)
+set(application_options $<$<COMPILE_LANGUAGE:CXX>:-Werror=return-type>)
+if(TROUPE_KJ_OPERATORS)
+  set(built "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>")
+  set(installed "$<INSTALL_INTERFACE:$<INSTALL_PREFIX>/${CMAKE_INSTALL_INCLUDEDIR}>")
+  list(APPEND application_options "$<$<COMPILE_LANGUAGE:CXX>:-include${built}${installed}/${TROUPE_KJ_OPERATORS}>")
+endif()
 
-# Adds the static library troupe_<module>. Skips it if one of the module's dependencies is not available.
+# Adds the static library troupe_<module>. Skips it if its directory or one of its dependencies is missing, and records
+# the missing dependencies in a global property.
 function(_troupe_add_module module dependencies libraries all_modules)
+  string(REPLACE "/" "_" target "troupe_${module}")
   list(TRANSFORM dependencies REPLACE "/" "_")
-  list(TRANSFORM dependencies PREPEND troupe_ OUTPUT_VARIABLE public)
+  list(TRANSFORM dependencies PREPEND troupe_)
+  set(public ${dependencies})
   set(private)
   foreach(library IN LISTS libraries)
     list(APPEND public ${public_${library}})
     list(APPEND private ${private_${library}})
   endforeach()
-  foreach(needed IN LISTS public private)
-    if(NOT TARGET ${needed})
-      return()
-    endif()
-  endforeach()
-
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}"
-    "core/${module}/*.cpp" "components/${module}/*.cpp")
+  set(root components)
+  if(IS_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}/core/${module}")
+    set(root core)
+  endif()
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" "${root}/${module}/*.cpp")
   list(FILTER all_modules INCLUDE REGEX "^${module}/")
   foreach(nested IN LISTS all_modules)
-    list(FILTER sources EXCLUDE REGEX "^(core|components)/${nested}/")
+    list(FILTER sources EXCLUDE REGEX "^${root}/${nested}/")
   endforeach()
 
-  string(REPLACE "/" "_" target "troupe_${module}")
+  set(missing)
+  foreach(needed IN LISTS public private)
+    if(NOT TARGET ${needed})
+      list(APPEND missing ${needed})
+    endif()
+  endforeach()
+  if(NOT sources)
+    set(missing framework/${root}/${module})
+  endif()
+  if(missing)
+    set_property(GLOBAL PROPERTY "TROUPE_MISSING ${target}" ${missing})
+    return()
+  endif()
+
   add_library(${target} STATIC ${sources})
-  target_include_directories(${target} PUBLIC include core components)
+  # A module of the core does not get the components' directory, so it cannot include their headers.
+  target_include_directories(${target} PUBLIC include ${root})
   target_compile_features(${target} PUBLIC cxx_std_20)
   target_compile_definitions(${target} PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
   target_link_libraries(${target} PUBLIC ${public} PRIVATE ${private})
+  set_target_properties(${target} PROPERTIES TROUPE_MODULES "${dependencies}" TROUPE_LIBRARIES "${private}")
   troupe_set_warnings(${target})
-  set_property(DIRECTORY APPEND PROPERTY TROUPE_CORE_MODULES ${target})
+  set_property(DIRECTORY APPEND PROPERTY TROUPE_ALL_MODULES ${target})
 endfunction()
 
 # troupe_add_modules(<layers.txt>)
@@ -81,7 +102,7 @@ function(troupe_add_modules table)
 endfunction()
 
 # Adds the installed shared library of a component from the objects of its modules, and the alias troupe::<component>.
-function(_troupe_add_shared_library component file_name modules links)
+function(_troupe_add_shared_library component file_name modules)
   if(NOT TROUPE_INSTALL)
     add_library(troupe::${component} ALIAS troupe_static_${component})
     return()
@@ -90,54 +111,71 @@ function(_troupe_add_shared_library component file_name modules links)
   list(TRANSFORM modules REPLACE ".+" "$<TARGET_OBJECTS:\\0>" OUTPUT_VARIABLE objects)
   add_library(${target} SHARED ${objects})
   add_library(troupe::${component} ALIAS ${target})
-  target_link_libraries(${target} PRIVATE ${links})
+  foreach(module IN LISTS modules)
+    get_property(libraries TARGET ${module} PROPERTY TROUPE_LIBRARIES)
+    target_link_libraries(${target} PRIVATE ${libraries})
+  endforeach()
   set(exports "${CMAKE_CURRENT_BINARY_DIR}/${component}.map")
   list(TRANSFORM modules REPLACE ".+" "$<TARGET_FILE:\\0>" OUTPUT_VARIABLE archives)
   set_property(DIRECTORY APPEND PROPERTY TROUPE_VERSION_SCRIPTS "${exports}")
   set_property(DIRECTORY APPEND PROPERTY TROUPE_LIBRARY_ARGUMENTS --library "${exports}" ${archives})
   set_property(DIRECTORY APPEND PROPERTY TROUPE_SHARED_MODULES ${modules})
-  add_dependencies(${target} troupe_exports)
-  target_link_options(${target} PRIVATE LINKER:-Bsymbolic-functions "LINKER:--version-script=${exports}")
-  # Make it a link error if the version script hides a symbol by mistake. Sanitizer builds need undefined symbols.
+  target_link_options(${target} PRIVATE LINKER:-Bsymbolic-functions)
+  if(TROUPE_HIDE_SYMBOLS)
+    add_dependencies(${target} troupe_exports)
+    target_link_options(${target} PRIVATE "LINKER:--version-script=${exports}")
+    set_target_properties(${target} PROPERTIES LINK_DEPENDS "${exports}")
+  endif()
+  # Make it a link error if a symbol is missing or hidden by mistake. Sanitizer builds need undefined symbols.
   if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
     target_link_options(${target} PRIVATE LINKER:-z,defs)
   endif()
   # Before 1.0, a minor version may change the ABI.
   set_target_properties(${target} PROPERTIES
-    OUTPUT_NAME ${file_name} EXPORT_NAME ${component} LINKER_LANGUAGE CXX LINK_DEPENDS "${exports}"
+    OUTPUT_NAME ${file_name} EXPORT_NAME ${component} LINKER_LANGUAGE CXX
     VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
   install(TARGETS ${target} EXPORT troupe LIBRARY COMPONENT runtime_${component} NAMELINK_COMPONENT development)
   set_property(GLOBAL APPEND PROPERTY TROUPE_COMPONENTS ${component})
 endfunction()
 
-# troupe_add_component(<component> MODULES <module>... LINKS <third-party target>...)
+# troupe_add_component(<component> MODULES <module>...)
+#
+# Adds troupe::<component>, after the components whose modules it uses. Skips it if one of its modules was skipped.
 #
 # The core finds an optional component through weak symbols, and weak references do not make the linker keep a library.
 # The static form therefore links the component's objects directly, and the shared form is linked with --no-as-needed.
 function(troupe_add_component component)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "MODULES;LINKS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" MODULES)
   list(TRANSFORM arg_MODULES PREPEND troupe_)
-  get_directory_property(core_modules TROUPE_CORE_MODULES)
-  list(REMOVE_ITEM core_modules ${arg_MODULES})
-  set_directory_properties(PROPERTIES TROUPE_CORE_MODULES "${core_modules}")
-
-  # If a dependency is missing, the static form contains only the core, so that the tools still build.
-  add_library(troupe_static_${component} INTERFACE)
-  target_link_libraries(troupe_static_${component} INTERFACE troupe_static_troupe)
-  foreach(needed IN LISTS arg_MODULES arg_LINKS)
-    if(NOT TARGET ${needed})
-      list(JOIN arg_LINKS ", " needs)
-      message(WARNING "troupe::${component} is skipped, because one of its dependencies was not found: ${needs}")
+  set_property(DIRECTORY APPEND PROPERTY TROUPE_OPTIONAL_MODULES ${arg_MODULES})
+  set(used_components troupe)
+  foreach(module IN LISTS arg_MODULES)
+    if(NOT TARGET ${module})
+      get_property(missing GLOBAL PROPERTY "TROUPE_MISSING ${module}")
+      list(JOIN missing ", " missing)
+      message(STATUS "Skipping troupe::${component}, because these were not found: ${missing}")
       return()
     endif()
+    get_property(dependencies TARGET ${module} PROPERTY TROUPE_MODULES)
+    foreach(dependency IN LISTS dependencies)
+      get_property(owner TARGET ${dependency} PROPERTY TROUPE_COMPONENT)
+      list(APPEND used_components ${owner})
+    endforeach()
   endforeach()
+  list(REMOVE_DUPLICATES used_components)
+  set_target_properties(${arg_MODULES} PROPERTIES TROUPE_COMPONENT ${component})
+  set_property(GLOBAL PROPERTY "TROUPE_USED_COMPONENTS ${component}" ${used_components})
 
+  add_library(troupe_static_${component} INTERFACE)
   foreach(module IN LISTS arg_MODULES)
     target_link_libraries(troupe_static_${component} INTERFACE $<TARGET_OBJECTS:${module}> ${module})
   endforeach()
-  _troupe_add_shared_library(${component} troupe_${component} "${arg_MODULES}" "${arg_LINKS}")
+  list(TRANSFORM used_components PREPEND troupe_static_ OUTPUT_VARIABLE used_libraries)
+  target_link_libraries(troupe_static_${component} INTERFACE ${used_libraries})
+  _troupe_add_shared_library(${component} troupe_${component} "${arg_MODULES}")
   if(TROUPE_INSTALL)
-    target_link_libraries(troupe_shared_${component} PUBLIC troupe_shared_troupe)
+    list(TRANSFORM used_components PREPEND troupe_shared_ OUTPUT_VARIABLE used_libraries)
+    target_link_libraries(troupe_shared_${component} PUBLIC ${used_libraries})
     # The installed form names the file by its path, because imported targets are not visible in parent directories.
     set(built "$<BUILD_INTERFACE:$<TARGET_FILE:troupe_shared_${component}>>")
     set(installed "$<INSTALL_INTERFACE:$<INSTALL_PREFIX>/${CMAKE_INSTALL_LIBDIR}/libtroupe_${component}.so>")
@@ -147,21 +185,22 @@ function(troupe_add_component component)
   endif()
 endfunction()
 
-# troupe_add_core_component(LINKS <third-party target>...)
+# troupe_add_core_component()
 #
 # Adds troupe::troupe, which consists of the modules that belong to no other component.
 function(troupe_add_core_component)
-  cmake_parse_arguments(PARSE_ARGV 0 arg "" "" LINKS)
   add_library(troupe_static_troupe INTERFACE)
   target_link_libraries(troupe_static_troupe INTERFACE troupe_node)
-  target_compile_options(troupe_static_troupe INTERFACE ${missing_return_is_error})
+  target_compile_options(troupe_static_troupe INTERFACE ${application_options})
 
-  get_directory_property(modules TROUPE_CORE_MODULES)
-  _troupe_add_shared_library(troupe troupe "${modules};troupe_idl" "${arg_LINKS}")
+  get_directory_property(modules TROUPE_ALL_MODULES)
+  get_directory_property(optional_modules TROUPE_OPTIONAL_MODULES)
+  list(REMOVE_ITEM modules ${optional_modules})
+  _troupe_add_shared_library(troupe troupe "${modules};troupe_idl")
   if(TROUPE_INSTALL)
     target_link_libraries(troupe_shared_troupe PUBLIC ${public_capnp} ${public_spdlog})
     target_compile_features(troupe_shared_troupe PUBLIC cxx_std_20)
-    target_compile_options(troupe_shared_troupe INTERFACE ${missing_return_is_error})
+    target_compile_options(troupe_shared_troupe INTERFACE ${application_options})
     target_include_directories(troupe_shared_troupe INTERFACE
       "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>" "$<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/idl/generated>"
       "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>")
@@ -173,7 +212,7 @@ endfunction()
 # Generates the version scripts that hide all symbols of the shared libraries, except for the public ones and those that
 # another of the libraries needs; see list_exports.py. Call it after all components have been added.
 function(troupe_hide_symbols)
-  if(NOT TROUPE_INSTALL)
+  if(NOT TROUPE_INSTALL OR NOT TROUPE_HIDE_SYMBOLS)
     return()
   endif()
   find_program(TROUPE_PYTHON python3 REQUIRED)

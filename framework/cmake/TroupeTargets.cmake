@@ -4,6 +4,7 @@
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 find_program(TROUPE_CCACHE ccache)
 if(TROUPE_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
@@ -11,7 +12,8 @@ if(TROUPE_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # that use a precompiled header.
   set(CMAKE_CXX_COMPILER_LAUNCHER "${CMAKE_COMMAND}" -E env CCACHE_DEPEND=1
     CCACHE_SLOPPINESS=pch_defines,time_macros "${TROUPE_CCACHE}")
-  add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
+  add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>
+    "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
 endif()
 
 # GCC compiles large translation units faster if its garbage collector starts only at a heap size of 512 MiB.
@@ -41,9 +43,9 @@ function(troupe_set_warnings target)
     -Wno-missing-field-initializers
     # KJ's macros use statement expressions.
     $<$<CXX_COMPILER_ID:Clang>:-Wno-gnu-statement-expression>
-    # GCC 13 and later warn about any function that takes a temporary and returns a reference.
-    $<$<AND:$<CXX_COMPILER_ID:GNU>,$<VERSION_GREATER_EQUAL:$<CXX_COMPILER_VERSION>,13>>:-Wno-dangling-reference>
-    # GCC 12 reports false positives for the inactive alternatives of a std::variant.
+    # GCC warns about any function that takes a temporary and returns a reference.
+    $<$<CXX_COMPILER_ID:GNU>:-Wno-dangling-reference>
+    # GCC reports false positives for the inactive alternatives of a std::variant.
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>
     # In a unity build, GCC treats the included source files as headers.
     $<$<AND:$<CXX_COMPILER_ID:GNU>,$<BOOL:${CMAKE_UNITY_BUILD}>>:-Wno-subobject-linkage>)
@@ -84,9 +86,7 @@ function(troupe_optimize_fully)
   if(NOT CMAKE_CXX_FLAGS_RELWITHDEBINFO MATCHES "-O[23]")
     return()
   endif()
-  # At this level, GCC 12 reports false overlaps when strings are concatenated (GCC bug 105329).
-  set(gcc_options --param=max-inline-insns-auto=500 --param=max-inline-insns-single=500 --param=inline-unit-growth=200
-    -Wno-restrict)
+  set(gcc_options --param=max-inline-insns-auto=500 --param=max-inline-insns-single=500 --param=inline-unit-growth=200)
   foreach(target IN LISTS ARGN)
     target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O3> "$<$<CXX_COMPILER_ID:GNU>:${gcc_options}>")
   endforeach()

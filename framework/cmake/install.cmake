@@ -13,11 +13,16 @@ write_basic_package_version_file("${PROJECT_BINARY_DIR}/troupeConfigVersion.cmak
 install(FILES
   "${PROJECT_BINARY_DIR}/troupeConfig.cmake"
   "${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake"
+  "${CMAKE_CURRENT_LIST_DIR}/CheckCompiler.cmake"
+  "${CMAKE_CURRENT_LIST_DIR}/ChooseCompiler.cmake"
   "${PROJECT_SOURCE_DIR}/tools/codegen/capnpc-troupe/TroupeAddIdl.cmake"
   DESTINATION "${config_dir}")
 install(FILES "${CMAKE_CURRENT_LIST_DIR}/FindCAF.cmake" DESTINATION "${config_dir}/caf")
 install(FILES "${CMAKE_CURRENT_LIST_DIR}/once/FindCapnProto.cmake" DESTINATION "${config_dir}/once")
 
+if(TROUPE_KJ_OPERATORS)
+  set(pc_kj_operators "-include \${includedir}/${TROUPE_KJ_OPERATORS}")
+endif()
 # The .pc files derive the prefix from their own location, so they work with any `cmake --install --prefix`.
 file(RELATIVE_PATH pc_to_prefix "/${CMAKE_INSTALL_LIBDIR}/pkgconfig" "/")
 configure_file("${CMAKE_CURRENT_LIST_DIR}/troupe.pc.in" "${PROJECT_BINARY_DIR}/troupe.pc" @ONLY)

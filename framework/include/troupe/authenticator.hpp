@@ -13,7 +13,6 @@
 #include <vector>
 
 #include <troupe/context.hpp>
-#include <troupe/detail/co_await_checks.hpp>
 #include <troupe/metadata.hpp>
 #include <troupe/principal.hpp>
 #include <troupe/result.hpp>
@@ -46,7 +45,6 @@ struct authentication {
   metadata_list metadata = {};
   /// The time until the credentials expire, which ends a stream. If empty, they do not expire.
   std::optional<duration> expires_in = {};
-  TROUPE_BRACE_CHECK(authentication);
 };
 
 class authenticator {

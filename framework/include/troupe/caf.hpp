@@ -179,8 +179,6 @@ template <class... Values, class Handle, class... Arguments>
 task<detail::caf_result<Values...>> request(const context& ctx, const Handle& receiver,
                                             Arguments&&... arguments) {
   static_assert(!(std::is_void_v<Values> || ...), "for an empty response, write request() without a type");
-  static_assert((detail::is_safe_data_in_co_await<Arguments> && ...),
-                "g++ before 13 would destroy a temporary struct twice; pass a named variable instead");
   return detail::await_request<Values...>(
       ctx, receiver, std::tuple<detail::caf_argument<Arguments>...>(std::forward<Arguments>(arguments)...));
 }

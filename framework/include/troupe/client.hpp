@@ -23,7 +23,6 @@
 
 #include <troupe/context.hpp>
 #include <troupe/detail/api/calls.hpp>
-#include <troupe/detail/co_await_checks.hpp>
 #include <troupe/interface.hpp>
 
 namespace troupe {
@@ -196,12 +195,8 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
 
   /// Sets a callback that is given the size of a large response as it starts to arrive, and can fail the call
   /// to avoid buffering it. Intended for proxies, which must bound the total memory of many calls.
-  template <std::convertible_to<size_admission> Admit>
-  call&& limit_memory(Admit && admit)&& {
-    static_assert(
-        std::same_as<Admit, size_admission> || detail::is_safe_in_co_await<Admit>,
-        "g++ before 13 would destroy the lambda's captures twice; store the lambda in a variable first");
-    unsent_.set_memory_limit(std::forward<Admit>(admit));
+  call&& limit_memory(size_admission admit)&& {
+    unsent_.set_memory_limit(std::move(admit));
     return std::move(*this);
   }
 
@@ -256,20 +251,14 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
 /// A callable that fills in a Cap'n Proto struct in place, for a zero-copy stub or stream:
 ///
 ///   cart.add([&](auto params) { params.setUser("ann"); })
-///
-/// With g++ 12, whatever it captures by value must be trivially destructible.
 template <class Build, class Struct>
 concept builder_of = detail::zero_copy_type<Struct> && std::invocable<Build, typename Struct::Builder>;
 
 namespace detail {
 
-/// Creates a `Struct` in `target` and lets `build` fill it in. `Build` is the type with which the application
-/// has passed the callable.
+/// Creates a `Struct` in `target` and lets `build` fill it in.
 template <class Struct, class Build>
-void build_in(capnp::AnyPointer::Builder target, std::remove_reference_t<Build>& build) {
-  static_assert(is_safe_in_co_await<Build>,
-                "g++ 12 destroys a lambda's captures twice if the lambda is written inside co_await; capture "
-                "by reference, or store the lambda in a variable first");
+void build_in(capnp::AnyPointer::Builder target, Build& build) {
   if constexpr (std::is_same_v<Struct, capnp::AnyPointer>)
     build(target);
   else

@@ -84,9 +84,6 @@ task<await_result<T>> as_task(T&& operation) {
 template <class Range>
 auto as_tasks(Range&& operations) {
   static_assert(!std::is_lvalue_reference_v<Range>, "pass the range with std::move()");
-  static_assert(is_safe_data_in_co_await<Range>,
-                "g++ before 13 would destroy a temporary std::array twice; use a std::vector, or pass the "
-                "tasks as arguments");
   std::vector<task<await_result<element_of<Range>>>> tasks;
   for (auto&& operation : operations) tasks.push_back(as_task(std::move(operation)));
   return tasks;

@@ -23,7 +23,6 @@
 
 #include <troupe/application_error.hpp>
 #include <troupe/detail/api/await_state.hpp>
-#include <troupe/detail/co_await_checks.hpp>
 #include <troupe/result.hpp>
 
 namespace troupe {
@@ -141,15 +140,8 @@ struct work_outcome {
   }
 };
 
-#define TROUPE_CAPTURES_AS_ARGUMENTS                                                          \
-  "g++ before 13 would destroy the lambda's captures twice; pass them as arguments instead: " \
-  "on_thread(work, arguments...)"
-
 template <class Work, class... Arguments>
 auto bind_arguments(Work&& work, Arguments&&... arguments) {
-  static_assert((is_safe_data_in_co_await<Arguments> && ...),
-                "g++ before 13 would destroy a temporary struct twice; pass a named variable without "
-                "std::move, or give the struct a constructor");
   return
       [work = std::decay_t<Work>(std::forward<Work>(work)),
        ... held = std::decay_t<Arguments>(std::forward<Arguments>(arguments))]() mutable -> decltype(auto) {
@@ -196,7 +188,6 @@ task<std::invoke_result_t<Work&>> offload(Work work, pool_kind pool) {
 /// REQUIRES: called from a handler.
 template <class Work, class... Arguments>
 auto on_thread(Work&& work, Arguments&&... arguments) {
-  static_assert(detail::is_safe_in_co_await<Work>, TROUPE_CAPTURES_AS_ARGUMENTS);
   return detail::offload(
       detail::bind_arguments(std::forward<Work>(work), std::forward<Arguments>(arguments)...),
       detail::pool_kind::blocking);
@@ -207,7 +198,6 @@ auto on_thread(Work&& work, Arguments&&... arguments) {
 /// REQUIRES: called from a handler.
 template <class Work, class... Arguments>
 auto on_pool(Work&& work, Arguments&&... arguments) {
-  static_assert(detail::is_safe_in_co_await<Work>, TROUPE_CAPTURES_AS_ARGUMENTS);
   return detail::offload(
       detail::bind_arguments(std::forward<Work>(work), std::forward<Arguments>(arguments)...),
       detail::pool_kind::worker);

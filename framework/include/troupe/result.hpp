@@ -16,8 +16,6 @@
 #include <utility>
 #include <variant>
 
-#include <troupe/detail/co_await_checks.hpp>
-
 namespace troupe {
 
 /// Status codes. The names and numbers are those of gRPC, and the numbers are part of the wire format.
@@ -51,7 +49,6 @@ code code_from_wire(std::uint16_t number);
 struct error {
   troupe::code code = code::unknown;
   std::string message;
-  TROUPE_BRACE_CHECK(error);
 
   /// Returns the code and the message as one string: "UNAVAILABLE: no replica of shop.Cart is known".
   std::string describe() const;

@@ -19,7 +19,6 @@
 #include <vector>
 
 #include <troupe/detail/api/collection.hpp>
-#include <troupe/detail/co_await_checks.hpp>
 
 namespace troupe {
 
@@ -47,7 +46,6 @@ class state_map : detail::collection {
     std::optional<Key> after;  // only keys that follow this one in the order of the list are included
     std::uint32_t limit = 100;
     bool is_descending = false;
-    TROUPE_BRACE_CHECK(range);
   };
 
   /// `name` identifies the map within its actor. It can have up to 100 bytes, none of which may be zero.

@@ -187,13 +187,8 @@ class async_channel {
   /// Adds `item` as soon as there is space. Yields false, and drops the item, if the channel is closed.
   /// Throws `operation_cancelled` if the request is cancelled during the wait.
   task<bool> send(const T& item) const { return send_to(state_, item); }
-  /// An overload that moves `item`. With g++ 12, `T` must not be a hand-written aggregate that owns memory.
-  task<bool> send(T&& item) const {
-    static_assert(detail::is_safe_data_in_co_await<T>,
-                  "g++ before 13 would destroy a temporary struct twice; send a named variable without "
-                  "std::move, or give the struct a constructor");
-    return send_to(state_, std::move(item));
-  }
+  /// An overload that moves `item`.
+  task<bool> send(T&& item) const { return send_to(state_, std::move(item)); }
   /// Adds `item` without waiting. Returns false, and drops the item, if the channel is full or closed.
   [[nodiscard]] bool try_send(T item) const {
     return state_->free_slots.try_acquire() && state_->push(std::move(item));

@@ -12,20 +12,17 @@
 #pragma once
 
 #include <concepts>
+#include <coroutine>
 #include <exception>
 #include <optional>
+#include <stdexcept>
 #include <utility>
 
-// clang 14 supports coroutines but does not define the C++20 feature-test macro that libstdc++'s <coroutine>
-// checks.
-#if defined(__clang__) && !defined(__cpp_impl_coroutine)
-#define __cpp_impl_coroutine 201902L
-#endif
-#include <coroutine>
-#include <stdexcept>
-
-#include <troupe/detail/co_await_checks.hpp>
 #include <troupe/detail/pool_allocator.hpp>
+
+#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
+#error "GCC 12 miscompiles coroutines. Use GCC 13 or Clang 19; on Debian 12, run: sudo apt install clang-19"
+#endif
 
 // Make a missing return a compile error. A handler without `co_return` or `co_await` is not a coroutine and
 // never returns its task, which is undefined behavior that compilers only warn about. The pragma also applies
@@ -57,9 +54,7 @@ class handler_scope {
 
 class task_promise_base {
  public:
-  [[gnu::assume_aligned(frame_alignment), gnu::always_inline]] static void* operator new(std::size_t size) {
-    return __builtin_assume_aligned(block_pool::allocate(size), frame_alignment);
-  }
+  static void* operator new(std::size_t size) { return block_pool::allocate(size); }
   static void operator delete(void* frame, std::size_t size) noexcept { block_pool::deallocate(frame, size); }
 
   std::suspend_always initial_suspend() noexcept { return {}; }
@@ -263,12 +258,10 @@ struct task_access {
 
 template <class T>
 task<T> task_promise<T>::get_return_object() {
-  check_frame_layout(this);
   return task<T>(std::coroutine_handle<task_promise>::from_promise(*this));
 }
 
 inline task<void> task_promise<void>::get_return_object() {
-  check_frame_layout(this);
   return task<void>(std::coroutine_handle<task_promise>::from_promise(*this));
 }
 

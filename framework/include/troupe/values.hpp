@@ -21,8 +21,6 @@
 
 #include <capnp/any.h>
 
-#include <troupe/detail/co_await_checks.hpp>
-
 namespace troupe {
 
 /// The type of a `Data` field.
@@ -103,15 +101,6 @@ class opaque_value {
 struct unknown_fields {
   unknown_fields() = default;
   unknown_fields(opaque_value fields) : content(std::move(fields)) {}
-  // A struct of scalars has no brace check of its own, so these reject the one way in which it can own
-  // memory.
-  unknown_fields(const unknown_fields& other, int = (TROUPE_PROBE_CO_AWAIT, 0)) noexcept
-      : content(other.content) {}
-  unknown_fields(unknown_fields&& other, int = (TROUPE_PROBE_CO_AWAIT, 0)) noexcept
-      : content(std::move(other.content)) {}
-  unknown_fields& operator=(const unknown_fields&) = default;
-  unknown_fields& operator=(unknown_fields&&) = default;
-  ~unknown_fields() = default;
 
   /// A struct in which all known fields are zero. Empty if no unknown field was set.
   opaque_value content;

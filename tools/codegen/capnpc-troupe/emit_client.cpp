@@ -87,12 +87,12 @@ std::string emit_client_method(const service_interface& service, std::size_t ind
   return text + expand(R"(  template <::troupe::builder_of<$params$> Build>
   $call$ $method$(Build&& build) const {
     return $call$(this->make_call(descriptor(), $index$, nullptr,
-        [&](auto target) { ::troupe::detail::build_in<$params$, Build>(target, build); }));
+        [&](auto target) { ::troupe::detail::build_in<$params$>(target, build); }));
   }
   template <::troupe::builder_of<$params$> Build>
   $call$ $method$(const ::troupe::context& ctx, Build&& build) const {
     return $call$(this->make_call(descriptor(), $index$, &ctx,
-        [&](auto target) { ::troupe::detail::build_in<$params$, Build>(target, build); }));
+        [&](auto target) { ::troupe::detail::build_in<$params$>(target, build); }));
   }
 )",
                        variables);

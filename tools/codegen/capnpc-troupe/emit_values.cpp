@@ -44,8 +44,6 @@ std::string emit_data_members(const value_type& type) {
   std::string text;
   for (const auto& field : type.fields) text += emit_member(field);
   if (type.kind == category::structure) text += "  ::troupe::unknown_fields unknown_fields{};\n";
-  if (std::ranges::any_of(type.fields, [](const auto& field) { return field.visit_as != "scalar"; }))
-    text += "  TROUPE_BRACE_CHECK(" + type.name + ");\n";
   if (has_late_equality(type)) return text + "  inline bool operator==(const " + type.name + "&) const;\n";
   return text + "  bool operator==(const " + type.name + "&) const = default;\n";
 }

@@ -44,8 +44,7 @@ std::vector<capnp::StructSchema::Field> in_code_order(capnp::StructSchema type) 
 std::string field_name(capnp::StructSchema::Field field) {
   const auto name = value_identifier(field.getProto());
   const bool has_union = field.getContainingStruct().getUnionFields().size() > 0;
-  return name == "unknown_fields" || name == "brace_check" || (has_union && name == "which") ? name + "_"
-                                                                                             : name;
+  return name == "unknown_fields" || (has_union && name == "which") ? name + "_" : name;
 }
 
 }  // namespace

@@ -28,6 +28,8 @@ packages=(
   prometheus-cpp-dev libcjose-dev libsqlite3-dev libpq-dev libnghttp2-dev zlib1g-dev libjs-chart.js
   libprotobuf-dev libprotoc-dev
 )
+# Debian 12 has only GCC 12, which miscompiles coroutines. CMake then chooses Clang; see ChooseCompiler.cmake.
+if [ -z "${CXX:-}" ] && grep -qs '^12' /etc/debian_version; then packages+=(clang-19); fi
 
 say() { printf 'troupe: %s\n' "$*" >&2; }
 

@@ -202,9 +202,6 @@ void admin_service::audit(context& ctx, std::string_view method, const std::stri
             address != endpoint{} ? to_string(address) : "this node");
 }
 
-// In this file, a lambda that owns memory, such as a captured string, is created in a separate statement
-// before the `co_await`. g++ 12 destroys such temporaries twice if they are part of a `co_await` expression.
-
 task<> admin_service::node(context&, NodeParams::Reader, NodeResults::Builder results) {
   auto builder = results.initNode();
   builder.setId(node_.shared->self.node().value);

@@ -22,7 +22,11 @@ set(definitions "$<TARGET_PROPERTY:troupe_test_value_schemas,COMPILE_DEFINITIONS
 set(directories "$<REMOVE_DUPLICATES:$<TARGET_PROPERTY:troupe_test_value_schemas,INCLUDE_DIRECTORIES>>")
 list(TRANSFORM CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES REPLACE "[+]" "[+]" OUTPUT_VARIABLE system_directories)
 list(JOIN system_directories "|" system_directories)
-file(GENERATE OUTPUT "${options}" CONTENT "-std=c++20 -D$<JOIN:${definitions}, -D> \"-I${PROJECT_SOURCE_DIR}/tests\"
+if(TROUPE_KJ_OPERATORS)
+  set(first_include "-include ${TROUPE_KJ_OPERATORS}")
+endif()
+file(GENERATE OUTPUT "${options}" CONTENT "-std=c++20 ${first_include}
+-D$<JOIN:${definitions}, -D> \"-I${PROJECT_SOURCE_DIR}/tests\"
 \"-I$<JOIN:$<FILTER:${directories},EXCLUDE,^(${system_directories})$>,\" \"-I>\"\n")
 set(compiler "${CMAKE_CXX_COMPILER}" "@${options}")
 
@@ -50,23 +54,4 @@ add_compiler_test(uncommitted_import
   "${inputs}/check_uncommitted_import.sh" "$<TARGET_FILE:import-proto>" "$<TARGET_FILE:capnpc-troupe>" ${compiler})
 add_dependencies(troupe_test_value_schemas import-proto)
 
-set(strict_check -Wall -Wextra -Wshadow -Wconversion -Werror -fsyntax-only warnings.cpp)
-add_compiler_test(warnings ${compiler} ${strict_check})
-find_program(TROUPE_CLANG clang++)
-if(TROUPE_CLANG)
-  add_compiler_test(warnings_clang "${TROUPE_CLANG}" "@${options}" ${strict_check})
-else()
-  troupe_skip_test(values_warnings_clang unit "clang++ is not installed")
-endif()
-
-# Requires that g++ before `fixed_version` rejects the functions in the file `name`.cpp.
-function(add_rejection_test name fixed_version)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS ${fixed_version})
-    add_compiler_test(rejected_${name} "${inputs}/check_errors.py" ${name}.cpp ${compiler} ${ARGN})
-  else()
-    troupe_skip_test(values_rejected_${name} unit "only g++ before ${fixed_version} miscompiles this code")
-  endif()
-endfunction()
-add_rejection_test(captures 13)
-add_rejection_test(initializers 13)
-add_rejection_test(conditions 12.3 -O1)
+add_compiler_test(warnings ${compiler} -Wall -Wextra -Wshadow -Wconversion -Werror -fsyntax-only warnings.cpp)

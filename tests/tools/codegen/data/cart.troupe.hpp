@@ -26,7 +26,6 @@ struct Item {
   ::std::string name{};
   ::std::uint32_t count{};
   ::troupe::unknown_fields unknown_fields{};
-  TROUPE_BRACE_CHECK(Item);
   bool operator==(const Item&) const = default;
 };
 
@@ -44,7 +43,6 @@ struct Cart_GetParams {
   using Builder = ::shop::zero_copy::Cart::GetParams::Builder;
   ::std::string user{};
   ::troupe::unknown_fields unknown_fields{};
-  TROUPE_BRACE_CHECK(Cart_GetParams);
   bool operator==(const Cart_GetParams&) const = default;
 };
 
@@ -53,7 +51,6 @@ struct Cart_GetResults {
   using Builder = ::shop::zero_copy::Cart::GetResults::Builder;
   ::std::vector<::shop::Item> items{};
   ::troupe::unknown_fields unknown_fields{};
-  TROUPE_BRACE_CHECK(Cart_GetResults);
   bool operator==(const Cart_GetResults&) const = default;
 };
 
@@ -63,7 +60,6 @@ struct Cart_AddParams {
   ::std::string user{};
   ::shop::Item item{};
   ::troupe::unknown_fields unknown_fields{};
-  TROUPE_BRACE_CHECK(Cart_AddParams);
   bool operator==(const Cart_AddParams&) const = default;
 };
 
@@ -80,7 +76,6 @@ struct Cart_CheckoutParams {
   using Builder = ::shop::zero_copy::Cart::CheckoutParams::Builder;
   ::std::string user{};
   ::troupe::unknown_fields unknown_fields{};
-  TROUPE_BRACE_CHECK(Cart_CheckoutParams);
   bool operator==(const Cart_CheckoutParams&) const = default;
 };
 
@@ -89,7 +84,6 @@ struct Cart_CheckoutResults {
   using Builder = ::shop::zero_copy::Cart::CheckoutResults::Builder;
   ::std::string order_id{};
   ::troupe::unknown_fields unknown_fields{};
-  TROUPE_BRACE_CHECK(Cart_CheckoutResults);
   bool operator==(const Cart_CheckoutResults&) const = default;
 };
 
@@ -241,24 +235,24 @@ class client<::shop::zero_copy::Cart> : public ::troupe::client_base {
   template <::troupe::builder_of<::shop::zero_copy::Cart::GetParams> Build>
   ::troupe::call<::shop::zero_copy::Cart::GetResults> get(Build&& build) const {
     return ::troupe::call<::shop::zero_copy::Cart::GetResults>(this->make_call(descriptor(), 0, nullptr,
-        [&](auto target) { ::troupe::detail::build_in<::shop::zero_copy::Cart::GetParams, Build>(target, build); }));
+        [&](auto target) { ::troupe::detail::build_in<::shop::zero_copy::Cart::GetParams>(target, build); }));
   }
   template <::troupe::builder_of<::shop::zero_copy::Cart::GetParams> Build>
   ::troupe::call<::shop::zero_copy::Cart::GetResults> get(const ::troupe::context& ctx, Build&& build) const {
     return ::troupe::call<::shop::zero_copy::Cart::GetResults>(this->make_call(descriptor(), 0, &ctx,
-        [&](auto target) { ::troupe::detail::build_in<::shop::zero_copy::Cart::GetParams, Build>(target, build); }));
+        [&](auto target) { ::troupe::detail::build_in<::shop::zero_copy::Cart::GetParams>(target, build); }));
   }
 
   /// add @1
   template <::troupe::builder_of<::shop::zero_copy::Cart::AddParams> Build>
   ::troupe::call<::shop::zero_copy::Cart::AddResults> add(Build&& build) const {
     return ::troupe::call<::shop::zero_copy::Cart::AddResults>(this->make_call(descriptor(), 1, nullptr,
-        [&](auto target) { ::troupe::detail::build_in<::shop::zero_copy::Cart::AddParams, Build>(target, build); }));
+        [&](auto target) { ::troupe::detail::build_in<::shop::zero_copy::Cart::AddParams>(target, build); }));
   }
   template <::troupe::builder_of<::shop::zero_copy::Cart::AddParams> Build>
   ::troupe::call<::shop::zero_copy::Cart::AddResults> add(const ::troupe::context& ctx, Build&& build) const {
     return ::troupe::call<::shop::zero_copy::Cart::AddResults>(this->make_call(descriptor(), 1, &ctx,
-        [&](auto target) { ::troupe::detail::build_in<::shop::zero_copy::Cart::AddParams, Build>(target, build); }));
+        [&](auto target) { ::troupe::detail::build_in<::shop::zero_copy::Cart::AddParams>(target, build); }));
   }
 
   /// checkout @2
@@ -267,12 +261,12 @@ class client<::shop::zero_copy::Cart> : public ::troupe::client_base {
   template <::troupe::builder_of<::shop::zero_copy::Cart::CheckoutParams> Build>
   ::troupe::call<::shop::zero_copy::Cart::CheckoutResults> checkout(Build&& build) const {
     return ::troupe::call<::shop::zero_copy::Cart::CheckoutResults>(this->make_call(descriptor(), 2, nullptr,
-        [&](auto target) { ::troupe::detail::build_in<::shop::zero_copy::Cart::CheckoutParams, Build>(target, build); }));
+        [&](auto target) { ::troupe::detail::build_in<::shop::zero_copy::Cart::CheckoutParams>(target, build); }));
   }
   template <::troupe::builder_of<::shop::zero_copy::Cart::CheckoutParams> Build>
   ::troupe::call<::shop::zero_copy::Cart::CheckoutResults> checkout(const ::troupe::context& ctx, Build&& build) const {
     return ::troupe::call<::shop::zero_copy::Cart::CheckoutResults>(this->make_call(descriptor(), 2, &ctx,
-        [&](auto target) { ::troupe::detail::build_in<::shop::zero_copy::Cart::CheckoutParams, Build>(target, build); }));
+        [&](auto target) { ::troupe::detail::build_in<::shop::zero_copy::Cart::CheckoutParams>(target, build); }));
   }
 };
 

@@ -226,7 +226,7 @@ class item_sender {
   template <builder_of<Item> Build>
   auto send(Build&& build) {
     return send_with(
-        [build = std::forward<Build>(build)](auto target) mutable { build_in<Item, Build>(target, build); });
+        [build = std::forward<Build>(build)](auto target) mutable { build_in<Item>(target, build); });
   }
 
  private:

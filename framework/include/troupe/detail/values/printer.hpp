@@ -13,7 +13,6 @@
 
 #include <spdlog/fmt/fmt.h>
 
-#include <troupe/detail/co_await_checks.hpp>
 #include <troupe/values.hpp>
 
 namespace troupe::detail {

@@ -1,0 +1,1 @@
+../../framework/cmake/ChooseCompiler.cmake

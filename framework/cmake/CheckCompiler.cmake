@@ -1,0 +1,9 @@
+# Stops the configuration if the C++ compiler is too old. Both Troupe's build and find_package(troupe) include this.
+if((CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13) OR
+   (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 19))
+  message(FATAL_ERROR
+    "Troupe needs GCC 13, Clang 19 or a later version, because older compilers miscompile coroutines. "
+    "${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}. On Debian 12, run:\n"
+    "  sudo apt install clang-19\n"
+    "  CXX=clang++-19 cmake --fresh -S \"${CMAKE_SOURCE_DIR}\" -B \"${CMAKE_BINARY_DIR}\"\n")
+endif()
