@@ -154,6 +154,8 @@ std::vector<server::request_format> request_formats_of(const interface_descripto
   return formats;
 }
 
+duration time_until(time_point deadline) { return std::max<duration>(deadline - runtime::now(), 0s); }
+
 void warn_about_tls_mode(tls_mode mode, spdlog::logger& log) {
   if (mode == tls_mode::permissive)
     log.warn(
@@ -240,7 +242,8 @@ os::thread_pool::options node_impl::blocking_pool_options() {
 void node_impl::open_gateway(std::vector<gateway::listening_port> ports) {
   if (const auto& signal = telemetry.spans->export_signal()) server().enable_request_log(signal);
   try {
-    gateway_ = gateway::start_gateway(*this, std::move(ports), {options.gateway, tuning_of(options).gateway});
+    gateway_ = &add_extension(
+        gateway::start_gateway(*this, std::move(ports), {options.gateway, tuning_of(options).gateway}));
   } catch (const std::runtime_error& failure) {  // includes errors in the gateway's configuration files
     (void)stop();
     throw start_error({code::unavailable, failure.what()});
@@ -530,11 +533,12 @@ std::size_t node_impl::stop(stop_mode mode) {
       const std::lock_guard lock(hosting_mutex);
       stopped_ = true;
     }
-    if (mode == stop_mode::graceful)
+    if (mode == stop_mode::graceful) {
       unfinished = drain_and_leave();
-    else
+    } else {
       server().close_connections();
-    if (mode == stop_mode::abrupt && gateway_) gateway_->stop(0s);
+      for (const auto& extension : extensions_) extension->stop(0s);
+    }
     if (outbound_gateway_) outbound_gateway_->stop(0s);
     stop_actors();
   });
@@ -548,7 +552,7 @@ std::size_t node_impl::drain_and_leave() {
   // An endless stream would use up the whole timeout, so reserve some of it for `wind_down_services`.
   const auto drain_time = has_hooks_ ? options.drain_timeout * 3 / 4 : options.drain_timeout;
   const auto deadline = runtime::now() + drain_time;
-  if (gateway_) gateway_->drain(drain_time);
+  for (const auto& extension : extensions_) extension->drain(time_until(deadline));
   const auto handoff_timeout = std::max(deadline - runtime::now(), duration::zero()) / 2;
   if (!actors.hand_off_all(handoff_timeout))
     shared->log->warn(
@@ -561,12 +565,13 @@ std::size_t node_impl::drain_and_leave() {
     shared->log->warn("{} requests were still in flight after the drain timeout of {}", unfinished,
                       format_duration(drain_time));
   // The requests that have just ended may have needed this port.
-  if (outbound_gateway_) outbound_gateway_->drain(std::max<duration>(deadline - runtime::now(), 0s));
+  if (outbound_gateway_) outbound_gateway_->drain(time_until(deadline));
   wind_down_services(stop_deadline);
+  for (const auto& extension : extensions_) extension->before_leaving();
   actors.wait_for_late_redirects();
   wait_for_actor([this](auto on_done) { gossip().leave(std::move(on_done)); });
-  // The gateway stops last, so that health checks, metrics and trace export work throughout the drain.
-  if (gateway_) gateway_->stop(std::max<duration>(stop_deadline - runtime::now(), 0s));
+  // The extensions stop last, so that health checks, metrics and trace export work throughout the drain.
+  for (const auto& extension : extensions_) extension->stop(time_until(stop_deadline));
   return unfinished;
 }
 
@@ -575,8 +580,7 @@ void node_impl::wind_down_services(time_point deadline) {
   auto pending = std::make_shared<std::monostate>();
   const std::weak_ptr unfinished = pending;
   server().wind_down(deadline, std::exchange(pending, nullptr));
-  (void)runtime::poll_until([&] { return unfinished.expired(); },
-                            std::max<duration>(deadline - runtime::now(), 0s) + margin);
+  (void)runtime::poll_until([&] { return unfinished.expired(); }, time_until(deadline) + margin);
 }
 
 void node_impl::stop_actors() {

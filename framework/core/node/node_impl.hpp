@@ -44,6 +44,13 @@ class node_impl final : public managed_node {
   result<void> replace_interface(const std::string& service, const interface_descriptor* interface);
   /// See `node_access::open_outbound_port`.
   endpoint open_outbound_port(const endpoint& address);
+  /// Takes ownership of `extension`, and includes it in the shutdown.
+  /// REQUIRES: the node is being constructed, or the caller holds `hosting_mutex` and the node has not
+  /// stopped.
+  template <class Extension>
+  Extension& add_extension(std::unique_ptr<Extension> extension) {
+    return static_cast<Extension&>(*extensions_.emplace_back(std::move(extension)));
+  }
   void mark_ready();
   /// Makes a virtual actor service not ready for `reason`, or ready if `reason` is empty. Thread-safe.
   void set_store_problem(const std::string& service, const std::string& reason);
@@ -120,7 +127,9 @@ class node_impl final : public managed_node {
   std::unique_ptr<tls_contexts> tls_;
   std::unique_ptr<certificate_watch> certificate_watch_;  // null if the node has no certificate
   std::unique_ptr<runtime::actor_runtime> runtime_;
-  std::unique_ptr<gateway::gateway_handle> gateway_, outbound_gateway_;
+  std::vector<std::unique_ptr<node_extension>> extensions_;    // does not change once `stopped_` is set
+  gateway::gateway_handle* gateway_ = nullptr;                 // one of `extensions_`, or null
+  std::unique_ptr<gateway::gateway_handle> outbound_gateway_;  // drains after the services, which use it
   std::shared_ptr<spdlog::logger> handler_log_;  // writes to the node's log and to the per-call log buffer
   std::unique_ptr<node_authorization> authorization_;
   std::unique_ptr<server::server_group> server_;

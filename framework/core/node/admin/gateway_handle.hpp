@@ -8,6 +8,7 @@
 #include <troupe/time.hpp>
 
 #include "net/socket.hpp"
+#include "node/admin/node_extension.hpp"
 #include "node/admin/route_set.hpp"
 #include "node/config/gateway_options.hpp"
 
@@ -22,19 +23,17 @@ struct listening_port {
   route_set routes;
 };
 
-class gateway_handle {
+class gateway_handle : public node_extension {
  public:
-  virtual ~gateway_handle() = default;
-
   /// Returns the bound address of the port that serves `routes`, or null if there is no such port.
   virtual const endpoint* address_of(route_set routes) const = 0;
   /// Asks clients to reconnect elsewhere, rejects calls on new connections, ends response streams, and blocks
   /// until the calls in flight have completed or `timeout` has elapsed. Health checks, metrics and trace
   /// export keep working until `stop`. Call this at most once, before `stop`. Not thread-safe.
-  virtual void drain(duration timeout) = 0;
+  void drain(duration timeout) override = 0;
   /// Closes the ports, waits at most `timeout` for the remaining calls and the export of spans, and joins the
   /// gateway's threads. Later calls do nothing. Not thread-safe.
-  virtual void stop(duration timeout) = 0;
+  void stop(duration timeout) override = 0;
 };
 
 /// Starts serving `ports`. This is a weak symbol, which is null unless the program links `troupe::gateway`.
