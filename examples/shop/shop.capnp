@@ -44,7 +44,7 @@ interface Inventory $Troupe.service("shop.Inventory") $Troupe.timeout("300ms") $
 interface Payment $Troupe.service("shop.Payment") $Troupe.timeout("500ms")
     $Troupe.policy("consistent_hash") {
   charge @0 (user :Text $Troupe.secret, cents :UInt64, orderId :Text $Troupe.affinityKey) -> (receipt :Text);
-  # Non-idempotent, because a retry could charge the user twice. `$Troupe.secret` keeps `user` out of recordings.
+  # Non-idempotent, because a retry could charge the user twice. `$Troupe.secret` hides `user` in formatted values.
 
   find @1 (orderId :Text $Troupe.affinityKey) -> (receipt :Text) $Troupe.idempotency(readOnly);
   # Returns the order's receipt, or NOT_FOUND if this replica has no charge for the order.

@@ -5,7 +5,6 @@
 # it wants. Results describe that node's own view. Durations are in microseconds.
 
 using Cxx = import "/capnp/c++.capnp";
-using Recorded = import "/troupe/recording.capnp";
 using Schema = import "/capnp/schema.capnp";
 using Troupe = import "/troupe/annotations.capnp";
 $Cxx.namespace("troupe::admin");
@@ -121,12 +120,6 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
   # the pattern `from`, such as "web-*". Returns their names. Passing zeros clears the fault. Fails with NOT_FOUND if
   # no other member matches, and with FAILED_PRECONDITION unless the option `allow_faults` is set.
 
-  record @22 (service :Text, method :Text, sampleOneIn :UInt32 = 1) -> (items :Troupe.Stream(Recorded.RecordedItem))
-      $Troupe.allow(.operators);
-  # Streams one in every `sampleOneIn` of the calls that this node executes for a service, until the node stops. An
-  # empty `method` matches all methods. Streaming calls are not recorded. Fails with FAILED_PRECONDITION unless the
-  # option `allow_recording` is set.
-
   applyTrafficPolicies @23 (changes :List(PolicyChange)) -> () $Troupe.allow(.operators);
   # Adds a version of the traffic policy of each listed service, which then spreads from this node to the whole
   # cluster. If any change fails, none is made. Fails with INVALID_ARGUMENT if a text is invalid, and with ABORTED if a
@@ -176,7 +169,7 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
   # Tells this node that the store has new messages for some of its virtual actors, so that it need not wait for its
   # next scan. Fails with PERMISSION_DENIED if the caller is authenticated as anything but a node.
 
-  serviceOptions @33 (service :Text) -> (options :ServiceOptions) $Troupe.idempotency(readOnly);
+  serviceOptions @22 (service :Text) -> (options :ServiceOptions) $Troupe.idempotency(readOnly);
   # Returns this node's values of the options that the traffic policy of a service can override. `explain` has the
   # load-balancing policy and the weights.
 }

@@ -137,9 +137,8 @@ annotation expose @0xc4a97e52d08b61f3 (interface, method) :Bool;
 # hides the methods that it inherits. See framework/docs/guides/public-api.md.
 
 annotation secret @0xf2a6c48d19e7b053 (param, field, group, union, struct) :Void;
-# Omits a value, with everything that it contains, from traffic recordings. A replayed call has the default value
-# instead. It can mark a parameter, a result, or a field at any depth. If it marks a struct, every value of that type
-# is omitted. See framework/docs/guides/load-testing.md.
+# Hides a field when its struct is formatted or logged. It can mark a parameter, a result, or a field at any depth. If
+# it marks a struct, all fields of that struct are hidden. See framework/docs/guides/values.md.
 
 annotation optional @0xa41c7e93d5b2f086 (param, field) :Void;
 # Distinguishes an absent value from an empty one. The field is a `std::optional` in C++, is omitted or null in JSON, and

@@ -21,7 +21,6 @@
 #include "gateway/http/openapi.hpp"
 #include "gateway/protobuf/service_mapping.hpp"
 #include "reflection/json_document.hpp"
-#include "reflection/redaction.hpp"
 #include "reflection/schema_text.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/schema_nodes.hpp"
@@ -60,9 +59,6 @@ void use_method(const reflection::method_view& method) {
       expect_printable(*text);
       expect_accepted(method, *text);
     }
-    capnp::MallocMessageBuilder copy;
-    (void)reflection::copy_without_secrets(message.getRoot<capnp::AnyPointer>().asReader(), method.params,
-                                           copy.getRoot<capnp::AnyPointer>(), 1u << 20);
   }
   if (method.result_item_type) (void)reflection::to_json_line({}, *method.result_item_type);
 }

@@ -4,11 +4,9 @@ troupe_add_test(tools
     codegen/capnpc_troupe_test.cpp
     codegen/generated_code_test.cpp
     codegen/import_proto_test.cpp
-    troupe/load/response_diff_test.cpp
     troupe/load/generator_test.cpp
     troupe/load/tracker_test.cpp
     troupe/load/params_template_test.cpp
-    troupe/load/recording_test.cpp
     troupe/load/stats_test.cpp
     troupe/cluster_file_test.cpp
     troupe/local_cluster_test.cpp

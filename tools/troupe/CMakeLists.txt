@@ -10,7 +10,7 @@ set(commands
   "Virtual actors" actors locate inspect actor store
   "Cluster management" attach join leave drain policy canary
   "Fault injection" kill pause resume fault chaos
-  "Load testing" bench record replay
+  "Load testing" bench
   "Security" keyring certs can-i
   "Help" options docs man completion)
 

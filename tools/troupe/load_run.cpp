@@ -50,17 +50,13 @@ load::report run_with_progress(load::plan plan, const call_source& source) {
   std::atomic<bool> has_failed = false;
   load::generator calls(std::move(plan), [&](std::uint64_t number, load::completion done) {
     if (has_failed) return done(code::cancelled);
-    auto pending = source.make_call(number);
+    auto pending = source(number);
     if (!pending) {
       status = pending.error();
       has_failed = true;
       return done(code::cancelled);
     }
-    std::move(*pending).then([&source, number, done = std::move(done)](const any_response& reply) {
-      const auto arrival = runtime::now();
-      if (source.on_complete) source.on_complete(number, reply);
-      done(reply, arrival);
-    });
+    std::move(*pending).then(std::move(done));
   });
   progress_line progress;
   while (!calls.wait_for(100ms)) {
@@ -103,12 +99,6 @@ CLI::Option* add_load_options(CLI::App* command, load_options& options) {
   return concurrency;
 }
 
-traffic::recording open_recording(const std::string& path) {
-  auto recording = value_or_throw(traffic::read_recording(path));
-  for (const auto& warning : recording.warnings) std::fprintf(stderr, "troupe: %s\n", warning.c_str());
-  return recording;
-}
-
 load_run::load_run(const connection& cluster, const std::string& service, const load_options& options,
                    load::plan plan, const call_source& source)
     : service_(service), options_(options) {
@@ -117,7 +107,7 @@ load_run::load_run(const connection& cluster, const std::string& service, const 
   // At high rates, one wakeup per call would cost more than the calls themselves.
   plan.batch_interval = 100us;
   const auto make_call = [&](std::uint64_t number) {
-    auto pending = source.make_call(number);
+    auto pending = source(number);
     if (!pending) return pending;
     (void)std::move(*pending).to_node(pinned_node);
     if (options.timeout > 0ns) (void)std::move(*pending).timeout(options.timeout);
@@ -135,7 +125,7 @@ load_run::load_run(const connection& cluster, const std::string& service, const 
     return cluster.admin().node().to_node(member.id.node).timeout(admin_call_timeout);
   });
 
-  result_ = run_with_progress(std::move(plan), {make_call, source.on_complete});
+  result_ = run_with_progress(std::move(plan), make_call);
 
   std::map<node_id, std::string> names{{node_id{}, "(not sent)"}};
   for (const auto& members : {serving, cluster.members()})
@@ -196,7 +186,8 @@ nlohmann::ordered_json load_run::as_json() const {
   return value;
 }
 
-void load_run::finish(std::vector<std::string> failures) const {
+void load_run::finish() const {
+  std::vector<std::string> failures;
   if (!options_.chart_file.empty()) {
     troupe::chart chart{service_,
                         "percentile in nines (1 = p90, 2 = p99, 3 = p99.9)",

@@ -1,4 +1,4 @@
-// The load test shared by `troupe bench` and `troupe replay`: its options, its execution and its report.
+// The load test of `troupe bench`: its options, its execution and its report.
 #pragma once
 
 #include <cstdint>
@@ -11,21 +11,15 @@
 #include "caller_options.hpp"
 #include "connection.hpp"
 #include "load/generator.hpp"
-#include "load/recording.hpp"
 #include "load/thresholds.hpp"
 
 namespace troupe::command {
 
 using any_call = call<capnp::AnyPointer>;
-using any_response = response<capnp::AnyPointer>;
 
-/// The calls of a load test, which are numbered from 0. The callbacks must not block or throw.
-struct call_source {
-  /// Creates a call, on one thread at a time. An error stops the test.
-  std::function<result<any_call>(std::uint64_t number)> make_call;
-  /// Optional. Runs on the event loop when a call completes.
-  std::function<void(std::uint64_t number, const any_response&)> on_complete;
-};
+/// Creates the calls of a load test, which are numbered from 0, on one thread at a time. It must not block or
+/// throw. An error stops the test.
+using call_source = std::function<result<any_call>(std::uint64_t number)>;
 
 struct load_options {
   std::uint32_t concurrency = 0;  // calls to keep in flight; 0 if --concurrency was not given
@@ -36,12 +30,9 @@ struct load_options {
   std::string chart_file;
 };
 
-/// Adds the options that `troupe bench` and `troupe replay` share to `command`. Returns the --concurrency
-/// option, so that the caller can make it mutually exclusive with --rate or --speed.
+/// Adds the flags for `options` to `command`. Returns the --concurrency option, so that the caller can make
+/// it mutually exclusive with --rate.
 CLI::Option* add_load_options(CLI::App* command, load_options& options);
-
-/// Reads a recording and prints warnings about it to stderr. Throws `command_error` if it cannot be read.
-traffic::recording open_recording(const std::string& path);
 
 class load_run {
  public:
@@ -53,9 +44,8 @@ class load_run {
   void print() const;
   nlohmann::ordered_json as_json() const;
   /// Writes the --chart file, if requested, and checks the --expect thresholds. Throws `command_error` if the
-  /// write fails, a threshold is violated, or `failures` (error messages from the caller's own checks) is not
-  /// empty.
-  void finish(std::vector<std::string> failures) const;
+  /// write fails or a threshold is violated.
+  void finish() const;
   const load::call_stats& total() const { return result_.all; }
 
  private:

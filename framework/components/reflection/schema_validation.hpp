@@ -1,4 +1,4 @@
-// Validation of schemas that come from peers or from recordings.
+// Validation of schemas that come from peers.
 //
 // capnp::SchemaLoader is not safe on untrusted input. Its offset checks overflow, it accepts groups that
 // contain themselves, and it allows any bytes in names. These checks make a schema safe to load, to print,

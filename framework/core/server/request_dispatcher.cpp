@@ -60,17 +60,6 @@ bool was_handled(incoming_request& request) {
   return !failure || failure->is_final || rpc::may_have_executed(failure->outcome);
 }
 
-/// Tells each of `observers` that `request` has completed, and removes the observers that have been
-/// destroyed.
-void notify_observers(std::vector<std::weak_ptr<request_observer>>& observers, incoming_request& request,
-                      code status) {
-  std::erase_if(observers, [&](const std::weak_ptr<request_observer>& weak_observer) {
-    const auto observer = weak_observer.lock();
-    if (observer) observer->on_request_completed(request, status);
-    return !observer;
-  });
-}
-
 std::size_t round_down_to_batch(std::size_t bytes) { return bytes - bytes % node_usage::request_batch_bytes; }
 
 /// Converts `cause` to a failure that tells the caller that the handler ran. `cause` must outlive the result.
@@ -289,7 +278,7 @@ void request_dispatcher::record_response(incoming_request& request,
 
 void request_dispatcher::record_status(incoming_request& request, code status) {
   auto& service = *request.dispatch.service;
-  if (!observers_.empty() && was_handled(request)) notify_observers(observers_, request, status);
+  if (request_log_ && was_handled(request)) request_log_->on_request_completed(request, status);
   const auto guard = service.lock();
   record_metrics(request, service, status);
   if (request.has_stream() && status != code::ok && status != code::cancelled)

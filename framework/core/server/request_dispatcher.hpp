@@ -98,11 +98,9 @@ class request_dispatcher {
   /// flight there. The report is valid until the next one is made.
   rpc::load_report make_load_report(hosted_service& service, client_session& session, time_point now) const;
 
-  /// Notifies `observer` of every request that is executed from now on, until `observer` is destroyed.
-  void add_observer(std::weak_ptr<request_observer> observer) { observers_.push_back(std::move(observer)); }
   /// Starts recording requests for trace export.
   void enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal) {
-    add_observer(request_log_ = std::make_shared<request_log>(export_signal));
+    request_log_ = std::make_unique<request_log>(export_signal);
   }
   /// Returns the log of recent requests, or null if `enable_request_log` has not been called.
   const request_log* recent_requests() const { return request_log_.get(); }
@@ -131,7 +129,7 @@ class request_dispatcher {
   void respond(std::unique_ptr<incoming_request> request);
   /// Attaches the load report to the response, and stops counting the request as in flight.
   void record_completion(incoming_request& request);
-  /// Adds the request to its service's metrics, and notifies the observers.
+  /// Adds the request to its service's metrics, and to the request log.
   void record_status(incoming_request& request, code status);
   /// Like `record_status`, for a response that has `failure`, or none.
   void record_response(incoming_request& request, const std::optional<wire::failure>& failure);
@@ -201,8 +199,7 @@ class request_dispatcher {
   /// have not finished.
   request_list orphans_;
   std::shared_ptr<outbox> outbox_;
-  std::shared_ptr<request_log> request_log_;
-  std::vector<std::weak_ptr<request_observer>> observers_;
+  std::unique_ptr<request_log> request_log_;
   std::vector<std::unique_ptr<incoming_request>> returned_;
   std::vector<stream_part> stream_parts_;
   std::size_t streams_ = 0;           // Streams on this loop whose handlers have not finished.

@@ -22,15 +22,6 @@
 
 namespace troupe::server {
 
-/// Observes every request that the node has executed. Trace export and traffic recording implement it.
-class request_observer {
- public:
-  virtual ~request_observer() = default;
-
-  /// Called on the request's event loop before the response is sent. Must not modify `request` or throw.
-  virtual void on_request_completed(incoming_request& request, code status) = 0;
-};
-
 struct served_request {
   rpc::trace_context trace;  // The span id is that of the caller's attempt.
   std::string service;
@@ -45,7 +36,7 @@ struct served_request {
   std::uint64_t sequence = 0;  // Numbered from 1, in order of completion.
 };
 
-class request_log final : public request_observer {
+class request_log {
  public:
   static constexpr std::size_t capacity = 2048;
 
@@ -53,7 +44,8 @@ class request_log final : public request_observer {
   explicit request_log(std::shared_ptr<runtime::batch_signal> export_signal)
       : export_signal_(std::move(export_signal)) {}
 
-  void on_request_completed(incoming_request& request, code status) override;
+  /// Must be called before the response is sent.
+  void on_request_completed(incoming_request& request, code status);
   /// Returns up to `limit` requests whose sequence number is greater than `sequence`, oldest first.
   std::vector<served_request> since(std::uint64_t sequence, std::size_t limit) const;
 

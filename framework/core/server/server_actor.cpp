@@ -191,10 +191,6 @@ void server_actor::stop() {
 
 // --- Introspection -------------------------------------------------------------------------------------
 
-void server_actor::add_observer(std::weak_ptr<request_observer> observer) {
-  post([this, observer = std::move(observer)] { dispatcher_.add_observer(observer); });
-}
-
 void server_actor::enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal) {
   post([this, export_signal] { dispatcher_.enable_request_log(export_signal); });
 }

@@ -103,8 +103,6 @@ class server_actor final : public runtime::pinned_actor {
   };
   /// Passes a snapshot of all services, inbound connections and counters to `on_result`.
   void inspect(std::function<void(report)> on_result);
-  /// Notifies `observer` of every request that is executed from now on, until `observer` is destroyed.
-  void add_observer(std::weak_ptr<request_observer> observer);
   /// Starts recording requests for trace export.
   void enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal);
   /// Passes `on_result` up to `max_count` logged requests whose sequence number is above `since`, oldest

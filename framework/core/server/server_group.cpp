@@ -216,10 +216,6 @@ void server_group::inspect(std::function<void(std::vector<server_actor::report>)
   runtime::gather<server_actor::report>(actors_, std::mem_fn(&server_actor::inspect), std::move(on_result));
 }
 
-void server_group::add_observer(const std::weak_ptr<request_observer>& observer) {
-  for (const auto& actor : actors_) actor->add_observer(observer);
-}
-
 void server_group::enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal) {
   for (const auto& actor : actors_) actor->enable_request_log(export_signal);
 }

@@ -65,8 +65,6 @@ class server_group {
   time_point stuck_at() const;
   /// Passes one report for each event loop. The first one lists all services.
   void inspect(std::function<void(std::vector<server_actor::report>)> on_result);
-  /// `observer` must be thread-safe, because all loops call it.
-  void add_observer(const std::weak_ptr<request_observer>& observer);
   void enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal);
 
  private:

@@ -17,7 +17,6 @@ troupe_add_test(reflection
     json_encoder_test.cpp
     json_mapping_test.cpp
     schema_validation_test.cpp
-    redaction_test.cpp
     standard_forms_test.cpp
     stream_position_test.cpp
   LINKS troupe_test_schemas troupe_static_troupe troupe_test_random_schema CapnProto::capnp-json

@@ -1,4 +1,4 @@
-// Tests for optional fields, wrappers and maps in JSON, in descriptions of a schema, and in redaction.
+// Tests for optional fields, wrappers and maps in JSON and in descriptions of a schema.
 #include <string>
 
 #include <capnp/serialize-text.h>
@@ -7,7 +7,6 @@
 #include "catalog.capnp.h"
 #include "components/reflection/random_schema.hpp"
 #include "components/reflection/schema_helpers.hpp"
-#include "reflection/redaction.hpp"
 #include "reflection/schema_text.hpp"
 #include "support/contains.hpp"
 
@@ -102,17 +101,6 @@ TEST_CASE("descriptions show optional fields, and omit the structs of wrappers a
   CHECK(reflection::example_json(stock_type())
             .starts_with(R"({"total": 0, "limit": 0, "note": "", "tags": [""], "box": {"content": "new"}, )"
                          R"("shelves": {"0": {"false": ""}}, "parts": {"key": {"total": 0)"));
-}
-
-TEST_CASE("redaction keeps presence, and removes secrets from maps") {
-  described::params original(
-      inventory_method("count"),
-      R"({"limit": 0, "tags": [], "parts": {"a": {"note": "", "codes": {"hush": 1}}}})");
-  capnp::MallocMessageBuilder copy;
-  REQUIRE(reflection::copy_without_secrets(original.message.getRoot<capnp::AnyPointer>(), stock_type(),
-                                           copy.getRoot<capnp::AnyPointer>(), 10'000));
-  CHECK(reflection::to_json_line(copy.getRoot<capnp::AnyPointer>(), stock_type()).value() ==
-        R"({"total":"0","limit":0,"tags":[],"parts":{"a":{"total":"0","note":""}}})");
 }
 
 TEST_CASE("a declaration that breaks the rules is an ordinary field or struct") {

@@ -62,12 +62,12 @@ void run_bench(const common_options& common, const bench_options& options) {
     if (!call_params) return call_params.error();
     return client.start(method, *call_params);
   };
-  const load_run run(cluster, target.service, options.load, make_bench_plan(options), {make_call});
+  const load_run run(cluster, target.service, options.load, make_bench_plan(options), make_call);
   if (common.format == format::json)
     print_json(run.as_json());
   else
     run.print();
-  run.finish({});
+  run.finish();
 }
 
 }  // namespace

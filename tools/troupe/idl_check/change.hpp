@@ -22,7 +22,7 @@ enum party : std::uint8_t {
   old_callers = 1,  // Old callers that call new replicas.
   new_callers = 2,  // New callers that call old replicas.
   all_callers = old_callers | new_callers,
-  stored_data = 4,  // Persisted data, such as virtual actor state or recordings.
+  stored_data = 4,  // Persisted data, such as virtual actor state.
 };
 
 struct change {

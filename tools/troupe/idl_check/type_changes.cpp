@@ -9,7 +9,6 @@
 #include <kj/debug.h>
 
 #include "reflection/json_mapping.hpp"
-#include "reflection/redaction.hpp"
 #include "reflection/schema_text.hpp"
 #include "reflection/standard_forms.hpp"
 #include "wire/annotations.hpp"
@@ -18,6 +17,18 @@
 namespace troupe::idl_check {
 
 namespace {
+
+/// Returns true if the field, its containing struct, its type or its element type has `$Troupe.secret`.
+bool is_secret(capnp::StructSchema::Field field) {
+  const auto is_marked = [](const auto& declaration) {
+    return wire::find_annotation(declaration.getProto().getAnnotations(), wire::secret_annotation.id)
+        .has_value();
+  };
+  auto type = field.getType();
+  while (type.isList()) type = type.asList().getElementType();
+  return is_marked(field) || is_marked(field.getContainingStruct()) ||
+         (type.isStruct() && is_marked(type.asStruct()));
+}
 
 using reflection::path_of;
 
@@ -312,10 +323,9 @@ void type_changes::compare_slots(const std::string& location, const slot& before
                                            "added to the .proto file again, as " + after.name});
   if (before.name != after.name)
     changes_.push_back({breaks::source, no_party, location, "renamed to " + after.name});
-  if (old_type.which() == new_type.which() && !reflection::may_be_shown(before.field) &&
-      reflection::may_be_shown(after.field))
-    changes_.push_back({breaks::behaviour, stored_data, location,
-                        "no longer marked as secret: recordings will contain its value"});
+  if (old_type.which() == new_type.which() && is_secret(before.field) && !is_secret(after.field))
+    changes_.push_back(
+        {breaks::behaviour, stored_data, location, "no longer marked as secret: logs can contain its value"});
   if (before.tags != after.tags)
     return add_wire_break(direction.either(), "moved into, out of, or within a union");
   if (before.in_union != after.in_union)

@@ -19,13 +19,9 @@ target_include_directories(troupe_scenario_reader PUBLIC "${PROJECT_SOURCE_DIR}/
 target_link_libraries(troupe_scenario_reader PUBLIC troupe_base tomlplusplus::tomlplusplus)
 troupe_set_warnings(troupe_scenario_reader)
 
-# Load testing and traffic recording, for `troupe bench`, `record` and `replay`.
-add_library(troupe_traffic STATIC
-  response_diff.cpp
-  thresholds.cpp
-  params_template.cpp
-  recording.cpp)
-# Included as "load/recording.hpp".
+# The thresholds and parameter templates of `troupe bench` and `troupe chaos`.
+add_library(troupe_traffic STATIC thresholds.cpp params_template.cpp)
+# Included as "load/thresholds.hpp".
 target_include_directories(troupe_traffic PUBLIC "${PROJECT_SOURCE_DIR}/tools/troupe")
 target_link_libraries(troupe_traffic PUBLIC troupe_load)
 troupe_set_warnings(troupe_traffic)

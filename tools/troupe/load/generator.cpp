@@ -68,8 +68,8 @@ struct generator_state : std::enable_shared_from_this<generator_state> {
   time_point last_send{};
 };
 
-void completion::complete(const outcome& call_outcome, time_point arrival) const {
-  state_->complete(call_, call_outcome, arrival);
+void completion::complete(const outcome& call_outcome) const {
+  state_->complete(call_, call_outcome, runtime::now());
 }
 
 generator::generator(plan load_plan, call_starter start_call, time_point start_time)

@@ -26,19 +26,18 @@ class completion {
  public:
   completion(std::shared_ptr<generator_state> state, ticket call) : state_(std::move(state)), call_(call) {}
 
-  /// Reports the response to a Troupe call. Pass `arrival` to keep work on the response out of its latency.
+  /// Reports the response to a Troupe call.
   template <class Response>
-  void operator()(const Response& reply, time_point arrival = runtime::now()) const {
+  void operator()(const Response& reply) const {
     complete(
-        {reply ? code::ok : reply.error().code, [&] { return reply.error().explain(); }, reply.replica()},
-        arrival);
+        {reply ? code::ok : reply.error().code, [&] { return reply.error().explain(); }, reply.replica()});
   }
   void operator()(code status, const std::string& message = {}) const {
-    complete({status, [&] { return message; }}, runtime::now());
+    complete({status, [&] { return message; }});
   }
 
  private:
-  void complete(const outcome& call_outcome, time_point arrival) const;
+  void complete(const outcome& call_outcome) const;
 
   std::shared_ptr<generator_state> state_;
   ticket call_;

@@ -19,7 +19,6 @@
 #include "base/os/resource_limits.hpp"
 #include "base/os/resource_usage.hpp"
 #include "net/network_fault_injector.hpp"
-#include "node/admin/call_recorder.hpp"
 #include "node/admin/serialization.hpp"
 #include "node/admin/wakeups.hpp"
 #include "node/config/traffic_policy_file.hpp"
@@ -606,39 +605,6 @@ task<> admin_service::serviceOptions(context&, ServiceOptionsParams::Reader para
   builder.setIsHosted(true);
   builder.setRateLimit(limit->per_second);
   builder.setRateLimitBurst(limit->burst);
-}
-
-// --- Traffic recording ---------------------------------------------------------------------------------
-
-task<> admin_service::record(context& ctx, RecordParams::Reader params, RecordResults::Builder,
-                             sink<admin::RecordedItem> items) {
-  constexpr duration send_interval = 10ms;
-  audit(ctx, "record");
-  if (!node_.options.trust.allow_recording)
-    co_return ctx.fail(code::failed_precondition,
-                       "node " + node_.shared->name +
-                           " does not allow recording: start it with --allow-recording true, or set "
-                           "allow_recording = true in the [options] section of its cluster file");
-  const auto name = wire::text_of(params.getService());
-  const auto* const interface = node_.interface_of(name);
-  if (interface == nullptr)
-    co_return ctx.fail(code::not_found, "node " + node_.shared->name + " does not serve " + name);
-  if (name == descriptor().service)
-    co_return ctx.fail(code::invalid_argument,
-                       name + " cannot be recorded because its calls contain cluster keys and actor state");
-  auto view = reflection::interface_view::load(name, schema_of(*interface));
-  if (!view) co_return ctx.fail(view.error());
-
-  const auto recorder = std::make_shared<call_recorder>(std::move(*view), params);
-  node_.server().add_observer(recorder);
-  // End the stream when the node stops. Otherwise graceful shutdown, which waits for open streams, would be
-  // held up until the client closes this one.
-  while (!node_.stopped()) {
-    co_await ctx.sleep(send_interval);
-    co_await items.open();  // Throws if the client has closed the stream.
-    for (auto next = recorder->take_item(); next; next = recorder->take_item())
-      co_await items.send(next->getRoot<admin::RecordedItem>().asReader());
-  }
 }
 
 // --- Virtual actors ------------------------------------------------------------------------------------

@@ -75,10 +75,6 @@ class admin_service final : public admin::AdminService {
   task<> serviceOptions(context& ctx, ServiceOptionsParams::Reader params,
                         ServiceOptionsResults::Builder results) override;
 
-  // Traffic recording.
-  task<> record(context& ctx, RecordParams::Reader params, RecordResults::Builder results,
-                sink<admin::RecordedItem> items) override;
-
  private:
   /// Logs the call to the audit log, and returns whether the node allows fault injection. If the node does
   /// not, this function also fails the request with `failed_precondition`.

@@ -162,10 +162,6 @@ constexpr std::array node_option_table = {
     option_of<&node_options::allow_faults>(
         "allow_faults", any_value(),
         "Allow 'troupe fault' to inject latency and errors into this node. Enable it only for testing."),
-    option_of<&node_options::trust, &trust_options::allow_recording>(
-        "allow_recording", any_value(),
-        "Allow 'troupe record' to capture the parameters and results of the calls that this node serves. "
-        "Fields marked as secret are omitted."),
     option_of<&node_options::profile>(
         "profile", one_of(profiles),
         "The preset for membership timing: 'local' for a cluster on one machine, or 'lan' for a network. "

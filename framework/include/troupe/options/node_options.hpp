@@ -58,8 +58,6 @@ struct trust_options {
   std::vector<std::string> served_by;
   /// Whether a node without a cluster key may listen on addresses other than loopback.
   bool insecure = false;
-  /// Whether operators may record the parameters and results of this node's calls with `troupe record`.
-  bool allow_recording = false;
   /// Rules in the form of `allow` that replace the `$Troupe.allow` annotations of the methods that they
   /// match. Unlike `allow`, they can widen access.
   std::vector<std::string> allow_override = {};

@@ -1,4 +1,4 @@
-// Tests the load generator and traffic recording against an in-process node.
+// Tests the load generator against an in-process node.
 #include "load/generator.hpp"
 
 #include <future>
@@ -6,7 +6,6 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/admin.troupe.hpp>
 #include <troupe/reflection/dynamic_client.hpp>
 #include <troupe/troupe.hpp>
 
@@ -27,8 +26,7 @@ class slow_vault final : public vault::VaultService {
 };
 
 struct vault_fixture {
-  explicit vault_fixture(bool allow_recording = true)
-      : local_node({.trust = {.allow_recording = allow_recording}, .log = {.level = "off"}}) {
+  vault_fixture() : local_node({.log = {.level = "off"}}) {
     local_node.host<slow_vault>({});
     local_node.mark_ready();
   }
@@ -45,9 +43,6 @@ struct vault_fixture {
           });
     };
     return load::generator(std::move(load_plan), start_call).wait();
-  }
-  auto record(const char* name) const {
-    return local_node.client<admin::Admin>().record(name, "", 1).timeout(1min).wait();
   }
 
   node local_node;
@@ -99,37 +94,4 @@ TEST_CASE("a closed loop waits for its start time") {
       {.max_calls = 3}, [](auto, auto done) { done(code::ok); }, start_time);
   CHECK(calls.wait().all.calls == 3);
   CHECK(runtime::now() >= start_time);
-}
-
-TEST_CASE("a node rejects recording unless allow_recording is set") {
-  CHECK(vault_fixture(false).record("test.Vault").error().code == code::failed_precondition);
-}
-
-TEST_CASE_FIXTURE(vault_fixture,
-                  "a recording node omits secret fields and counts oversized calls as missed") {
-  CHECK(record("troupe.Admin").error().code == code::invalid_argument);
-  auto items = record("test.Vault");
-  run_load(R"({"owner": {"name": "ann"}, "password": "hush"})", {.max_calls = 1});
-  const auto first = items.next().wait();
-  const auto results = first->getCall().getResults().getAs<vault::zero_copy::Vault::OpenResults>();
-  CHECK(results.getName() == "ann");
-  CHECK_FALSE(results.hasToken());
-  CHECK_FALSE(first->getCall().getParams().getAs<vault::zero_copy::Vault::OpenParams>().hasPassword());
-
-  run_load(R"({"owner": {"name": ")" + std::string(300'000, 'a') + "\"}}", {.max_calls = 1});
-  const auto second = items.next().wait();
-  CHECK(second->isMissed());
-}
-
-TEST_CASE_FIXTURE(vault_fixture, "a slow reader of a recording misses calls instead of blocking them") {
-  auto items = record("test.Vault");
-  const auto report =
-      run_load(R"({"owner": {"name": ")" + std::string(200'000, 'a') + "\"}}", {.max_calls = 100});
-  CHECK(report.all.errors == 0);
-  std::uint64_t recorded = 0, missed = 0;
-  while (recorded + missed < 100) {
-    const auto item = items.next().wait();
-    (item->isCall() ? recorded : missed) += item->isCall() ? 1 : item->getMissed();
-  }
-  CHECK(missed > 0);
 }
