@@ -38,7 +38,7 @@ function(troupe_install)
 endfunction()
 
 function(troupe_set_warnings target)
-  target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
+  target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wundef
     # Designated initializers deliberately omit members that have a default.
     -Wno-missing-field-initializers
     # KJ's macros use statement expressions.

@@ -10,6 +10,8 @@
 
 #include <doctest/doctest.h>
 
+#include <troupe/detail/sanitizers.hpp>
+
 #include "simulator/balance/world.hpp"
 #include "simulator/scenario_files.hpp"
 
@@ -20,7 +22,7 @@ using namespace troupe::simulator;
 
 // The number of runs over which the median is taken. Unoptimized and sanitizer builds are ten times slower,
 // so they use a single run.
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__) || !defined(__OPTIMIZE__)
+#if TROUPE_HAS_ASAN || TROUPE_HAS_TSAN || !defined(__OPTIMIZE__)
 constexpr std::size_t seed_count = 1;
 #else
 constexpr std::size_t seed_count = 3;

@@ -2,13 +2,14 @@
 
 #include <thread>
 
+#include <troupe/detail/sanitizers.hpp>
 #include <troupe/result.hpp>
 
 #include "actors/adaptive_executor.hpp"
 #include "actors/blocking.hpp"
 #include "base/os/thread.hpp"
 
-#ifdef __SANITIZE_ADDRESS__
+#if TROUPE_HAS_ASAN
 #include <sanitizer/lsan_interface.h>
 #endif
 
@@ -114,7 +115,7 @@ void actor_runtime::stop_shared() {
 
 std::size_t actor_runtime::destroy_shared(std::unique_ptr<actor_runtime> shared) {
   auto* const abandoned = shared.release();
-#ifdef __SANITIZE_ADDRESS__
+#if TROUPE_HAS_ASAN
   __lsan_ignore_object(abandoned);  // the remaining actors still use it, so it is not a leak
 #endif
   actor_system::detach_current_thread();

@@ -7,6 +7,7 @@
 #include <string>
 
 #include <troupe/detail/pool_allocator.hpp>
+#include <troupe/detail/sanitizers.hpp>
 
 #include "base/format_bytes.hpp"
 #include "wire/chunks.hpp"
@@ -21,7 +22,7 @@ constexpr std::size_t slab_bytes = 64 << 10;
 constexpr std::size_t min_read_bytes = 4 << 10;
 // Receive buffers (slabs) are not reused under ThreadSanitizer, which does not understand memory fences and
 // would report the reuse as a data race.
-#ifdef __SANITIZE_THREAD__
+#if TROUPE_HAS_TSAN
 constexpr bool slabs_are_reused = false;
 #else
 constexpr bool slabs_are_reused = true;

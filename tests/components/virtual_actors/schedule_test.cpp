@@ -8,6 +8,8 @@
 
 #include <doctest/doctest.h>
 
+#include <troupe/detail/sanitizers.hpp>
+
 #include "components/virtual_actors/storage/postgres_fixture.hpp"
 #include "history.hpp"
 #include "support/scratch_directory.hpp"
@@ -18,7 +20,7 @@ namespace {
 using namespace troupe;
 using namespace troupe::test;
 
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#if TROUPE_HAS_ASAN || TROUPE_HAS_TSAN
 constexpr bool is_sanitized = true;
 #else
 constexpr bool is_sanitized = false;

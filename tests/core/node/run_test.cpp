@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <troupe/detail/sanitizers.hpp>
 #include <troupe/node.hpp>
 #include <troupe/offload.hpp>
 
@@ -207,7 +208,7 @@ TEST_CASE("a child process of a service inherits no blocked or ignored signals")
         0);  // The test runner may ignore other signals.
 }
 
-#ifndef __SANITIZE_THREAD__  // TSan does not support starting threads after a multithreaded fork.
+#if !TROUPE_HAS_TSAN  // TSan does not support starting threads after a multithreaded fork.
 TEST_CASE("a program that the cluster rejects exits with status 1 and prints the reason") {
   node seed(lab::options_of("here"));
   auto foreign = lab::options_of("foreign", {lab::address_of(seed)});

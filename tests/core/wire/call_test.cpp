@@ -14,6 +14,7 @@
 
 #include <doctest/doctest.h>
 
+#include <troupe/detail/sanitizers.hpp>
 #include <troupe/random.hpp>
 
 #include "frames.hpp"
@@ -61,7 +62,7 @@ message_ptr request_with(const attempt_head& attempt) {
 }
 
 // `block_pool` keeps no blocks under AddressSanitizer, so each of them is an allocation there.
-#ifdef __SANITIZE_ADDRESS__
+#if TROUPE_HAS_ASAN
 constexpr std::size_t allocations_per_pooled_block = 1;
 #else
 constexpr std::size_t allocations_per_pooled_block = 0;

@@ -12,6 +12,7 @@
 #include <sys/mman.h>
 
 #include <troupe/call.capnp.h>
+#include <troupe/detail/sanitizers.hpp>
 #include <troupe/random.hpp>
 
 #include "core/wire/forged_message.hpp"
@@ -192,7 +193,7 @@ TEST_CASE("a slab is reused only after all of its frames are released") {
   // `frames[0]` still refers to the read buffer (slab), so the next read must start after it.
   CHECK(reinterpret_cast<const std::byte*>(frames[0].words.data() + words) == first);
   frames.clear();
-#ifndef __SANITIZE_THREAD__  // Read buffers are never reused under ThreadSanitizer.
+#if !TROUPE_HAS_TSAN  // Read buffers are never reused under ThreadSanitizer.
   CHECK(splitter.read_buffer().data() == first - std::size_t{8} * (words + 1));
 #endif
   // Frames that the test still holds must keep their contents while later frames fill more read buffers.
@@ -255,7 +256,7 @@ TEST_CASE("messages with one or many segments survive framing") {
   }
 }
 
-#ifndef __SANITIZE_THREAD__  // Read buffers are never reused under ThreadSanitizer.
+#if !TROUPE_HAS_TSAN  // Read buffers are never reused under ThreadSanitizer.
 TEST_CASE("holding a small frame does not keep a read buffer alive") {
   auto splitter = make_splitter(1 << 20);
   std::vector<frame> frames;

@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <new>
 
+#include <troupe/detail/sanitizers.hpp>
+
 namespace troupe::detail {
 
 /// An allocator that keeps freed blocks of up to 2 KiB for reuse. Each thread caches up to 512 KiB, and
@@ -40,7 +42,7 @@ class block_pool {
   static constexpr std::size_t size_class_of(std::size_t size) { return (size + 7) / 16; }
   static constexpr std::size_t block_size(std::size_t size_class) { return size_class * 16 + 8; }
   static constexpr std::size_t size_class_count = 129;
-#ifdef __SANITIZE_ADDRESS__
+#if TROUPE_HAS_ASAN
   static constexpr std::size_t max_cached_bytes = 0;
 #else
   static constexpr std::size_t max_cached_bytes = 512u << 10;

@@ -2,6 +2,7 @@
 // between the nodes and the store.
 #include <memory>
 
+#include <troupe/detail/sanitizers.hpp>
 #include <troupe/topics.troupe.hpp>
 
 #include "puppet.hpp"
@@ -55,7 +56,7 @@ class counting_store final : public storage::store {
   std::shared_ptr<storage::store> inner_;
 };
 
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#if TROUPE_HAS_ASAN || TROUPE_HAS_TSAN
 constexpr std::uint64_t many = 2000;
 #else
 constexpr std::uint64_t many = 100'000;
