@@ -28,8 +28,8 @@ class ticker final : public feed::TickerService {
                        troupe::sink<feed::Tick> ticks) override {
     for (auto number = after > 0 ? after + 1 : current_tick();; ++number) {
       while (number > current_tick()) co_await ctx.sleep(10ms);
-      const feed::Tick tick{.number = number, .price = price(symbol, number), .from = ctx.node_name()};
-      co_await ticks.send(tick);  // ends this handler if the client has stopped reading
+      // `send` ends this handler if the client has stopped reading.
+      co_await ticks.send({.number = number, .price = price(symbol, number), .from = ctx.node_name()});
     }
   }
 

@@ -46,8 +46,7 @@ class ride_actor final : public RideService {
     for (auto sent = after; sent < Status::finished; ride = state_.snapshot()) {
       if (ride->status > sent) {
         sent = ride->status;
-        const Event event{.status = sent, .driver = ride->driver.value_or("")};
-        co_await events.send(event);
+        co_await events.send({.status = sent, .driver = ride->driver.value_or("")});
       } else {
         co_await state_.changed(ride);
       }

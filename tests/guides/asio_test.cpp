@@ -33,8 +33,7 @@ class prober final : public ProberService {
 
   troupe::task<bool> probe(troupe::context&, std::uint16_t port) override {
     const tcp::endpoint address(asio::ip::address_v4::loopback(), port);
-    auto attempt = try_connect(executor_, address);
-    const auto error = co_await std::move(attempt);
+    const auto error = co_await try_connect(executor_, address);
     co_return !error;
   }
 

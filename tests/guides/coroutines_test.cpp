@@ -29,8 +29,7 @@ class kitchen_service final : public KitchenService {
   explicit kitchen_service(ledger* books) : books_(books) {}
 
   troupe::task<> order(troupe::context&, std::string dish) override {
-    const bool accepted = co_await orders_.send(dish);
-    if (!accepted)
+    if (!co_await orders_.send(dish))
       throw troupe::application_error(troupe::code::failed_precondition, "the kitchen is closed");
   }
 

@@ -58,8 +58,7 @@ class library_service final : public LibraryService {
     const troupe::source<capnp::AnyPointer> input(ctx);
     const troupe::sink<capnp::AnyPointer> output(ctx);
     ctx.open_stream();
-    auto first_to_end = troupe::when_any(copy_items(input, output), ctx.sleep(2s));
-    (void)co_await std::move(first_to_end);
+    (void)co_await troupe::when_any(copy_items(input, output), ctx.sleep(2s));
     ctx.add_trailer("relayed", "yes");
   }
 

@@ -31,8 +31,7 @@ class news_service final : public NewsService {
     const std::shared_ptr<void> exit_guard(nullptr, [this](void*) { progress_->has_ended = true; });
     co_await articles.open(count);  // sends the result `total`
     for (std::uint64_t number = 1; number <= count; ++number) {
-      const Article article{.number = number};
-      co_await articles.send(article);
+      co_await articles.send({.number = number});
       ++progress_->sent;
     }
   }
@@ -50,8 +49,7 @@ class news_service final : public NewsService {
 
   troupe::task<> watch(troupe::context& ctx, std::uint64_t after, troupe::sink<Article> articles) override {
     for (auto number = after + 1;; ++number) {
-      const Article article{.number = number};
-      co_await articles.send(article);
+      co_await articles.send({.number = number});
       co_await ctx.sleep(100ms);
     }
   }
@@ -147,8 +145,7 @@ TEST_CASE("streaming: any other stream fails with its replica") {
 
 struct failing_news final : NewsService {
   troupe::task<> watch(troupe::context&, std::uint64_t, troupe::sink<Article> articles) override {
-    const Article first{.number = 1};
-    co_await articles.send(first);
+    co_await articles.send({.number = 1});
     throw troupe::application_error(troupe::code::data_loss, "the archive is damaged");
   }
 };

@@ -42,18 +42,12 @@ class shelf_service final : public ShelfService {
     co_return total;
   }
 
-  /// Uses each of the forms that g++ 12 compiles correctly.
+  /// Passes temporaries to stubs inside `co_await`.
   troupe::task<std::uint64_t> copy(troupe::context& ctx, std::string from, std::string prefix) override {
     const auto shelf = ctx.client<Shelf>();
-
-    const Item item{.name = "pen", .tags = {"office"}};
-    (co_await shelf.add(ctx, item)).value();
-
-    const std::string tag = prefix.empty() ? from : prefix + from;
-    const auto found = co_await shelf.find(ctx, tag);
-
-    const std::vector<std::string> tags{"office", "school"};
-    const auto total = co_await shelf.count(ctx, tags);
+    (co_await shelf.add(ctx, {.name = "pen", .tags = {"office"}})).value();
+    const auto found = co_await shelf.find(ctx, prefix.empty() ? from : prefix + from);
+    const auto total = co_await shelf.count(ctx, {"office", "school"});
     co_return found.value().size() + total.value().items;
   }
 

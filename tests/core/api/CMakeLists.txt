@@ -2,6 +2,7 @@ troupe_add_test(api
   SOURCES
     admission_test.cpp
     chain_test.cpp
+    co_await_test.cpp
     custom_metrics_test.cpp
     tracer_test.cpp
     offload_test.cpp

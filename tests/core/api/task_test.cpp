@@ -43,11 +43,7 @@ task<int> throwing_task() {
   co_return 0;
 }
 
-// Do not use a conditional expression here: g++ 12 evaluates a `co_await` in both of its branches.
-task<int> sum(int depth) {
-  if (depth == 0) co_return 0;
-  co_return depth + co_await sum(depth - 1);
-}
+task<int> sum(int depth) { co_return depth == 0 ? 0 : depth + co_await sum(depth - 1); }
 
 task<int> wait_for_gate(gate& barrier, instance_counter) {
   co_await barrier;

@@ -16,8 +16,7 @@ class room final : public RoomService {
         posts_(state, "posts", {.max_items = 100'000, .max_age = 24h}) {}
 
   troupe::task<> join(troupe::context&, std::string, std::string user) override {
-    const auto member = co_await members_.get(user);
-    if (member) co_return;
+    if (co_await members_.get(user)) co_return;
     members_.put(user, {.post_count = 0});
     ++state_.edit().member_count;
   }

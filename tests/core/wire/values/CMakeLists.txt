@@ -8,7 +8,6 @@ troupe_skip_optimization(troupe_test_value_schemas)
 
 troupe_add_test(values
   SOURCES
-    co_await_test.cpp
     codec_test.cpp
     format_test.cpp
     hostile_input_test.cpp
