@@ -14,19 +14,41 @@ nav:
       - getting-started/installing.md
       - getting-started/tutorial.md
       - getting-started/from-grpc-envoy-orleans.md
-  - Guides:
+  - Core:
       - guides/writing-a-service.md
-      - guides/values.md
+      - guides/load-balancing.md
+      - guides/service-discovery.md
       - guides/timeouts.md
       - guides/retries.md
+      - guides/load-shedding.md
       - guides/error-handling.md
+      - guides/values.md
       - guides/streaming.md
-      - guides/middleware.md
       - guides/coroutines.md
       - guides/blocking-code.md
+      - guides/middleware.md
+      - guides/metadata.md
+      - guides/background-work.md
+      - guides/broadcast.md
+      - guides/schema-evolution.md
       - guides/multicore.md
       - guides/zero-copy.md
-      - guides/caf.md
+      - guides/traffic-policy.md
+      - guides/canary-releases.md
+      - guides/rate-limiting.md
+      - guides/load-metrics.md
+      - guides/call-cost.md
+  - Operate:
+      - guides/configuration.md
+      - guides/security.md
+      - guides/certificate-rotation.md
+      - guides/kubernetes.md
+      - guides/systemd.md
+      - guides/rolling-upgrades.md
+      - guides/load-testing.md
+      - guides/slow-calls.md
+      - guides/troubleshooting.md
+  - Virtual actors:
       - guides/virtual-actors.md
       - guides/collections.md
       - guides/exactly-once.md
@@ -34,43 +56,29 @@ nav:
       - guides/actor-streams.md
       - guides/topics.md
       - guides/reminders.md
-      - guides/managing-actors.md
-      - guides/backup-and-restore.md
-      - guides/store-in-production.md
-      - guides/background-work.md
       - guides/singleton-job.md
-      - guides/schema-evolution.md
-      - guides/testing.md
-      - guides/traffic-policy.md
-      - guides/load-balancing.md
-      - guides/load-metrics.md
-      - guides/call-cost.md
-      - guides/load-shedding.md
-      - guides/broadcast.md
-      - guides/rate-limiting.md
-      - guides/canary-releases.md
+      - guides/managing-actors.md
+      - guides/store-in-production.md
+      - guides/store-health.md
+      - guides/backup-and-restore.md
+  - Gateway:
       - guides/http-gateway.md
       - guides/grpc.md
+      - guides/public-api.md
+      - guides/authentication.md
+      - guides/ingress.md
       - guides/migrating-from-grpc.md
       - guides/attach.md
-      - guides/public-api.md
-      - guides/ingress.md
-      - guides/load-testing.md
-      - guides/configuration.md
-      - guides/service-discovery.md
-      - guides/health-checks.md
-      - guides/store-health.md
-      - guides/kubernetes.md
-      - guides/systemd.md
-      - guides/rolling-upgrades.md
-      - guides/security.md
-      - guides/authentication.md
-      - guides/certificate-rotation.md
+  - Dashboard:
       - guides/dashboard.md
+  - Monitoring:
       - guides/observability.md
+      - guides/health-checks.md
       - guides/custom-metrics.md
-      - guides/slow-calls.md
-      - guides/troubleshooting.md
+  - Testing:
+      - guides/testing.md
+  - CAF:
+      - guides/caf.md
   - Concepts:
       - concepts/life-of-a-call.md
       - concepts/threading.md
