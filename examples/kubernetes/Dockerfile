@@ -6,7 +6,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends /packages/*.deb
 
 FROM runtime AS build
 COPY packages/libtroupe-*.deb /packages/
-RUN apt-get update && apt-get install -y --no-install-recommends /packages/*.deb g++ cmake make
+RUN apt-get update && apt-get install -y --no-install-recommends /packages/*.deb clang-19 cmake make
 COPY . /source
 RUN cmake -S /source -B /build -DCMAKE_BUILD_TYPE=Release && cmake --build /build --target greeter -j "$(nproc)"
 

@@ -43,6 +43,8 @@ function(troupe_set_warnings target)
     -Wno-missing-field-initializers
     # KJ's macros use statement expressions.
     $<$<CXX_COMPILER_ID:Clang>:-Wno-gnu-statement-expression>
+    # Clang 19 warns inside the std::stable_sort of libstdc++ 12.
+    $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>
     # GCC warns about any function that takes a temporary and returns a reference.
     $<$<CXX_COMPILER_ID:GNU>:-Wno-dangling-reference>
     # GCC reports false positives for the inactive alternatives of a std::variant.

@@ -30,10 +30,6 @@ endforeach()
 target_include_directories(fuzz_jwt PRIVATE "${PROJECT_SOURCE_DIR}/tests")
 troupe_add_fuzzer(traffic_policy troupe_node_config)
 troupe_add_fuzzer(record troupe_virtual_actors)
-# Clang 14 cannot compile coroutines with this check.
-foreach(target troupe_api troupe_virtual_actors fuzz_record)
-  target_compile_options(${target} PRIVATE -fno-sanitize=function)
-endforeach()
 # Compile these sources directly, because linking their modules would pull in most other modules.
 troupe_add_fuzzer(status troupe_dashboard_core troupe_admission nlohmann_json::nlohmann_json)
 target_sources(fuzz_status PRIVATE "${PROJECT_SOURCE_DIR}/framework/core/node/admin/status_reader.cpp")

@@ -4,10 +4,10 @@ troupe_add_tool(budget_calls SOURCES calls.cpp LINKS troupe::testing troupe_wire
 troupe_add_idl(budget_calls echo.capnp)
 
 set(toolchain "${CMAKE_SYSTEM_PROCESSOR} ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}")
-if(toolchain MATCHES "^x86_64 GNU 12[.]" AND PROJECT_BINARY_DIR MATCHES "/release$")
+if(toolchain MATCHES "^x86_64 Clang 19[.]" AND PROJECT_BINARY_DIR MATCHES "/release$")
   add_test(NAME budget COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/check_budget.py" "${PROJECT_BINARY_DIR}")
   troupe_configure_test(budget LABEL budget SECONDS 300 NEEDS budget_calls)
   set_tests_properties(budget PROPERTIES PROCESSORS 2)
 else()
-  troupe_skip_test(budget budget "its figures are for the release preset with GCC 12 on x86-64")
+  troupe_skip_test(budget budget "its figures are for the release preset with Clang 19 on x86-64")
 endif()

@@ -61,10 +61,7 @@ if(NOT status EQUAL 1 OR NOT error_output MATCHES "link it with troupe::gateway"
 endif()
 
 build_and_use("debug" "${compiler}" Debug)
-find_program(clang clang++)
-if(clang AND NOT flags AND NOT clang STREQUAL compiler)
-  build_and_use("release by clang" "${clang}" Release -Dcapnproto_first=ON)
-endif()
+build_and_use("release" "${compiler}" Release -Dcapnproto_first=ON)
 
 foreach(script new_project.sh schema_builds.sh)
   step("${CMAKE_COMMAND}" -E env "CXX=${compiler}" "CXXFLAGS=${flags}" "${CMAKE_CURRENT_LIST_DIR}/${script}")

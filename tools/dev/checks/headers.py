@@ -12,9 +12,8 @@ import sys
 import compile_commands
 import source_tree
 
-CLANG = "clang++-14"
-# clang 14 needs this macro to enable libstdc++'s <coroutine>.
-OPTIONS = ["-D__cpp_impl_coroutine=201902L", "-fsyntax-only", "-w", "-x", "c++-header"]
+CLANG = "clang++-19"
+OPTIONS = ["-fsyntax-only", "-w", "-x", "c++-header"]
 ERROR = re.compile(r"^([^:\n]+):(\d+):\d+: (?:fatal )?error: (.*)$", re.MULTILINE)
 # These files need an optional package, or are built outside this project.
 OPTIONAL = re.compile(r"tools/attach/(?!core/)|tools/dev/benchmarks/echo/grpc_"

@@ -39,13 +39,17 @@ constexpr const char* default_build_script = R"sh(set -e
 if [ ! -e build/cmake_install.cmake ]; then
   troupe=${0%/*/*}
   if [ -e "$troupe/cmake_install.cmake" ]; then
-    for part in runtime development; do
+    for part in $(grep -ohE 'runtime_\w+' "$troupe/framework/cmake_install.cmake" | sort -u) development; do
       cmake --install "$troupe" --component $part --prefix "$PWD/build/troupe" >/dev/null
     done
     troupe=$PWD/build/troupe
   fi
   command -v ninja >/dev/null && export CMAKE_GENERATOR="${CMAKE_GENERATOR:-Ninja}"
-  cmake -S . -B build -Dtroupe_ROOT="$troupe" -DCMAKE_EXPORT_COMPILE_COMMANDS=ON
+  for file in "$troupe"/lib*/cmake/troupe/ChooseCompiler.cmake "$troupe"/lib/*/cmake/troupe/ChooseCompiler.cmake; do
+    [ ! -e "$file" ] || choose_compiler=$file
+  done
+  cmake --fresh -S . -B build -Dtroupe_ROOT="$troupe" -DCMAKE_EXPORT_COMPILE_COMMANDS=ON \
+    -DCMAKE_PROJECT_TOP_LEVEL_INCLUDES="$choose_compiler"
 fi
 cmake --build build --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}")sh";
 

@@ -3,7 +3,7 @@
 find_program(TROUPE_PYTHON python3 REQUIRED)
 find_program(TROUPE_CLANG_FORMAT clang-format-14)
 find_program(TROUPE_CLANG_TIDY clang-tidy-14)
-find_program(TROUPE_CLANG clang++-14)
+find_program(TROUPE_CLANG clang++-19)
 
 set(checkers layers size names snippets public_api)
 if(TROUPE_CLANG_FORMAT)

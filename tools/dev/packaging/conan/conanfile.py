@@ -52,7 +52,8 @@ class TroupeRecipe(ConanFile):
 
     def generate(self):
         toolchain = CMakeToolchain(self)
-        toolchain.cache_variables.update(TROUPE_TESTS=False, TROUPE_EXAMPLES=False, TROUPE_TOOLS=False)
+        toolchain.cache_variables.update(TROUPE_TESTS=False, TROUPE_EXAMPLES=False, TROUPE_TOOLS=False,
+                                         TROUPE_HIDE_SYMBOLS=True)
         # Without this, CMake would omit a component whose dependency is missing, under the same package ID.
         for package in "Boost", "prometheus-cpp", "cjose", "nghttp2", "Protobuf", "ZLIB", "SQLite3", "PostgreSQL":
             toolchain.cache_variables[f"CMAKE_REQUIRE_FIND_PACKAGE_{package}"] = True
