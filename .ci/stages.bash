@@ -1,6 +1,7 @@
 # Shell helpers for .ci/run and .ci/release. A stage is a function named stage_NAME, and stops at its first failure.
 #
 #   run_stage NAME MINUTES   runs a stage with a time limit, and keeps its output in build/ci/NAME.log
+#   forbid_skips LOG...      fails if ctest skipped a test in these logs, although this machine could run it
 #   report_stages            prints the duration and the outcome of each stage, and fails if any stage failed
 CDPATH= cd "$(dirname "${BASH_SOURCE[0]}")/.."
 mkdir -p build/ci
@@ -25,6 +26,15 @@ run_stage() {
   fi
   stage_report+=("$(printf '%-12s %5s s  %s' "$name" $((SECONDS - started)) "$outcome")")
   echo "ci: ${stage_report[-1]}"
+}
+
+forbid_skips() {
+  local excused=none
+  unshare --map-root-user --net --pid --mount --fork true || excused+='|docs:.*|pods_.*|partition|.*_namespaces'
+  command -v micromamba >/dev/null || excused+='|docs:guides/grpc.md|.*_grpcurl|.*_opentelemetry'
+  sed -nE 's/^\s+[0-9]+ - (.*) \(Skipped\)$/\1/p' "$@" | grep -vxE "$excused" || return 0
+  echo "These tests were skipped, although what they need should have been installed. Run one with tools/test -V -R NAME."
+  return 1
 }
 
 report_stages() {

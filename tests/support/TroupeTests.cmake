@@ -1,6 +1,7 @@
-# The functions that add tests. Every test has one of these labels, and the target <label>_tests builds the test programs
-# of that label. .github/CONTRIBUTING.md describes the labels.
-foreach(label unit loops cluster docs style budget long package reported)
+# The functions that add tests. Every test has one of these labels, which .github/CONTRIBUTING.md describes. A test in
+# tests/core or tests/components also has the label `core` or the name of its component. The target <label>_tests builds
+# the test programs of a label.
+foreach(label unit slow loops cluster docs style budget long package reported)
   add_custom_target(${label}_tests)
 endforeach()
 
@@ -30,13 +31,17 @@ troupe_add_precompiled(troupe_component_test_headers
   LINKS troupe_doctest troupe_static_troupe)
 troupe_skip_optimization(troupe_module_test_headers troupe_component_test_headers)
 
-# troupe_add_test(<name> SOURCES <file>... [LINKS <target>...] [LABEL <label>] [SECONDS <limit>] [SERIAL] [OPTIMIZED])
+# troupe_add_test(<name> SOURCES <file>... [LINKS <target>...] [LABEL <label>] [SECONDS <limit>] [SERIAL] [OPTIMIZED]
+#                 [SUITES <suite>...])
 #
 # Adds the doctest program troupe_test_<name>, and registers it with ctest as <name>. SERIAL runs it alone, for tests
 # that start many processes. Test code is built without optimization, which compiles several times faster; use OPTIMIZED
 # for CPU-heavy tests. Include shared fixtures by their path relative to tests/.
+#
+# Each of the doctest SUITES becomes the test <name>_<suite>. Use one for the cases that need another program, so that
+# only they are reported as skipped (see support/skip.hpp). The suite `slow` also gets the label `slow`.
 function(troupe_add_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "SERIAL;OPTIMIZED" "LABEL;SECONDS" "SOURCES;LINKS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "SERIAL;OPTIMIZED" "LABEL;SECONDS" "SOURCES;LINKS;SUITES")
   set(target troupe_test_${name})
   troupe_add_tool(${target} SOURCES ${arg_SOURCES} LINKS ${arg_LINKS} troupe_test_main troupe_doctest)
   # Unlike GCC, clang enables this warning with -Wconversion. It fires on loops over lists of literals.
@@ -49,19 +54,35 @@ function(troupe_add_test name)
       target_precompile_headers(${target} REUSE_FROM troupe_module_test_headers)
     endif()
   endif()
-  add_test(NAME ${name} COMMAND ${target})
-  troupe_configure_test(${name} LABEL ${arg_LABEL} SECONDS ${arg_SECONDS} NEEDS ${target})
-  set_tests_properties(${name} PROPERTIES RUN_SERIAL ${arg_SERIAL})
-  # tools/test runs two tests for each core. A CPU-heavy test counts as two.
-  if(arg_OPTIMIZED OR arg_LABEL STREQUAL "long")
-    set_tests_properties(${name} PROPERTIES PROCESSORS 2)
-  endif()
+  list(JOIN arg_SUITES "," suites)
+  foreach(suite "" ${arg_SUITES})
+    set(test ${name})
+    set(filter)
+    set(label ${arg_LABEL})
+    if(suite)
+      set(test ${name}_${suite})
+      set(filter --test-suite=${suite})
+    elseif(suites)
+      set(filter --test-suite-exclude=${suites})
+    endif()
+    if(suite STREQUAL "slow")
+      set(label slow)
+    endif()
+    add_test(NAME ${test} COMMAND ${target} ${filter})
+    troupe_configure_test(${test} LABEL ${label} SECONDS ${arg_SECONDS} NEEDS ${target})
+    set_tests_properties(${test} PROPERTIES RUN_SERIAL ${arg_SERIAL})
+    # tools/test runs two tests for each core. A CPU-heavy test counts as two.
+    if(arg_OPTIMIZED OR label MATCHES "long|slow")
+      set_tests_properties(${test} PROPERTIES PROCESSORS 2)
+    endif()
+  endforeach()
 endfunction()
 
 # troupe_configure_test(<name> [LABEL <label>] [SECONDS <limit>] [NEEDS <target>...] [ENVIRONMENT <name=value>...])
 #
 # Sets a test's label (default: unit), its timeout (default: 60 seconds), and the programs under tests/ that it runs.
-# Every test runs with TROUPE_BIN_DIR (the directory of the built programs) and TROUPE_SOURCE_DIR set.
+# Every test runs with TROUPE_BIN_DIR (the directory of the built programs) and TROUPE_SOURCE_DIR set. It exits with
+# status 77 if it cannot run on this machine.
 function(troupe_configure_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "LABEL;SECONDS" "NEEDS;ENVIRONMENT")
   if(NOT arg_LABEL)
@@ -73,13 +94,23 @@ function(troupe_configure_test name)
   if(TROUPE_TEST_TIMEOUT_FACTOR)  # Slow builds, such as those with sanitizers, scale all timeouts.
     math(EXPR arg_SECONDS "${arg_SECONDS} * ${TROUPE_TEST_TIMEOUT_FACTOR}")
   endif()
-  if(arg_NEEDS)
-    add_dependencies(${arg_LABEL}_tests ${arg_NEEDS})
+  set(labels ${arg_LABEL})
+  file(RELATIVE_PATH directory "${PROJECT_SOURCE_DIR}/tests" "${CMAKE_CURRENT_SOURCE_DIR}")
+  if(directory MATCHES "^(core)" OR directory MATCHES "^components/([^/]+)")
+    list(APPEND labels ${CMAKE_MATCH_1})
   endif()
+  foreach(label IN LISTS labels)
+    if(NOT TARGET ${label}_tests)
+      add_custom_target(${label}_tests)
+    endif()
+    if(arg_NEEDS)
+      add_dependencies(${label}_tests ${arg_NEEDS})
+    endif()
+  endforeach()
   list(APPEND arg_ENVIRONMENT "TROUPE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}" "TROUPE_SOURCE_DIR=${PROJECT_SOURCE_DIR}")
   # ctest starts the tests with the highest COST first, so that no long test is left to run alone at the end.
   set_tests_properties("${name}" PROPERTIES
-    LABELS ${arg_LABEL} TIMEOUT ${arg_SECONDS} COST ${arg_SECONDS} ENVIRONMENT "${arg_ENVIRONMENT}")
+    LABELS "${labels}" TIMEOUT ${arg_SECONDS} COST ${arg_SECONDS} SKIP_RETURN_CODE 77 ENVIRONMENT "${arg_ENVIRONMENT}")
 endfunction()
 
 # troupe_skip_test(<name> <label> <reason>)
@@ -87,5 +118,6 @@ endfunction()
 # Stands in for a test that cannot run on this machine, so that ctest lists it as skipped.
 function(troupe_skip_test name label reason)
   add_test(NAME ${name} COMMAND "${CMAKE_COMMAND}" -E echo "skipped: ${reason}")
-  set_tests_properties(${name} PROPERTIES LABELS ${label} SKIP_REGULAR_EXPRESSION skipped)
+  troupe_configure_test(${name} LABEL ${label})
+  set_tests_properties(${name} PROPERTIES SKIP_REGULAR_EXPRESSION skipped)
 endfunction()
