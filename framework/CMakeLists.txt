@@ -20,18 +20,18 @@ troupe_optimize_fully(troupe_admission troupe_api troupe_balancing troupe_net tr
 troupe_optimize_lightly(troupe_node_admin troupe_node_admin_cluster_view troupe_node_config troupe_membership troupe_membership_codec troupe_membership_encryption
   troupe_membership_swim troupe_node troupe_base_os troupe_net_security troupe_node_logging troupe_virtual_actors_storage)
 
-# The modules that use Cap'n Proto and spdlog share a precompiled header. A compiler accepts it only at the optimization
-# level at which it was compiled.
+# The modules share a precompiled header. A compiler accepts it only with the same definitions and optimization level.
 if(CMAKE_UNITY_BUILD)
+  set(precompiled_libraries CapnProto::capnp spdlog::spdlog)
   troupe_add_precompiled(troupe_dependencies
-    HEADERS <capnp/capability.h> <capnp/dynamic.h> <capnp/message.h> <spdlog/logger.h>
-      <algorithm> <deque> <future> <map> <optional> <ranges> <set> <span> <variant>
-    LINKS CapnProto::capnp spdlog::spdlog)
+    HEADERS <capnp/capability.h> <capnp/dynamic.h> <capnp/message.h> <spdlog/logger.h> <algorithm> <charconv> <deque>
+      <filesystem> <fstream> <future> <list> <map> <optional> <random> <ranges> <set> <span> <unordered_set> <variant>
+    LINKS ${precompiled_libraries})
   get_directory_property(modules TROUPE_ALL_MODULES)
   foreach(module IN LISTS modules)
-    get_target_property(links ${module} INTERFACE_LINK_LIBRARIES)
     get_target_property(options ${module} COMPILE_OPTIONS)
-    if(links MATCHES "troupe_(actors|api|node_config)(;|$)|spdlog" AND NOT options MATCHES "-O[13]")
+    if(NOT options MATCHES "-O[13]")
+      target_link_libraries(${module} PRIVATE ${precompiled_libraries})
       target_precompile_headers(${module} REUSE_FROM troupe_dependencies)
     endif()
   endforeach()

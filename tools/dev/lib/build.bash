@@ -5,6 +5,7 @@
 #   unpack_package NAME     unpacks a package into build/unpacked/NAME, and leaves the system unchanged
 #   use_conda_program NAME  installs a program that Debian lacks into build/NAME, if micromamba is installed
 #   use_preset NAME         selects a CMake preset other than `release`, and its directory build/NAME
+#   use_only_core           limits $packages to what the core needs
 #   configure [option]...   configures the build; with TROUPE_WERROR=ON in the environment, warnings become errors
 #   build [target]...       builds with all cores
 #   first_and_last_core     prints two of the usable cores, for benchmarks that keep client and server apart
@@ -21,15 +22,21 @@ use_preset release
 product_targets=(framework/all tools/all examples/all)
 
 # Debian package names.
-packages=(
-  cmake ninja-build g++ pkg-config ccache python3 git iproute2
+core_packages=(
+  cmake ninja-build g++ mold pkg-config ccache python3 git iproute2
   libcaf-dev capnproto libcapnp-dev libspdlog-dev doctest-dev
-  libcli11-dev libtomlplusplus-dev nlohmann-json3-dev robin-map-dev libxxhash-dev libssl-dev openssl
-  prometheus-cpp-dev libcjose-dev libsqlite3-dev libpq-dev libnghttp2-dev zlib1g-dev libjs-chart.js
-  libprotobuf-dev libprotoc-dev
+  libcli11-dev libtomlplusplus-dev nlohmann-json3-dev libxxhash-dev libssl-dev openssl
 )
 # Debian 12 has only GCC 12, which miscompiles coroutines. CMake then chooses Clang; see ChooseCompiler.cmake.
-if [ -z "${CXX:-}" ] && grep -qs '^12' /etc/debian_version; then packages+=(clang-19); fi
+is_debian_12() { grep -qs '^12' /etc/debian_version; }
+if is_debian_12 && [ -z "${CXX:-}" ]; then core_packages+=(clang-19); fi
+packages=(
+  "${core_packages[@]}" robin-map-dev libsqlite3-dev libpq-dev
+  prometheus-cpp-dev libcjose-dev libnghttp2-dev zlib1g-dev libjs-chart.js libprotobuf-dev libprotoc-dev
+)
+
+needs_components=true
+use_only_core() { packages=("${core_packages[@]}") needs_components=false; }
 
 say() { printf 'troupe: %s\n' "$*" >&2; }
 
@@ -161,10 +168,10 @@ configure() {
     exit 1
   fi
   command -v cmake >/dev/null || { say "cmake was not found. Install CMake 3.25 or later, and Ninja."; exit 1; }
-  unpack_boost
+  ! "$needs_components" || unpack_boost
   say "Configuring $troupe_build"
   cmake -S "$troupe_root" --preset "$troupe_preset" ${TROUPE_WERROR:+"-DTROUPE_WERROR=$TROUPE_WERROR"} \
-    --log-level=WARNING "$@" >&2
+    --log-level=WARNING "$@" >/dev/null
 }
 
 build() {
