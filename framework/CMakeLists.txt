@@ -72,7 +72,7 @@ set(public_stubs admin.troupe.hpp topics.troupe.hpp topics.capnp.h)
 list(TRANSFORM public_stubs PREPEND "${generated_root}/troupe/")
 troupe_install(FILES ${public_stubs} DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
 
-if(TARGET troupe_frontends)
+if(TARGET troupe_dashboard)
   # The dashboard's static files are embedded, so that the library needs no data files at run time.
   set(dashboard "${CMAKE_CURRENT_SOURCE_DIR}/components/dashboard")
   file(GLOB dashboard_files CONFIGURE_DEPENDS "${dashboard}/static/*")
@@ -92,13 +92,16 @@ if(TARGET troupe_frontends)
   # A change to the page then recompiles only this file.
   set_source_files_properties("${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cpp" PROPERTIES
     SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
-  # KJ inspects vtables to trace promises, which triggers this GCC warning.
-  target_compile_options(troupe_capnp_rpc PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds>)
-  troupe_optimize_lightly(troupe_monitoring troupe_dashboard_core)
+  troupe_optimize_lightly(troupe_dashboard_core)
+endif()
+if(TARGET troupe_monitoring)
+  troupe_optimize_lightly(troupe_monitoring)
 endif()
 
-troupe_add_component(gateway
-  MODULES frontends capnp_rpc dashboard dashboard_core gateway monitoring http http_codec gateway_protobuf)
+troupe_add_component(http MODULES http_port http http_codec)
+troupe_add_component(monitoring MODULES monitoring)
+troupe_add_component(gateway MODULES gateway gateway_protobuf)
+troupe_add_component(dashboard MODULES dashboard dashboard_core)
 troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite)
 troupe_add_component(postgres MODULES virtual_actors_storage_postgres)
 troupe_add_component(testing MODULES testing)

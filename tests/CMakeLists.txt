@@ -9,7 +9,8 @@ foreach(directory
     core/membership core/server core/api core/api/interceptors core/node core/node/event_loops core/node/exhaustion
     core/budget components/virtual_actors/sharding components/virtual_actors/storage components/virtual_actors
     components/virtual_actors/push components/virtual_actors/popular components/reflection components/http
-    components/gateway components/gateway/protobuf components/gateway/openapi components/dashboard/core
+    components/http/port components/monitoring components/gateway components/gateway/authorization
+    components/gateway/protobuf components/gateway/openapi components/dashboard components/dashboard/core
     components/testing tools tools/attach tools/dev/checks tools/dev/checks/layering tools/dev/setup guides examples
     simulation end_to_end/cluster end_to_end/partition end_to_end/pods end_to_end/package end_to_end/documentation
     end_to_end/page end_to_end/interop compatibility reported)
@@ -18,7 +19,7 @@ endforeach()
 
 # These programs start real nodes, and run a second time with four event loops in each. To run any other test in that
 # way, set the environment variable yourself.
-foreach(name api gateway interceptors node testing virtual_actors)
+foreach(name api dashboard gateway gateway_authorization interceptors monitoring node testing virtual_actors)
   # The random schedules of virtual actors take long, and use no event loop.
   add_test(NAME ${name}_4_loops COMMAND troupe_test_${name} "--source-file-exclude=*/virtual_actors/schedule_test.cpp")
   troupe_configure_test(${name}_4_loops LABEL loops SECONDS 240 NEEDS troupe_test_${name} ENVIRONMENT TROUPE_EVENT_LOOPS=4)

@@ -1,7 +1,8 @@
 # Builds an image for a project created by `troupe new`. Put Troupe's Debian packages in packages/ first.
 FROM debian:12-slim AS runtime
 # Add the package of each further component that your program links. The preStop hook runs the troupe command.
-COPY packages/libtroupe0*.deb packages/libtroupe-gateway0*.deb packages/troupe_*.deb /packages/
+COPY packages/libtroupe0*.deb packages/libtroupe-http0*.deb packages/libtroupe-monitoring0*.deb \
+     packages/troupe_*.deb /packages/
 RUN apt-get update && apt-get install -y --no-install-recommends /packages/*.deb && rm -r /var/lib/apt/lists/*
 
 FROM runtime AS build

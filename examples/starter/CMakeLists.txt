@@ -9,8 +9,8 @@ add_library(api INTERFACE)
 troupe_add_idl(api greeter.capnp)
 
 add_executable(greeter greeter.cpp)
-# The gateway serves /metrics, /live and /ready.
-target_link_libraries(greeter PRIVATE api troupe::troupe troupe::gateway)
+# troupe::monitoring serves /metrics, /live and /ready.
+target_link_libraries(greeter PRIVATE api troupe::troupe troupe::monitoring)
 
 add_executable(greet greet.cpp)
 target_link_libraries(greet PRIVATE api troupe::troupe)

@@ -26,6 +26,6 @@ troupe_add_tool(troupe_attach
     service_host.cpp
     service_schema.cpp
     trailer_relay.cpp
-  LINKS attach_core idl_import local_cluster troupe_static_gateway PkgConfig::GRPC)
+  LINKS attach_core idl_import local_cluster troupe_static_dashboard PkgConfig::GRPC)
 set_target_properties(troupe_attach PROPERTIES OUTPUT_NAME troupe-attach)
 troupe_install(TARGETS troupe_attach RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT attach)

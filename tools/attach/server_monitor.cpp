@@ -11,7 +11,7 @@
 #include "base/escape.hpp"
 #include "base/glob.hpp"
 #include "core/wire_fields.hpp"
-#include "gateway/awaitables.hpp"
+#include "http/port/executor.hpp"
 #include "node/admin/managed_node.hpp"
 #include "reflection_client.hpp"
 
@@ -141,7 +141,7 @@ task<std::vector<reflection::interface_view>> server_monitor::fetch_replica_sche
     context& ctx, std::vector<std::string> services) {
   membership::gossip_actor::report cluster;
   for (;;) {
-    const auto inspected = gateway::await_callback<membership::gossip_actor::report>(
+    const auto inspected = http::await_callback<membership::gossip_actor::report>(
         [this](auto on_result) { node_.gossip().inspect(on_result); });
     cluster = co_await inspected;
     if (cluster.joined || runtime::now() - node_.started() > join_timeout) break;

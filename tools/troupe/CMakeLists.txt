@@ -73,7 +73,7 @@ troupe_add_tool(troupe_command
     "${CMAKE_CURRENT_BINARY_DIR}/starter.cpp"
     "${CMAKE_CURRENT_BINARY_DIR}/commands.cpp"
   LINKS idl_check local_cluster troupe_load troupe_chart troupe_scenario_reader troupe_traffic
-    troupe_static_gateway troupe_static_sqlite troupe_static_postgres
+    troupe_static_dashboard troupe_static_sqlite troupe_static_postgres
     CLI11::CLI11 nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
 # Split the unity build into two translation units, so that they compile in parallel.
 get_target_property(sources troupe_command SOURCES)

@@ -91,10 +91,8 @@ void add_gateway(local::cluster_file& file) {
   if (const auto is_free = net::listen_tcp(address); !is_free) address.port = 0;
   auto options = file.options;
   for (const auto& flag : file.options) {
-    const bool is_listen = flag.starts_with("--gateway.listen=");
-    if (!is_listen && !flag.starts_with("--gateway.rpc_listen=")) continue;
+    if (!flag.starts_with("--gateway.listen=")) continue;
     for (auto& group : file.groups) std::erase(group.arguments, flag);  // Only one process can use the port.
-    if (!is_listen) continue;
     std::erase(options, flag);
     address = parse_endpoint(flag.substr(flag.find('=') + 1)).value();
   }

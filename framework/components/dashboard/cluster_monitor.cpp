@@ -11,7 +11,7 @@
 #include "actors/clock.hpp"
 #include "dashboard/core/problem_rules.hpp"
 #include "dashboard/core/views.hpp"
-#include "gateway/awaitables.hpp"
+#include "gateway/cancellable_call.hpp"
 #include "node/admin/status_reader.hpp"
 #include "router/outgoing_call.hpp"
 
@@ -41,8 +41,8 @@ std::string describe_connectivity(const membership::gossip_actor::report& report
 
 cluster_monitor::cluster_monitor(const gateway::node_interface& node) : node_(node), cluster_(node.cluster) {
   loop_.post([this] {
-    tasks_ = std::make_unique<gateway::executor>(loop_, runtime::run_queue::make(loop_),
-                                                 node_.make_throttled_log());
+    tasks_ =
+        std::make_unique<http::executor>(loop_, runtime::run_queue::make(loop_), node_.make_throttled_log());
     tasks_->spawn(poll_forever());
   });
 }
@@ -56,7 +56,7 @@ task<result<std::string>> cluster_monitor::render(std::string view,
                                                   std::map<std::string, std::string> parameters) {
   // Skip the work if the client has gone meanwhile, so that cancelled requests cannot keep the loop busy.
   const auto is_awaited = std::make_shared<const bool>(true);
-  const auto rendering = gateway::await_callback<result<std::string>>([&](auto on_done) {
+  const auto rendering = http::await_callback<result<std::string>>([&](auto on_done) {
     loop_.post([this, view, parameters, on_done, awaited = std::weak_ptr(is_awaited)] {
       if (awaited.expired()) return;
       on_done(render_view({history_, problems_, runtime::now(), clock_offset_, cluster_, node_.name}, view,
@@ -87,11 +87,11 @@ task<> cluster_monitor::poll_forever() {
 }
 
 task<poll_result> cluster_monitor::read_membership() {
-  const auto reading_events = gateway::await_callback<membership::gossip_actor::event_page>(
+  const auto reading_events = http::await_callback<membership::gossip_actor::event_page>(
       [this](auto on_done) { node_.read_membership_events(last_event_, std::move(on_done)); });
   auto page = co_await reading_events;
   last_event_ = page.last_sequence;
-  const auto inspecting = gateway::await_callback<membership::gossip_actor::report>(node_.inspect_membership);
+  const auto inspecting = http::await_callback<membership::gossip_actor::report>(node_.inspect_membership);
   auto report = co_await inspecting;
   cluster_ = report.cluster;
   poll_result poll;
@@ -151,3 +151,8 @@ task<result<node_status>> cluster_monitor::fetch_status(node_id node) const {
 }
 
 }  // namespace troupe::dashboard
+
+std::unique_ptr<troupe::gateway::dashboard_backend> troupe::gateway::start_dashboard(
+    const node_interface& node) {
+  return std::make_unique<dashboard::cluster_monitor>(node);
+}

@@ -17,8 +17,8 @@
 #include "dashboard/core/problem.hpp"
 #include "dashboard/dashboard_assets.hpp"
 #include "gateway/dashboard_backend.hpp"
-#include "gateway/executor.hpp"
 #include "gateway/node_interface.hpp"
+#include "http/port/executor.hpp"
 #include "net/event_loop.hpp"
 
 namespace troupe::dashboard {
@@ -29,10 +29,10 @@ class cluster_monitor final : public gateway::dashboard_backend {
   /// descriptor is available.
   explicit cluster_monitor(const gateway::node_interface& node);
   /// Blocks until the monitor's loop has stopped.
-  ~cluster_monitor();
+  ~cluster_monitor() override;
 
   bool is_file_path(std::string_view path) const override { return is_dashboard_path(path); }
-  gateway::reply read_file(std::string_view path) const override { return dashboard_reply(path); }
+  http::reply read_file(std::string_view path) const override { return dashboard_reply(path); }
   task<result<std::string>> render(std::string view, std::map<std::string, std::string> parameters) override;
   void record_drain(std::string name) override;
   void record_unavailable_call(std::string service) override;
@@ -47,7 +47,7 @@ class cluster_monitor final : public gateway::dashboard_backend {
   const gateway::node_interface& node_;
   net::event_loop loop_;
   // The remaining members are used only on `loop_`.
-  std::unique_ptr<gateway::executor> tasks_;
+  std::unique_ptr<http::executor> tasks_;
   cluster_history history_;
   problem_log problems_;
   std::string cluster_;

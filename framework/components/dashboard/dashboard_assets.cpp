@@ -22,13 +22,13 @@ bool is_dashboard_path(std::string_view path) {
   return path == "/" || path == "/favicon.ico" || path.starts_with(dashboard_prefix);
 }
 
-gateway::reply dashboard_reply(std::string_view path) {
+http::reply dashboard_reply(std::string_view path) {
   if (path == "/favicon.ico") return {204, ""};  // Browsers would log a 404 as an error.
   const auto name = path == "/" ? "index.html" : path.substr(dashboard_prefix.size());
   const auto assets = page_files();
   const auto found = std::ranges::find(assets, name, &page_file::name);
   if (found == assets.end())
-    return gateway::error_reply(error{code::not_found, "unknown dashboard file '" + std::string(name) + "'"});
+    return http::error_reply(error{code::not_found, "unknown dashboard file '" + std::string(name) + "'"});
   return {200, std::string(found->text), content_type_of(name)};
 }
 

@@ -9,7 +9,7 @@
 #include <span>
 #include <string_view>
 
-#include "gateway/http/reply.hpp"
+#include "http/port/reply.hpp"
 
 namespace troupe::dashboard {
 
@@ -22,6 +22,6 @@ std::span<const page_file> page_files();
 
 bool is_dashboard_path(std::string_view path);
 /// Returns the response to a GET. REQUIRES: `is_dashboard_path(path)`.
-gateway::reply dashboard_reply(std::string_view path);
+http::reply dashboard_reply(std::string_view path);
 
 }  // namespace troupe::dashboard

@@ -77,8 +77,7 @@ result<std::string> client_authenticator::authenticate(const credentials& presen
     return error{code::unauthenticated,
                  "this gateway requires a client certificate; connect over HTTPS and present one"};
   return error{code::unauthenticated,
-               "this gateway requires a token; send the header Authorization: Bearer TOKEN, or call "
-               "Gateway.authenticate over Cap'n Proto RPC"};
+               "this gateway requires a token; send the header Authorization: Bearer TOKEN"};
 }
 
 bool client_authenticator::has_known_token(const credentials& presented) {

@@ -9,7 +9,7 @@
 #include <troupe/detail/api/exception_message.hpp>
 
 #include "base/escape.hpp"
-#include "gateway/awaitables.hpp"
+#include "http/port/executor.hpp"
 
 namespace troupe::gateway {
 
@@ -72,7 +72,7 @@ task<result<authentication>> custom_authenticator::authenticate(authentication_r
                                                                 runtime::permit admitted) {
   auto counted = std::make_shared<const runtime::permit>(std::move(admitted));
   const auto limit = config_.authenticator_timeout;
-  auto finished = await_callback<authenticator_outcome>([&](auto on_done) {
+  auto finished = http::await_callback<authenticator_outcome>([&](auto on_done) {
     node_.run_task(
         "the authenticator",
         authenticator_task{config_.authenticator, std::move(request), limit, on_done, std::move(counted)},

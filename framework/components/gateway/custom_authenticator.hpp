@@ -26,7 +26,7 @@ class custom_authenticator {
  private:
   const options& config_;
   const node_interface& node_;
-  const log_function log_fault_;
+  const http::log_function log_fault_;
 };
 
 }  // namespace troupe::gateway

@@ -1,24 +1,28 @@
-// The interface through which the gateway's routes reach the dashboard, which is a separate module.
+// The interface through which the gateway's routes reach the dashboard, which is a separate library.
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include <troupe/result.hpp>
 #include <troupe/task.hpp>
 
-#include "gateway/http/reply.hpp"
+#include "gateway/node_interface.hpp"
+#include "http/port/reply.hpp"
 
 namespace troupe::gateway {
 
 /// All functions are thread-safe.
 class dashboard_backend {
  public:
+  virtual ~dashboard_backend() = default;
+
   /// Returns true if `path` names one of the page's static files, whether or not that file exists.
   virtual bool is_file_path(std::string_view path) const = 0;
   /// Returns the response to a GET. REQUIRES: `is_file_path(path)`.
-  virtual reply read_file(std::string_view path) const = 0;
+  virtual http::reply read_file(std::string_view path) const = 0;
   /// Returns one of the views in dashboard/core/views.hpp. May be awaited on any `executor`.
   virtual task<result<std::string>> render(std::string view,
                                            std::map<std::string, std::string> parameters) = 0;
@@ -28,9 +32,11 @@ class dashboard_backend {
   /// Counts a call that the gateway has failed because no replica provided the schema of `service`. Such a
   /// call never reaches the router, which counts all others.
   virtual void record_unavailable_call(std::string service) = 0;
-
- protected:
-  ~dashboard_backend() = default;
 };
+
+/// Starts polling the cluster. This is a weak symbol, which is null unless the program links
+/// `troupe::dashboard`. `node` must outlive the result. Throws `os::thread_error` if no thread or no file
+/// descriptor is available.
+[[gnu::weak]] std::unique_ptr<dashboard_backend> start_dashboard(const node_interface& node);
 
 }  // namespace troupe::gateway

@@ -24,13 +24,6 @@ const reflection::method_view* exposed_service::find(std::string_view name) cons
   return nullptr;
 }
 
-const reflection::method_view* exposed_service::find(std::uint64_t interface_id,
-                                                     std::uint16_t ordinal) const {
-  for (const auto& method : methods_)
-    if (method.info.interface_id == interface_id && method.info.ordinal == ordinal) return &method;
-  return nullptr;
-}
-
 const reflection::method_view* exposed_service::find_by_grpc_name(std::string_view name) const {
   for (const auto& method : methods_)
     if (protobuf::has_grpc_name(method, name)) return &method;

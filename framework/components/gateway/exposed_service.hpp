@@ -5,7 +5,6 @@
 // gateway gets its schemas in this form, so none of them can call, list or suggest a hidden method.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -36,7 +35,6 @@ class exposed_service {
   const std::vector<reflection::method_view>& methods() const { return methods_; }
   /// Looks up an exposed method. Returns null if the method is hidden or does not exist.
   const reflection::method_view* find(std::string_view name) const;
-  const reflection::method_view* find(std::uint64_t interface_id, std::uint16_t ordinal) const;
   const reflection::method_view* find_by_grpc_name(std::string_view name) const;
   /// Returns the Protocol Buffers view of the exposed methods, which is built on first use. Returns an error
   /// if the service's name cannot be mapped.

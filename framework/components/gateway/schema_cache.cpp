@@ -8,7 +8,7 @@
 
 #include "actors/clock.hpp"
 #include "base/did_you_mean.hpp"
-#include "gateway/awaitables.hpp"
+#include "http/port/executor.hpp"
 
 namespace troupe::gateway {
 
@@ -36,12 +36,7 @@ bool has_exposed_methods(const service_result& found) { return found && !(*found
 
 }  // namespace
 
-task<std::vector<std::string>> list_live_services(const node_interface& node) {
-  const auto names = await_callback<std::vector<std::string>>(node.list_services);
-  co_return co_await names;
-}
-
-schema_cache::schema_cache(const node_interface& node, const options& config, executor& tasks)
+schema_cache::schema_cache(const node_interface& node, const options& config, http::executor& tasks)
     : node_(node),
       config_(config),
       tasks_(tasks),
@@ -142,7 +137,7 @@ task<service_result> schema_cache::fetch(std::string service) {
   while (true) {
     const auto version = node_.membership_version();
     const auto lookup =
-        await_callback<interface_result>([&](auto on_done) { node_.find_interface(service, on_done); });
+        http::await_callback<interface_result>([&](auto on_done) { node_.find_interface(service, on_done); });
     const auto found = co_await lookup;
     if (found) {
       auto schema = std::make_shared<const exposed_service>(found->schema, config_.expose, found->replica,
@@ -165,7 +160,7 @@ task<bool> schema_cache::is_exposed(std::string service) {
 }
 
 task<std::vector<service_ptr>> schema_cache::find_all() {
-  const auto names = co_await list_live_services(node_);
+  const auto names = co_await http::await_callback<std::vector<std::string>>(node_.list_services);
   std::vector<task<service_result>> lookups;
   for (const auto& name : names) lookups.push_back(find_any(name));
   auto all_lookups = when_all(std::move(lookups));

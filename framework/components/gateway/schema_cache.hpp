@@ -18,23 +18,19 @@
 #include <troupe/task.hpp>
 
 #include "gateway/error_filter.hpp"
-#include "gateway/executor.hpp"
 #include "gateway/exposed_service.hpp"
 #include "gateway/node_interface.hpp"
 #include "gateway/shared_event.hpp"
+#include "http/port/executor.hpp"
 #include "node/config/gateway_options.hpp"
 
 namespace troupe::gateway {
-
-/// Returns the sorted names of the services that have a live replica, whether or not they are exposed. Must
-/// be called on an `executor`.
-task<std::vector<std::string>> list_live_services(const node_interface& node);
 
 /// Thread-safe. Its tasks may run on any `executor`.
 class schema_cache {
  public:
   /// Schemas are fetched on `tasks`. The arguments must outlive the cache.
-  schema_cache(const node_interface& node, const options& config, executor& tasks);
+  schema_cache(const node_interface& node, const options& config, http::executor& tasks);
 
   /// Returns the cached schema, or null if it is missing, stale or hidden.
   service_ptr find_fresh(const std::string& service) const;
@@ -83,8 +79,8 @@ class schema_cache {
 
   const node_interface& node_;
   const options& config_;
-  executor& tasks_;
-  const log_function log_hidden_;
+  http::executor& tasks_;
+  const http::log_function log_hidden_;
   const time_point started_at_;
   mutable std::mutex mutex_;              // guards the following members
   std::map<std::string, entry> entries_;  // failed lookups are not cached

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
-#include <set>
 #include <string_view>
 #include <utility>
 
@@ -38,15 +37,6 @@ std::vector<node_id> serving_nodes(const std::vector<membership::member>& member
 }
 
 }  // namespace
-
-std::vector<std::string> live_service_names(const std::vector<membership::member>& members) {
-  std::set<std::string> names;
-  for (const auto& member : members)
-    if (member.state == membership::state::alive)
-      for (const auto& entry : member.registration.services)
-        if (entry.name != admin_service_name()) names.insert(entry.name);
-  return {names.begin(), names.end()};
-}
 
 void schema_resolver::start(membership::gossip_actor& gossip) {
   // The admin service is not exposed as an ordinary service, because it is meant for callers that hold the

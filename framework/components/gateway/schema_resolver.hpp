@@ -19,10 +19,6 @@
 
 namespace troupe {
 
-/// Returns the sorted, distinct names of the services on live members. The admin service, which every node
-/// has, is excluded.
-std::vector<std::string> live_service_names(const std::vector<membership::member>& members);
-
 class schema_resolver : public std::enable_shared_from_this<schema_resolver> {
  public:
   schema_resolver(const std::shared_ptr<router::channel>& channel, std::string service,

@@ -7,14 +7,14 @@ namespace troupe::gateway {
 router::item_admission stream_memory::admission() {
   return [weak_self = weak_from_this()](std::size_t bytes) -> result<void> {
     if (const auto self = weak_self.lock(); self && self->add_item(bytes)) return {};
-    return buffers_full_error(bytes, stream_cancelled);
+    return http::buffers_full_error(bytes, stream_cancelled);
   };
 }
 
 router::partial_admission stream_memory::partial_admission() {
   return [weak_self = weak_from_this()](std::size_t bytes) -> result<void> {
     if (const auto self = weak_self.lock(); self && self->set_partial(bytes)) return {};
-    return buffers_full_error(bytes, stream_cancelled);
+    return http::buffers_full_error(bytes, stream_cancelled);
   };
 }
 
@@ -31,7 +31,7 @@ void stream_memory::add_head(std::size_t bytes) {
 bool stream_memory::add_item(std::size_t bytes) {
   const std::lock_guard lock(mutex_);
   return update({usage_.queued + bytes + sizeof(wire::message), is_resumable_ ? bytes : 0, usage_.output, 0},
-                bytes <= max_uncounted_bytes);
+                bytes <= http::max_uncounted_bytes);
 }
 
 void stream_memory::release_item(std::size_t bytes) {
@@ -43,13 +43,13 @@ void stream_memory::release_item(std::size_t bytes) {
 bool stream_memory::try_resize_output(std::size_t bytes) {
   const std::lock_guard lock(mutex_);
   return update({usage_.queued, usage_.retained, bytes, usage_.partial},
-                bytes <= usage_.output + max_uncounted_bytes);
+                bytes <= usage_.output + http::max_uncounted_bytes);
 }
 
 bool stream_memory::update(const usage& next, bool ignore_limits) {
   if (ignore_limits)
-    memory_.resize(counted_bytes(next.total()));
-  else if (!memory_.try_resize(counted_bytes(next.total())))
+    memory_.resize(http::counted_bytes(next.total()));
+  else if (!memory_.try_resize(http::counted_bytes(next.total())))
     return false;
   usage_ = next;
   return true;

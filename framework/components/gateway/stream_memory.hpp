@@ -58,7 +58,7 @@ class stream_memory : public std::enable_shared_from_this<stream_memory> {
   /// budget, unless `ignore_limits` is set. REQUIRES: `mutex_` is held.
   bool update(const usage& next, bool ignore_limits);
 
-  permit memory_;
+  runtime::permit memory_;
   const bool is_resumable_;
   std::mutex mutex_;
   usage usage_;

@@ -94,7 +94,7 @@ class json_encoder {
       kj::throwFatalException(
           {kj::Exception::Type::FAILED, __FILE__, __LINE__,
            kj::str("the JSON would take more than ", *max_bytes_,
-                   " bytes; request less data at once, or use the binary encoding (gateway.rpc_listen)")});
+                   " bytes; request less data at once, or use a binary encoding, such as gRPC")});
     reserve(text_.size() + bytes);
   }
 

@@ -74,9 +74,7 @@ simulation::~simulation() {
 
 std::unique_ptr<node> simulation::make_node(const node_options& node_config) {
   const auto& gateway_config = node_config.gateway;
-  if (!(gateway_config.listen + gateway_config.rpc_listen + gateway_config.metrics_listen +
-        gateway_config.otlp_endpoint)
-           .empty())
+  if (!(gateway_config.listen + gateway_config.metrics_listen + gateway_config.otlp_endpoint).empty())
     throw std::logic_error(
         "a gateway needs a real thread and sockets and cannot be simulated; test it in a testing::cluster");
   auto& instance = kernel_.add_process(node_config.name);

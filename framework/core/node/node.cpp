@@ -209,12 +209,12 @@ const std::string& node::cluster() const { return impl_->options.cluster; }
 
 const endpoint& node::address() const { return impl_->shared->address; }
 
-const endpoint* node::gateway_address() const { return impl_->gateway_address(gateway::route_set::calls); }
-
-const endpoint* node::rpc_address() const { return impl_->gateway_address(gateway::route_set::rpc); }
+const endpoint* node::gateway_address() const {
+  return impl_->gateway_address ? &*impl_->gateway_address : nullptr;
+}
 
 const endpoint* node::metrics_address() const {
-  return impl_->gateway_address(gateway::route_set::monitoring);
+  return impl_->metrics_address ? &*impl_->metrics_address : nullptr;
 }
 
 identity node::self() const { return impl_->shared->self; }

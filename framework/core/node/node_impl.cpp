@@ -4,6 +4,7 @@
 #include <array>
 #include <memory>
 #include <random>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <variant>
@@ -115,28 +116,19 @@ endpoint advertised_address(const node_options& options, const endpoint& bound) 
   return address;
 }
 
-/// Opens the gateway's configured listening sockets, if any. Throws `start_error`.
-std::vector<gateway::listening_port> listen_for_http(const gateway_options& config) {
-  std::vector<gateway::listening_port> ports;
-  const auto require_gateway = [](const std::string& option) {
-    if (gateway::start_gateway != nullptr) return;
-    throw start_error({code::unimplemented, "the option " + option +
-                                                " needs the gateway, but this program was built without it; "
-                                                "link it with troupe::gateway (pkg-config: troupe-gateway)"});
-  };
-  if (!config.otlp_endpoint.empty()) require_gateway("otlp_endpoint");
-  const auto open_port = [&](const char* option, const std::string& address, gateway::route_set routes) {
-    if (address.empty()) return;
-    require_gateway(option);
-    auto listener = net::listen_tcp(parse_endpoint(address).value());
-    if (!listener)
-      throw start_error({listener.error().code, std::string(option) + ": " + listener.error().message});
-    ports.push_back({std::move(*listener), routes});
-  };
-  open_port("gateway.listen", config.listen, gateway::route_set::calls);
-  open_port("gateway.rpc_listen", config.rpc_listen, gateway::route_set::rpc);
-  open_port("metrics_listen", config.metrics_listen, gateway::route_set::monitoring);
-  return ports;
+/// Throws `start_error` if `option` has a value, but the program does not link the `component` that
+/// implements it.
+void require_component(const char* option, const std::string& value, const char* component, bool is_linked) {
+  if (!value.empty() && !is_linked)
+    throw start_error({code::unimplemented, missing_component_message(option, component)});
+}
+
+/// Listens on `address`, which is the value of `option`, unless it is empty. Throws `start_error`.
+std::optional<net::listening_socket> listen_if_set(const std::string& option, const std::string& address) {
+  if (address.empty()) return std::nullopt;
+  auto listener = net::listen_tcp(parse_endpoint(address).value());
+  if (!listener) throw start_error({listener.error().code, option + ": " + listener.error().message});
+  return *std::move(listener);
 }
 
 std::vector<server::request_format> request_formats_of(const interface_descriptor& interface) {
@@ -185,7 +177,7 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   authorization_ = std::make_unique<node_authorization>(options.trust, certified, log);
   auto sockets = net::os_interface::current().listen(parse_endpoint(options.listen).value());
   if (!sockets) throw start_error(sockets.error());
-  auto ports = listen_for_http(options.gateway);
+  auto http = listen_for_http(options.gateway);
   runtime_ = std::make_unique<runtime::actor_runtime>(
       runtime::runtime_options{.event_loops = *options.event_loops,
                                .pool_threads = options.pool_threads,
@@ -223,7 +215,7 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
                                             certificate_files_of(options.trust), **credentials);
   start_actors();
   if (options.role == node_role::member) host_admin_service();
-  if (!ports.empty() || !options.gateway.otlp_endpoint.empty()) open_gateway(std::move(ports));
+  start_http(std::move(http));
 }
 
 void node_impl::host_admin_service() {
@@ -239,32 +231,42 @@ os::thread_pool::options node_impl::blocking_pool_options() {
           .log_error = [this](const std::string& message) { shared->log->error(message); }};
 }
 
-void node_impl::open_gateway(std::vector<gateway::listening_port> ports) {
+node_impl::http_sockets node_impl::listen_for_http(const gateway_options& config) {
+  require_component("otlp_endpoint", config.otlp_endpoint, "monitoring", start_monitoring != nullptr);
+  require_component("metrics_listen", config.metrics_listen, "monitoring", start_monitoring != nullptr);
+  require_component("gateway.listen", config.listen, "gateway", start_gateway != nullptr);
+  return {.calls = listen_if_set("gateway.listen", config.listen),
+          .metrics = listen_if_set("metrics_listen", config.metrics_listen)};
+}
+
+void node_impl::start_http(http_sockets sockets) {
   if (const auto& signal = telemetry.spans->export_signal()) server().enable_request_log(signal);
+  if (sockets.calls) gateway_address = sockets.calls->bound;
+  if (sockets.metrics) metrics_address = sockets.metrics->bound;
+  const gateway::options config{options.gateway, tuning_of(options).gateway};
   try {
-    gateway_ = &add_extension(
-        gateway::start_gateway(*this, std::move(ports), {options.gateway, tuning_of(options).gateway}));
+    // Monitoring is the first extension, so that it is the first to report a drain and the last to stop.
+    if (sockets.metrics || !config.otlp_endpoint.empty())
+      add_extension(start_monitoring(*this, std::move(sockets.metrics), config));
+    if (sockets.calls) add_extension(start_gateway(*this, *std::move(sockets.calls), config));
   } catch (const std::runtime_error& failure) {  // includes errors in the gateway's configuration files
     (void)stop();
     throw start_error({code::unavailable, failure.what()});
   }
-  if (const auto* const address = gateway_address(gateway::route_set::calls))
+  if (gateway_address)
     shared->log->info("node {} is serving HTTP at {}://{}", shared->name,
-                      options.gateway.certificate.empty() ? "http" : "https", to_string(*address));
-  if (const auto* const address = gateway_address(gateway::route_set::rpc))
-    shared->log->info("node {} is serving Cap'n Proto RPC at {}", shared->name, to_string(*address));
-  if (const auto* const address = gateway_address(gateway::route_set::monitoring))
-    shared->log->info("node {} is serving metrics at http://{}/metrics", shared->name, to_string(*address));
+                      config.certificate.empty() ? "http" : "https", to_string(*gateway_address));
+  if (metrics_address)
+    shared->log->info("node {} is serving metrics at http://{}/metrics", shared->name,
+                      to_string(*metrics_address));
 }
 
 endpoint node_impl::open_outbound_port(const endpoint& address) {
   auto listener = net::listen_tcp(address);
   if (!listener) throw start_error(listener.error());
   const auto bound = listener->bound;
-  std::vector<gateway::listening_port> ports;
-  ports.push_back({std::move(*listener), gateway::route_set::calls});
-  outbound_gateway_ = gateway::start_gateway(
-      *this, std::move(ports),
+  outbound_gateway_ = start_gateway(
+      *this, *std::move(listener),
       gateway::outbound_options(options.gateway, shared->connection_limits.frames.max_message_size));
   shared->log->info("node {} is accepting outgoing calls at {}", shared->name, to_string(bound));
   return bound;
@@ -537,7 +539,7 @@ std::size_t node_impl::stop(stop_mode mode) {
       unfinished = drain_and_leave();
     } else {
       server().close_connections();
-      for (const auto& extension : extensions_) extension->stop(0s);
+      for (const auto& extension : extensions_ | std::views::reverse) extension->stop(0s);
     }
     if (outbound_gateway_) outbound_gateway_->stop(0s);
     stop_actors();
@@ -571,7 +573,7 @@ std::size_t node_impl::drain_and_leave() {
   actors.wait_for_late_redirects();
   wait_for_actor([this](auto on_done) { gossip().leave(std::move(on_done)); });
   // The extensions stop last, so that health checks, metrics and trace export work throughout the drain.
-  for (const auto& extension : extensions_) extension->stop(time_until(stop_deadline));
+  for (const auto& extension : extensions_ | std::views::reverse) extension->stop(time_until(stop_deadline));
   return unfinished;
 }
 

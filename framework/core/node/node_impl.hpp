@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,7 +17,7 @@
 #include "actors/actor_runtime.hpp"
 #include "actors/node_context.hpp"
 #include "membership/gossip_actor.hpp"
-#include "node/admin/gateway_handle.hpp"
+#include "node/admin/http_extensions.hpp"
 #include "node/admin/managed_node.hpp"
 #include "node/certificate_watch.hpp"
 #include "node/logging/call_log_buffer.hpp"
@@ -81,11 +82,8 @@ class node_impl final : public managed_node {
     task_runner_->run(std::move(name), std::move(work), deadline);
   }
   time_point started() const override { return started_; }
-  /// Returns the address at which the gateway serves `routes`, or null if it does not serve them.
-  const endpoint* gateway_address(gateway::route_set routes) const {
-    return gateway_ ? gateway_->address_of(routes) : nullptr;
-  }
 
+  std::optional<endpoint> gateway_address, metrics_address;  // constant once the node has started
   virtual_actor_registry actors;
   std::vector<std::string> arguments;
   mutable std::atomic<bool> arguments_read{false};  // the program has called `node::arguments`
@@ -116,7 +114,14 @@ class node_impl final : public managed_node {
   result<std::vector<std::shared_ptr<server_interceptor>>> interceptors_of(
       const std::string& service, const service_config& config) const;
   os::thread_pool::options blocking_pool_options();
-  void open_gateway(std::vector<gateway::listening_port> ports);
+  struct http_sockets {
+    std::optional<net::listening_socket> calls, metrics;
+  };
+  /// Throws `start_error` if a port is not available, or if the options need a component that is not linked.
+  static http_sockets listen_for_http(const gateway_options& config);
+  /// Starts the monitoring and the gateway if the options need them. Stops the node and throws `start_error`
+  /// on failure.
+  void start_http(http_sockets sockets);
   std::vector<membership::service_entry> advertised_services() const;
   /// Fails with `resource_exhausted` if adding `new_service` would make the list of services that this node
   /// advertises by gossip (its registration) too large.
@@ -127,9 +132,8 @@ class node_impl final : public managed_node {
   std::unique_ptr<tls_contexts> tls_;
   std::unique_ptr<certificate_watch> certificate_watch_;  // null if the node has no certificate
   std::unique_ptr<runtime::actor_runtime> runtime_;
-  std::vector<std::unique_ptr<node_extension>> extensions_;    // does not change once `stopped_` is set
-  gateway::gateway_handle* gateway_ = nullptr;                 // one of `extensions_`, or null
-  std::unique_ptr<gateway::gateway_handle> outbound_gateway_;  // drains after the services, which use it
+  std::vector<std::unique_ptr<node_extension>> extensions_;  // does not change once `stopped_` is set
+  std::unique_ptr<node_extension> outbound_gateway_;         // drains after the services, which use it
   std::shared_ptr<spdlog::logger> handler_log_;  // writes to the node's log and to the per-call log buffer
   std::unique_ptr<node_authorization> authorization_;
   std::unique_ptr<server::server_group> server_;

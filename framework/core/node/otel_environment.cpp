@@ -5,7 +5,7 @@
 
 #include <troupe/node.hpp>
 
-#include "node/admin/gateway_handle.hpp"
+#include "node/admin/http_extensions.hpp"
 #include "node/config/otel_variables.hpp"
 
 namespace troupe {
@@ -15,7 +15,7 @@ std::vector<std::string> apply_otel_environment(node_options& options) {
     const char* const value = std::getenv(name.c_str());
     return std::string(value != nullptr ? value : "");
   };
-  return apply_otel_variables(options, read, gateway::start_gateway != nullptr);
+  return apply_otel_variables(options, read, start_monitoring != nullptr);
 }
 
 }  // namespace troupe

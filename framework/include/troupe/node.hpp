@@ -214,8 +214,6 @@ class node {
   const endpoint& address() const;
   /// Returns the address of the HTTP gateway, or null if it is disabled.
   const endpoint* gateway_address() const;
-  /// Returns the address of the Cap'n Proto RPC listener, or null if it is disabled.
-  const endpoint* rpc_address() const;
   /// Returns the address of the metrics and health listener (option `metrics_listen`), or null if it is
   /// disabled.
   const endpoint* metrics_address() const;

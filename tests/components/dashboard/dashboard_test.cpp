@@ -9,9 +9,10 @@
 
 #include <troupe/admin.troupe.hpp>
 
-#include "components/gateway/http.hpp"
 #include "core/api/lab.hpp"
 #include "node/admin/status_reader.hpp"
+#include "support/raw_http.hpp"
+#include "support/scratch_directory.hpp"
 
 using namespace troupe;
 
@@ -155,9 +156,18 @@ TEST_CASE("a gateway that only observes the cluster records its membership event
 TEST_CASE("only admin principals may read the dashboard's views") {
   auto options = dashboard_fixture::options();
   options.gateway.admin_principals = {"operator:*"};
+  const scratch_directory scratch;
+  options.gateway.tokens =
+      scratch.write("tokens", "client:web 0123456789abcdef-web\noperator:ann 0123456789abcdef-ann").string();
   const node gateway(options);
-  for (const std::string view : {"summary", "nodes", "history", "service?service=lab.Bench"})
-    CHECK(raw_http::get(*gateway.gateway_address(), "/api/dashboard/" + view).status == 401);
+  const auto status_of = [&](const std::string& view, std::initializer_list<std::string> headers) {
+    return raw_http::get(*gateway.gateway_address(), "/api/dashboard/" + view, headers).status;
+  };
+  for (const std::string view : {"summary", "nodes", "history", "service?service=lab.Bench"}) {
+    CHECK(status_of(view, {}) == 401);
+    CHECK(status_of(view, {"Authorization: Bearer 0123456789abcdef-web"}) == 403);
+  }
+  CHECK(status_of("summary", {"Authorization: Bearer 0123456789abcdef-ann"}) == 200);
 }
 
 TEST_CASE("a gateway without the dashboard serves no page and polls no node") {

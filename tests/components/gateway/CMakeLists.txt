@@ -1,19 +1,18 @@
+# This program links the dashboard, whose files are the largest responses that need no credentials.
 troupe_add_test(gateway
   SOURCES
     authenticator_test.cpp
     backpressure_test.cpp
+    drain_test.cpp
     end_user_test.cpp
     event_loops_test.cpp
-    executor_test.cpp
     fairness_test.cpp
     gateway_test.cpp
     grpc/grpc_test.cpp
     grpc/metadata_test.cpp
-    health_test.cpp
     hostile_test.cpp
     https_test.cpp
     jwt/jwt_verifier_test.cpp
-    limits_test.cpp
     load_shedder_test.cpp
     http/openapi_test.cpp
     partial_messages_test.cpp
@@ -23,15 +22,12 @@ troupe_add_test(gateway
     http/request_headers_test.cpp
     http/typed_error_test.cpp
     http/upload_window_test.cpp
+    stream_memory_test.cpp
     streams_test.cpp
-    ../capnp_rpc/rpc_test.cpp
-    ../dashboard/dashboard_test.cpp
-    ../monitoring/custom_spans_test.cpp
-    ../monitoring/metrics_test.cpp
-    ../monitoring/trace_export_test.cpp
-    ../monitoring/traces_test.cpp
-  LINKS troupe_test_schemas troupe_static_gateway troupe_static_sqlite
+  LINKS troupe_test_schemas troupe_static_dashboard troupe_static_sqlite
     nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL nghttp2::nghttp2
   SECONDS 180)
 troupe_add_idl(troupe_test_gateway
-  ../../guides/authentication.capnp ../../guides/custom_metrics.capnp ../../guides/metadata.capnp portal.capnp public_api.capnp)
+  ../../guides/authentication.capnp ../../guides/metadata.capnp portal.capnp public_api.capnp)
+
+troupe_add_test(gateway_without_dashboard SOURCES without_dashboard_test.cpp LINKS troupe_static_gateway)

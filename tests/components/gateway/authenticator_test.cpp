@@ -8,15 +8,12 @@
 #include <optional>
 #include <string>
 
-#include <capnp/ez-rpc.h>
 #include <doctest/doctest.h>
 
-#include <troupe/gateway.capnp.h>
-
-#include "components/gateway/http.hpp"
 #include "core/api/lab.hpp"
 #include "gateway/tokens.hpp"
 #include "net/security/certificate_authority.hpp"
+#include "support/raw_http.hpp"
 #include "support/scratch_directory.hpp"
 
 using namespace troupe;
@@ -39,7 +36,6 @@ struct token_gateway_fixture {
     auto config = lab::options_of("guarded");
     config.gateway.listen = "127.0.0.1:0";
     config.gateway.tokens = scratch.write("tokens", token_lines).string();
-    config.gateway.rpc_listen = "127.0.0.1:0";
     config.allow_faults = true;
     return config;
   }
@@ -147,21 +143,16 @@ TEST_CASE_FIXTURE(
   raw_http::connection stream(*server.gateway_address());
   stream.send("GET /api/watch HTTP/1.1\r\nHost: localhost\r\n" + web_authorization + "\r\n\r\n");
   REQUIRE(contains_text(stream.read_until("\r\n\r\n"), "200 OK"));
-  capnp::EzRpcClient client(to_string(*server.rpc_address()));
-  const auto can_list_services = [&](gateway::idl::Gateway::Client directory) {
-    return kj::runCatchingExceptions([&] { directory.namesRequest().send().wait(client.getWaitScope()); }) ==
-           nullptr;
+  const auto can_list_services = [&](std::initializer_list<std::string> headers) {
+    return raw_http::get(*server.gateway_address(), "/openapi.json", headers).status == 200;
   };
-  auto login = client.getMain<gateway::idl::Gateway>().authenticateRequest();
-  login.setToken("0123456789abcdef-web");
-  auto authenticated = login.send().getGateway();
-  CHECK(can_list_services(authenticated));
-  CHECK_FALSE(can_list_services(client.getMain<gateway::idl::Gateway>()));
+  CHECK(can_list_services({web_authorization}));
+  CHECK_FALSE(can_list_services({}));
 
   const auto file = scratch.write("tokens", "client:new short\noperator:ann 0123456789abcdef-ann");
   CHECK(lab::eventually([&] { return echo({web_authorization}).status == 401; }));
   CHECK(echo({ann_authorization}).status == 200);
-  CHECK_FALSE(can_list_services(authenticated));
+  CHECK_FALSE(can_list_services({web_authorization}));
   // The gateway must close the stream, without the final chunk that signals success. If the stream stayed
   // open, `read_all` would block forever, because a keepalive line arrives every 15 s.
   CHECK_FALSE(stream.read_all().ends_with("0\r\n\r\n"));

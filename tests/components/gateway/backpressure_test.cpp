@@ -4,14 +4,11 @@
 #include <string>
 #include <vector>
 
-#include <capnp/ez-rpc.h>
 #include <doctest/doctest.h>
 
-#include <troupe/gateway.capnp.h>
-
-#include "components/gateway/http.hpp"
 #include "core/api/lab.hpp"
 #include "node/config/options.hpp"
+#include "support/raw_http.hpp"
 
 using namespace troupe;
 
@@ -26,7 +23,7 @@ struct small_budget_fixture {
   }
   static node_options options(duration timeout, std::size_t mebibytes) {
     auto config = lab::options_of("small-budget");
-    config.gateway.listen = config.gateway.rpc_listen = "127.0.0.1:0";
+    config.gateway.listen = "127.0.0.1:0";
     config.gateway.max_buffer_bytes = mebibytes << 20;
     tune(config).gateway.write_timeout = timeout;
     tune(config).gateway.body_timeout = timeout;
@@ -61,25 +58,6 @@ TEST_CASE_FIXTURE(small_budget_fixture, "concurrent large HTTP calls within a cl
   CHECK(chunked.status == 200);
 }
 
-TEST_CASE("pipelined large RPC requests wait for memory, and a response that does not fit fails its call") {
-  const small_budget_fixture fixture(30s, 2);
-  capnp::EzRpcClient client(to_string(*fixture.server.rpc_address()));
-  auto lookup = client.getMain<gateway::idl::Gateway>().serviceRequest();
-  lookup.setName("lab.Bench");
-  auto bench = lookup.send().wait(client.getWaitScope()).getService().castAs<lab::zero_copy::Bench>();
-  const auto send = [&](unsigned request_bytes, unsigned response_bytes) {
-    auto request = bench.bulkRequest();
-    request.initData(request_bytes);
-    request.setBytes(response_bytes);
-    return request.send();
-  };
-  std::vector<capnp::RemotePromise<lab::zero_copy::Bench::BulkResults>> uploads;
-  for (int i = 0; i < 20; ++i) uploads.push_back(send(200'000, 0));
-  for (auto& upload : uploads) CHECK_NOTHROW(upload.wait(client.getWaitScope()));
-  CHECK_THROWS(send(0, 600'000).wait(client.getWaitScope()));
-  CHECK(send(0, 300'000).wait(client.getWaitScope()).getData().size() == 300'000);
-}
-
 TEST_CASE_FIXTURE(small_budget_fixture, "a client that does not read fails only its own large calls") {
   raw_http::connection stalled(address());
   stalled.send(large_download);
@@ -102,24 +80,6 @@ TEST_CASE("the write timeout closes a connection whose client does not read and 
   CHECK(
       lab::eventually([&] { return raw_http::get(fixture.address(), medium_download_path).status == 200; }));
   CHECK(stalled.read_all().size() < 8'000'000);
-}
-
-TEST_CASE("an RPC connection is closed if it accumulates capabilities but not if it releases them") {
-  const small_budget_fixture fixture(500ms, 4);
-  capnp::EzRpcClient client(to_string(*fixture.server.rpc_address()));
-  auto directory = client.getMain<gateway::idl::Gateway>();
-  std::vector<capnp::Capability::Client> capabilities;
-  const auto look_up_many = [&](bool should_keep) {
-    for (int i = 0; i < 500; ++i) {
-      auto lookup = directory.serviceRequest();
-      lookup.setName("lab.Bench");
-      auto service = lookup.send().wait(client.getWaitScope()).getService();
-      if (should_keep) capabilities.push_back(kj::mv(service));
-    }
-  };
-  CHECK_NOTHROW(look_up_many(false));
-  CHECK_THROWS(look_up_many(true));
-  CHECK(capabilities.size() > 100);
 }
 
 TEST_CASE("a body that is declared but not sent reserves no memory") {

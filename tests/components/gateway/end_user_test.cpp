@@ -8,20 +8,17 @@
 #include <stdexcept>
 #include <string>
 
-#include <capnp/ez-rpc.h>
 #include <doctest/doctest.h>
 #include <fcntl.h>
 #include <spdlog/sinks/ringbuffer_sink.h>
 
-#include <troupe/gateway.capnp.h>
-
-#include "components/gateway/http.hpp"
 #include "components/gateway/jwt/test_issuer.hpp"
 #include "core/api/lab.hpp"
 #include "core/node/test_pki.hpp"
 #include "guides/authentication_services.hpp"
 #include "node/config/options.hpp"
 #include "support/contains.hpp"
+#include "support/raw_http.hpp"
 #include "support/scratch_directory.hpp"
 
 namespace troupe::end_user_test {
@@ -180,7 +177,6 @@ TEST_CASE("with certificates, only the nodes that an impersonate rule lists can 
 TEST_CASE_FIXTURE(gateway_node, "JWTs from a key file coexist with the tokens file and allow only calls") {
   const test::test_issuer issuer, next_issuer;
   const std::string claims = R"({"iss": "idp", "aud": "api", "sub": "ann", "exp": 9e9})";
-  options.gateway.rpc_listen = "127.0.0.1:0";
   options.gateway.tokens = scratch.write("tokens", "operator:bob 0123456789.abcdef.bob").string();
   options.gateway.jwt = test::test_issuer::options();
   CHECK_THROWS_WITH_AS(start(), doctest::Contains("cannot load the JWT keys"), start_error);
@@ -194,11 +190,6 @@ TEST_CASE_FIXTURE(gateway_node, "JWTs from a key file coexist with the tokens fi
     CHECK_MESSAGE(raw_http::get(address, path, {ann}).status / 100 == 4, path);
   CHECK(raw_http::post(address, "/api/drain", "", {ann}).status == 403);
 
-  capnp::EzRpcClient rpc(to_string(*server->rpc_address()));
-  auto request = rpc.getMain<gateway::idl::Gateway>().authenticateRequest();
-  request.setToken(issuer.sign(claims));
-  CHECK_THROWS(request.send().wait(rpc.getWaitScope()));
-
   std::filesystem::rename(scratch.write("next", next_issuer.jwks()), options.gateway.jwt.jwks);
   CHECK(lab::eventually([&] { return inspect("", {ann}).status == 401; }));
   CHECK(inspect("", {"Authorization: Bearer " + next_issuer.sign(claims)}).status == 200);
@@ -207,7 +198,6 @@ TEST_CASE_FIXTURE(gateway_node, "JWTs from a key file coexist with the tokens fi
 TEST_CASE_FIXTURE(gateway_node, "an authenticator calls a service, and its metadata overrides the client's") {
   options.gateway.authenticator = std::make_shared<session_authenticator>();
   options.gateway.allowed_metadata = {"tenant"};
-  options.gateway.rpc_listen = "127.0.0.1:0";
   start();
   const auto response =
       inspect("tenant", {"cookie: a=b; session=s1", "Troupe-Meta-Tenant: x", "Troupe-Meta-Tenant: y"});
@@ -216,8 +206,6 @@ TEST_CASE_FIXTURE(gateway_node, "an authenticator calls a service, and its metad
   CHECK(contains(inspect("", {"Cookie: session=s2"}).body, "the session has ended"));
   CHECK(inspect("", {}).status == 401);
   CHECK(inspect("", {"Cookie: session=s1", "Origin: https://evil.example"}).status == 403);
-  capnp::EzRpcClient rpc(to_string(*server->rpc_address()));
-  CHECK_THROWS(rpc.getMain<gateway::idl::Gateway>().namesRequest().send().wait(rpc.getWaitScope()));
 }
 
 TEST_CASE_FIXTURE(gateway_node, "a cache must not store the response to a GET with a cookie") {

@@ -7,9 +7,9 @@
 
 #include <doctest/doctest.h>
 
-#include "components/gateway/http.hpp"
 #include "core/api/lab.hpp"
 #include "net/event_loop.hpp"
+#include "support/raw_http.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;

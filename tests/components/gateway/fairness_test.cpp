@@ -8,11 +8,9 @@
 #include <thread>
 #include <vector>
 
-#include <capnp/ez-rpc.h>
 #include <doctest/doctest.h>
 
 #include <troupe/authenticator.hpp>
-#include <troupe/gateway.capnp.h>
 
 #include "components/gateway/grpc/http2_client.hpp"
 #include "core/api/lab.hpp"
@@ -207,34 +205,6 @@ TEST_CASE_FIXTURE(guarded_gateway, "an anonymous stream outlasts the deadline on
   CHECK(std::ranges::count(reader.wait(read).body, '\n') == 2);
   CHECK_FALSE(contains(read.body, "error"));
   CHECK(stalled.run_until([&] { return blocked.is_closed && ended.is_closed; }));
-}
-
-TEST_CASE_FIXTURE(guarded_gateway,
-                  "on the RPC port, each anonymous call and each response has the deadline") {
-  config.gateway.rpc_listen = "127.0.0.1:0";
-  constexpr auto timeout = 2s;  // long enough to produce a large response in a sanitizer build
-  tune(config).gateway.unauthenticated_timeout = timeout;
-  config.gateway.max_buffer_bytes = 1u << 30;
-  start();
-  capnp::EzRpcClient client(to_string(*server->rpc_address()));
-  auto lookup = client.getMain<idl::Gateway>().serviceRequest();
-  lookup.setName("shop.Portal");
-  auto service = lookup.send().wait(client.getWaitScope()).getService().castAs<portal::zero_copy::Portal>();
-  const auto sign_up = [&](std::uint32_t millis, std::uint32_t bytes) {
-    auto request = service.signUpRequest();
-    request.setMillis(millis);
-    request.setBytes(bytes);
-    return request.send().then([](auto&&) { return std::string("ok"); },
-                               [](kj::Exception&& failure) { return std::string(kj::str(failure).cStr()); });
-  };
-  CHECK(sign_up(10'000, 0).wait(client.getWaitScope()) != "ok");
-  CHECK(sign_up(0, 0).wait(client.getWaitScope()) == "ok");
-
-  auto unread = sign_up(50, 16u << 20);  // more than the sockets can buffer
-  client.getWaitScope().poll();
-  std::this_thread::sleep_for(3 * timeout);  // the call and the write each have the timeout
-  const auto outcome = unread.wait(client.getWaitScope());
-  CHECK_MESSAGE(contains(outcome, "disconnected"), outcome);
 }
 
 TEST_CASE_FIXTURE(guarded_gateway, "a principal at its limit does not affect others at the same address") {

@@ -8,9 +8,9 @@
 
 #include <doctest/doctest.h>
 
-#include "components/gateway/http.hpp"
 #include "core/api/lab.hpp"
 #include "node/config/gateway_options.hpp"
+#include "support/raw_http.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;

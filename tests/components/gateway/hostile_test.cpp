@@ -8,9 +8,9 @@
 
 #include <doctest/doctest.h>
 
-#include "components/gateway/http.hpp"
 #include "core/api/lab.hpp"
 #include "node/config/options.hpp"
+#include "support/raw_http.hpp"
 
 using namespace troupe;
 
@@ -25,7 +25,7 @@ struct strict_limits_fixture {
 
   static node_options strict_options() {
     auto options = lab::options_of("besieged");
-    options.gateway.listen = options.gateway.rpc_listen = options.gateway.metrics_listen = "127.0.0.1:0";
+    options.gateway.listen = options.gateway.metrics_listen = "127.0.0.1:0";
     options.gateway.max_body_bytes = 10'000;
     tune(options).gateway.body_timeout = std::chrono::milliseconds(200);
     options.gateway.max_connections = 20;
@@ -111,11 +111,10 @@ TEST_CASE_FIXTURE(strict_limits_fixture,
   raw_http::connection in_flight(address());
   in_flight.send("GET /lab.Bench/hold HTTP/1.1\r\nHost: localhost\r\n\r\n");
   REQUIRE(lab::eventually([&] { return handler_state->executed == 1; }));
-  for (const auto* port : {server.rpc_address(), server.metrics_address(), &address()}) {
+  for (const auto* port : {server.metrics_address(), &address()}) {
     std::vector<std::unique_ptr<raw_http::connection>> idle(40);
     for (auto& connection : idle) connection = std::make_unique<raw_http::connection>(*port);
-    // The gateway must have closed this idle connection to admit newer ones. On the RPC port, which has no
-    // idle timeout, nothing else could have closed it.
+    // The gateway must have closed this idle connection to admit newer ones.
     CHECK(idle[19]->read_all().empty());
     CHECK(is_serving());
     CHECK(raw_http::get(*server.metrics_address(), "/live").status == 200);

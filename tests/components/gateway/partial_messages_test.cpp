@@ -8,10 +8,10 @@
 
 #include <troupe/admin.troupe.hpp>
 
-#include "components/gateway/http.hpp"
 #include "core/api/lab.hpp"
 #include "desk.troupe.hpp"
 #include "store.troupe.hpp"
+#include "support/raw_http.hpp"
 
 using namespace troupe;
 

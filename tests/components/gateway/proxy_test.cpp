@@ -5,10 +5,10 @@
 #include <doctest/doctest.h>
 #include <spdlog/sinks/ringbuffer_sink.h>
 
-#include "components/gateway/http.hpp"
 #include "core/api/lab.hpp"
 #include "http/codec/gzip.hpp"
 #include "support/contains.hpp"
+#include "support/raw_http.hpp"
 
 namespace troupe::gateway::proxy_test {
 

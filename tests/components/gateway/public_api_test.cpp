@@ -7,18 +7,16 @@
 #include <string>
 #include <vector>
 
-#include <capnp/ez-rpc.h>
 #include <doctest/doctest.h>
 
-#include <troupe/gateway.capnp.h>
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/troupe.hpp>
 
-#include "components/gateway/http.hpp"
 #include "gateway/error_filter.hpp"
 #include "gateway/exposed_service.hpp"
 #include "node/config/gateway_options.hpp"
 #include "public_api.troupe.hpp"
+#include "support/raw_http.hpp"
 #include "support/scratch_directory.hpp"
 
 namespace public_api {
@@ -103,7 +101,7 @@ struct shop {
     troupe::node_options options;
     options.name = "secret-node";
     options.log.level = "off";
-    options.gateway.listen = options.gateway.rpc_listen = options.gateway.metrics_listen = "127.0.0.1:0";
+    options.gateway.listen = options.gateway.metrics_listen = "127.0.0.1:0";
     options.gateway.tokens = (directory.path() / "tokens").string();
     options.gateway.allow_anonymous = true;
     return options;
@@ -236,32 +234,6 @@ TEST_CASE("an error is logged only if its message is hidden from the client") {
   CHECK(errors.apply(failure).message == "the call failed");
   CHECK(mentions(log, "secret"));
   CHECK(mentions(log, "abc-1"));
-}
-
-TEST_CASE_FIXTURE(shop, "the Cap'n Proto RPC port hides the same methods and error details") {
-  capnp::EzRpcClient client(to_string(*server.rpc_address()));
-  auto gateway = client.getMain<troupe::gateway::idl::Gateway>();
-  const auto failure_of = [&](auto request) -> std::string {
-    KJ_IF_MAYBE (failure, kj::runCatchingExceptions([&] { request.send().wait(client.getWaitScope()); }))
-      return failure->getDescription().cStr();
-    return "";
-  };
-  const auto lookup = [&](const char* name) {
-    auto request = gateway.serviceRequest();
-    request.setName(name);
-    return request;
-  };
-  const auto names = gateway.namesRequest().send().wait(client.getWaitScope());
-  REQUIRE(names.getNames().size() == 1);
-  CHECK(names.getNames()[0] == "shop.Orders");
-  CHECK(mentions(failure_of(lookup("shop.Stock")), "unknown service 'shop.Stock'"));
-
-  auto service = lookup("shop.Orders").send().getService().castAs<zero_copy::Orders>();
-  CHECK(mentions(failure_of(service.purgeRequest()), "does not have the requested method"));
-  CHECK(mentions(failure_of(service.placeRequest()), "choose an item"));
-  auto failing = service.placeRequest();
-  failing.setItem("exception");
-  CHECK(mentions(failure_of(kj::mv(failing)), "INTERNAL: internal error (call "));
 }
 
 }  // namespace public_api

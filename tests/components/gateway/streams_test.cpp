@@ -9,10 +9,10 @@
 
 #include <doctest/doctest.h>
 
-#include "components/gateway/http.hpp"
 #include "core/api/lab.hpp"
 #include "desk.troupe.hpp"
 #include "store.troupe.hpp"
+#include "support/raw_http.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;

@@ -9,8 +9,8 @@
 
 #include <doctest/doctest.h>
 
-#include "components/gateway/http.hpp"
 #include "core/api/lab.hpp"
+#include "support/raw_http.hpp"
 
 using namespace troupe;
 
@@ -72,6 +72,20 @@ TEST_CASE_FIXTURE(metrics_fixture,
   CHECK(raw_http::get(address, "/ready").status == 200);
   CHECK(raw_http::get(address, "/ready/lab.Nothing").status == 503);
   CHECK(raw_http::post(address, "/lab.Bench/echo", "{}").status == 404);
+}
+
+TEST_CASE_FIXTURE(metrics_fixture, "metrics are compressed if the client accepts gzip") {
+  const auto response = raw_http::get(*server.metrics_address(), "/metrics", {"Accept-Encoding: gzip"});
+  CHECK(response.head.find("content-encoding: gzip") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(metrics_fixture, "calls over HTTP and gRPC health checks need troupe::gateway") {
+  const auto response = raw_http::post(*server.metrics_address(), "/grpc.health.v1.Health/Check", "{}");
+  CHECK(response.status == 404);
+  CHECK(response.body.find("troupe::gateway") != std::string::npos);
+  auto options = metrics_options();
+  options.gateway.listen = "127.0.0.1:0";
+  CHECK_THROWS_WITH_AS(node{options}, doctest::Contains("link it with troupe::gateway"), start_error);
 }
 
 TEST_CASE_FIXTURE(metrics_fixture, "promtool reports no problems with the metrics") {

@@ -14,11 +14,11 @@
 #include <spdlog/sinks/ostream_sink.h>
 
 #include "collector.hpp"
-#include "components/gateway/http.hpp"
 #include "core/api/lab.hpp"
 #include "metadata.troupe.hpp"
 #include "monitoring/otlp.hpp"
 #include "monitoring/span_collector.hpp"
+#include "support/raw_http.hpp"
 #include "support/scratch_directory.hpp"
 
 using namespace troupe;
@@ -176,7 +176,7 @@ TEST_CASE_FIXTURE(tracing_fixture, "exported spans conform to the OTLP schema") 
   CHECK(std::string(output) == std::to_string(count) + " spans\n");
 }
 
-TEST_CASE("a collector URL that the HTTP client rejects does not stop the gateway") {
+TEST_CASE("a collector URL that the HTTP client rejects does not stop the node") {
   auto options = lab::options_of("traced-1");
   options.gateway.metrics_listen = "127.0.0.1:0";
   options.gateway.otlp_endpoint = "http://127.0.0.1:1/v1/traces#fragment";
@@ -186,46 +186,6 @@ TEST_CASE("a collector URL that the HTTP client rejects does not stop the gatewa
   REQUIRE(server.client<lab::Bench>().echo("x").parent_trace(sampled_trace).wait());
   std::this_thread::sleep_for(1200ms);  // Wait for one export attempt (about one per second).
   CHECK(raw_http::get(*server.metrics_address(), "/live").status == 200);
-}
-
-TEST_CASE("a draining node rejects new calls but still serves probes, serves metrics and exports spans") {
-  bool uses_gateway = false;
-  SUBCASE("the drain waits for a call through the gateway") { uses_gateway = true; }
-  SUBCASE("the drain waits for a request from another node") {}
-  fake_collector collector;
-  auto options = lab::options_of("traced-1");
-  options.gateway.listen = options.gateway.metrics_listen = "127.0.0.1:0";
-  options.gateway.otlp_endpoint = collector.url();
-  node server(options);
-  const auto handler_state = std::make_shared<lab::bench_state>();
-  lab::host_bench(server, handler_state);
-  server.mark_ready();
-  node caller(lab::options_of("caller", {lab::address_of(server)}));
-  auto succeeded = std::async(std::launch::async, [&] {
-    if (!uses_gateway)
-      return static_cast<bool>(caller.client<lab::Bench>().hold().parent_trace(sampled_trace).wait());
-    return raw_http::get(*server.gateway_address(), "/lab.Bench/hold",
-                         {"traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"})
-               .status == 200;
-  });
-  REQUIRE(lab::eventually([&] { return handler_state->executed == 1; }));
-  auto stopped = std::async(std::launch::async, [&] { server.stop(); });
-  for (const auto* port : {server.gateway_address(), server.metrics_address()}) {
-    CHECK(lab::eventually([&] { return raw_http::get(*port, "/ready/lab.Bench").status == 503; }));
-    CHECK(raw_http::get(*port, "/ready").status == 503);
-    CHECK(raw_http::get(*port, "/live").status == 200);
-    CHECK(raw_http::get(*port, "/metrics").status == 200);
-  }
-  const auto rejected = raw_http::get(*server.gateway_address(), "/lab.Bench/echo");
-  CHECK(rejected.status == 503);
-  CHECK(rejected.body.find("not executed") != std::string::npos);
-  handler_state->release = true;
-  CHECK(succeeded.get());
-  stopped.get();
-  const auto spans = collector.spans();
-  CHECK(std::count_if(spans.begin(), spans.end(), [](const auto& span) {
-          return span.at("name") == "lab.Bench/hold" && span.at("kind") == 2;
-        }) == 1);
 }
 
 TEST_CASE("the default OTLP path is appended to a collector URL that has no path") {

@@ -1,6 +1,5 @@
 troupe_add_test(node
   SOURCES
-    authorization_test.cpp
     certificate_test.cpp
     cluster_test.cpp
     greedy_test.cpp
@@ -20,9 +19,8 @@ troupe_add_test(node
     encryption_test.cpp
     logging/stderr_sink_test.cpp
     trust_test.cpp
-  LINKS troupe_test_schemas troupe_static_gateway OpenSSL::Crypto
+  LINKS troupe_test_schemas troupe_static_troupe OpenSSL::Crypto
   SECONDS 240)
-troupe_add_idl(troupe_test_node guard.capnp)
 
 # Runs the tests with misbehaving peers again over TLS, with a cluster key that the nodes and the peers share. The
 # excluded cases send unencrypted gossip, which a node with a key rejects.

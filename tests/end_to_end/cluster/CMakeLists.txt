@@ -27,4 +27,6 @@ add_dependencies(troupe_test_cluster troupe_command bank_branch
   feed_ticker hello_greeter policy_desk policy_ask search_shard search_front shop_cart shop_inventory shop_office shop_payment)
 
 troupe_add_tool(troupe_scripted_server SOURCES scripted_server.cpp LINKS idl_check)
-add_dependencies(troupe_test_cluster troupe_scripted_server)
+troupe_add_tool(troupe_greeter_with_gateway SOURCES ../../../examples/hello/greeter.cpp LINKS troupe_static_gateway)
+troupe_add_idl(troupe_greeter_with_gateway ../../../examples/hello/hello.capnp)
+add_dependencies(troupe_test_cluster troupe_scripted_server troupe_greeter_with_gateway)

@@ -18,8 +18,8 @@
 #include <troupe/troupe.hpp>
 
 #include "cli_fixture.hpp"
-#include "components/gateway/http.hpp"
 #include "store.troupe.hpp"
+#include "support/raw_http.hpp"
 
 namespace {
 

@@ -9,7 +9,7 @@
 
 #include "actors/blocking.hpp"
 #include "cli_fixture.hpp"
-#include "components/gateway/http.hpp"
+#include "support/raw_http.hpp"
 
 namespace error_rate_test {
 

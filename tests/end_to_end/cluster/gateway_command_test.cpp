@@ -7,7 +7,7 @@
 #include <troupe/endpoint.hpp>
 
 #include "cli_fixture.hpp"
-#include "components/gateway/http.hpp"
+#include "support/raw_http.hpp"
 
 TEST_CASE("up exposes all methods and prints a notice unless the cluster file sets gateway.expose") {
   for (const bool is_restricted : {false, true}) {
@@ -56,16 +56,16 @@ TEST_CASE("gateway joins the cluster at --address wherever that flag is written"
   CHECK(contains(members, "after"));
 }
 
-TEST_CASE("up gives the ports in the cluster file to its gateway, and to no other node") {
+TEST_CASE("up gives the port in the cluster file to its gateway, and to no other node") {
   const cli_fixture cli;
-  const auto ports = troupe::local::find_free_ports(2).value();
-  const auto http = "127.0.0.1:" + std::to_string(ports[0]), rpc = "127.0.0.1:" + std::to_string(ports[1]);
+  const auto ports = troupe::local::find_free_ports(1).value();
+  const auto http = "127.0.0.1:" + std::to_string(ports[0]);
   cli.directory().write(
       "cluster.toml",
-      "[gateway]\nlisten = '" + http + "'\nrpc_listen = '" + rpc +
+      "[gateway]\nlisten = '" + http +
           "'\n[cluster]\nname = 'door'\n[[node]]\nname = 'greeter'\nrun = 'hello_greeter'\nreplicas = 2");
   cli.run_ok("up .");
   CHECK(cli.run_ok("ps -o json").as_json().at("http") == "http://" + http);
   CHECK(raw_http::post(troupe::parse_endpoint(http).value(), "/hello.Greeter/greet", "{}").status == 200);
-  CHECK(contains(cli.run_ok("logs gateway-1").out, rpc));
+  CHECK(contains(cli.run_ok("logs gateway-1").out, http));
 }

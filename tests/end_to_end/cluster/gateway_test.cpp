@@ -7,16 +7,13 @@
 #include <string>
 #include <thread>
 
-#include <capnp/ez-rpc.h>
 #include <doctest/doctest.h>
 
-#include <troupe/gateway.capnp.h>
 #include <troupe/node.hpp>
 
-#include "components/gateway/http.hpp"
 #include "end_to_end/cluster/cli_fixture.hpp"
 #include "end_to_end/cluster/running_example.hpp"
-#include "hello.troupe.hpp"
+#include "support/raw_http.hpp"
 
 namespace {
 
@@ -41,7 +38,7 @@ troupe::node start_gateway(const troupe::local::local_cluster& cluster) {
   options.join = cluster.addresses();
   options.keyring = cluster.keyring();
   options.log.level = "warn";
-  options.gateway.listen = options.gateway.rpc_listen = "127.0.0.1:0";
+  options.gateway.listen = "127.0.0.1:0";
   options.gateway.expose = {"hello.Greeter.*"};
   return troupe::node(options);
 }
@@ -54,32 +51,15 @@ void call_over_http(const troupe::endpoint& address, const std::atomic<bool>& st
   }
 }
 
-void call_over_rpc(const troupe::endpoint& address, const std::atomic<bool>& stop, call_results& results) {
-  capnp::EzRpcClient client(to_string(address));
-  auto lookup = client.getMain<troupe::gateway::idl::Gateway>().serviceRequest();
-  lookup.setName("hello.Greeter");
-  auto greeter = lookup.send().getService().castAs<hello::zero_copy::Greeter>();
-  while (!stop) {
-    auto request = greeter.greetRequest();
-    request.setName("ann");
-    std::string failure;
-    KJ_IF_MAYBE (thrown, kj::runCatchingExceptions([&] { request.send().wait(client.getWaitScope()); }))
-      failure = thrown->getDescription().cStr();
-    results.record(failure);
-    std::this_thread::sleep_for(2ms);
-  }
-}
-
 }  // namespace
 
-TEST_CASE("idempotent calls over HTTP and Cap'n Proto RPC survive a killed and a paused replica") {
+TEST_CASE("idempotent calls over HTTP survive a killed and a paused replica") {
   troupe::test::example hello("hello", {}, 3);
   auto gateway = start_gateway(hello.cluster());
   gateway.mark_ready();
   std::atomic<bool> stop{false};
-  call_results http_results, rpc_results;
+  call_results http_results;
   std::thread http_caller([&] { call_over_http(*gateway.gateway_address(), stop, http_results); });
-  std::thread rpc_caller([&] { call_over_rpc(*gateway.rpc_address(), stop, rpc_results); });
   std::this_thread::sleep_for(500ms);
   hello.kill("greeter-1");
   std::this_thread::sleep_for(1s);
@@ -89,11 +69,8 @@ TEST_CASE("idempotent calls over HTTP and Cap'n Proto RPC survive a killed and a
   std::this_thread::sleep_for(500ms);
   stop = true;
   http_caller.join();
-  rpc_caller.join();
-  for (const auto* results : {&http_results, &rpc_results}) {
-    CHECK(results->total > 200);
-    CHECK(results->failures == "");
-  }
+  CHECK(http_results.total > 200);
+  CHECK(http_results.failures == "");
 }
 
 TEST_CASE("explain predicts the replica of the first call and its output fits in 100 columns") {

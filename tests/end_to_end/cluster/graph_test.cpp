@@ -7,7 +7,7 @@
 
 #include "actors/blocking.hpp"
 #include "cli_fixture.hpp"
-#include "components/gateway/http.hpp"
+#include "support/raw_http.hpp"
 
 TEST_CASE("graph finds the critical path from the entry service to a slow leaf service") {
   const cli_fixture cli;

@@ -11,21 +11,16 @@
 #include <utility>
 #include <vector>
 
-#include <capnp/ez-rpc.h>
-#include <capnp/message.h>
-#include <capnp/rpc.capnp.h>
-#include <capnp/serialize.h>
 #include <doctest/doctest.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include <troupe/gateway.capnp.h>
 #include <troupe/node.hpp>
 
-#include "components/gateway/http.hpp"
 #include "end_to_end/cluster/running_example.hpp"
 #include "hello.troupe.hpp"
 #include "net/unix_socket.hpp"
+#include "support/raw_http.hpp"
 #include "support/scratch_directory.hpp"
 
 namespace {
@@ -45,17 +40,13 @@ owned_fd connect_tcp(const troupe::endpoint& endpoint) {
   return socket;
 }
 
-/// A `hello_greeter` process with the default limits and every kind of listener enabled.
+/// A process of the hello example's service with the default limits and every kind of listener enabled.
 class exposed_node {
  public:
   explicit exposed_node(bool uses_tls) : uses_tls_(uses_tls) {
-    std::vector<std::string> arguments = {"--name=exposed",
-                                          "--cluster=exposed",
-                                          "--listen=127.0.0.1:0",
-                                          "--gateway.listen=127.0.0.1:0",
-                                          "--gateway.expose=*",
-                                          "--metrics-listen=127.0.0.1:0",
-                                          "--gateway.rpc_listen=127.0.0.1:0"};
+    std::vector<std::string> arguments = {"--name=exposed",       "--cluster=exposed",
+                                          "--listen=127.0.0.1:0", "--gateway.listen=127.0.0.1:0",
+                                          "--gateway.expose=*",   "--metrics-listen=127.0.0.1:0"};
     if (uses_tls) {
       const auto command =
           "cd " + directory_.path().string() +
@@ -67,7 +58,7 @@ class exposed_node {
     const auto* const bin_directory = std::getenv("TROUPE_BIN_DIR");
     REQUIRE_MESSAGE(bin_directory != nullptr, "run this test with ctest, or set TROUPE_BIN_DIR");
     troupe::local::process_spec spec;
-    spec.program = std::filesystem::path(bin_directory) / "hello_greeter";
+    spec.program = std::filesystem::path(bin_directory) / "troupe_greeter_with_gateway";
     spec.arguments = arguments;
     spec.log = directory_.path() / "log";
     spec.lifetime = troupe::local::lifetime::bound;
@@ -75,7 +66,6 @@ class exposed_node {
     metrics = logged_address("metrics");
     link = logged_address("is listening on");
     web = logged_address("HTTP");
-    rpc = logged_address("RPC");
     for (int i = 0; i < 2000 && raw_http::get(metrics, "/ready/hello.Greeter").status != 200; ++i)
       std::this_thread::sleep_for(10ms);
   }
@@ -85,7 +75,7 @@ class exposed_node {
   /// Opens one connection to each TCP port and one to the Unix socket.
   std::vector<owned_fd> connect_to_all() const {
     std::vector<owned_fd> sockets;
-    for (const auto& port : {web, rpc, metrics, link}) sockets.push_back(connect_tcp(port));
+    for (const auto& port : {web, metrics, link}) sockets.push_back(connect_tcp(port));
     sockets.push_back(troupe::net::connect_unix(link).value_or(owned_fd()));
     REQUIRE(sockets.back().get() >= 0);
     return sockets;
@@ -96,9 +86,6 @@ class exposed_node {
     const auto curl = std::string("curl -skf -m 20 -o /dev/null ") + (uses_tls_ ? "https://" : "http://") +
                       to_string(web) + "/live";
     CHECK(std::system(curl.c_str()) == 0);
-    capnp::EzRpcClient client(to_string(rpc));
-    CHECK_NOTHROW(
-        client.getMain<troupe::gateway::idl::Gateway>().namesRequest().send().wait(client.getWaitScope()));
     for (const bool use_unix_socket : {false, true}) {
       troupe::node_options options;
       options.role = troupe::node_role::observer;
@@ -127,7 +114,7 @@ class exposed_node {
   }
 
   troupe::local::process_id process;
-  troupe::endpoint link, web, rpc, metrics;
+  troupe::endpoint link, web, metrics;
 
  private:
   // Waits for `keyword` to appear in the node's log, and returns the first address after it.
@@ -206,13 +193,11 @@ TEST_CASE("partial requests from one peer stay within the memory limit and do no
   const std::string http_head =
       "POST /hello.Greeter/greet HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
       "Content-Length: 4000000\r\n\r\n";
-  const std::string rpc_head("\0\0\0\0\x00\xff\x07\0", 8);
   const std::string filler(3u << 20, ' ');
   std::vector<std::pair<owned_fd, std::size_t>> senders;
   for (int i = 0; i < 200; ++i) {
-    senders.emplace_back(connect_tcp(i % 2 == 0 ? node.web : node.rpc), 0);
-    const auto& head = i % 2 == 0 ? http_head : rpc_head;
-    REQUIRE(::send(senders.back().first.get(), head.data(), head.size(), MSG_NOSIGNAL) > 0);
+    senders.emplace_back(connect_tcp(node.web), 0);
+    REQUIRE(::send(senders.back().first.get(), http_head.data(), http_head.size(), MSG_NOSIGNAL) > 0);
   }
   for (int round = 0; round < 20; ++round, std::this_thread::sleep_for(50ms))
     for (auto& [socket, sent] : senders)
@@ -224,34 +209,5 @@ TEST_CASE("partial requests from one peer stay within the memory limit and do no
   other_peer.send(http_head.substr(0, http_head.find("4000000")) + std::to_string(body.size()) + "\r\n\r\n" +
                   body);
   CHECK(raw_http::parse_response(other_peer.read_until("\r\n\r\n")).status == 200);
-  CHECK(node.peak_mebibytes() - peak_before < 256);
-}
-
-TEST_CASE("RPC calls that are never read or finished stay within the memory limit") {
-  const exposed_node node(false);
-  const auto peak_before = node.peak_mebibytes();
-  const auto socket = connect_tcp(node.rpc);
-  const timeval timeout{.tv_sec = 1, .tv_usec = 0};
-  ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
-  const auto send_message = [&](capnp::MessageBuilder& message) {
-    const auto words = capnp::messageToFlatArray(message);
-    const auto bytes = words.asBytes();
-    return ::send(socket.get(), bytes.begin(), bytes.size(), MSG_NOSIGNAL) ==
-           static_cast<ssize_t>(bytes.size());
-  };
-  capnp::MallocMessageBuilder bootstrap, names;
-  bootstrap.initRoot<capnp::rpc::Message>().initBootstrap().setQuestionId(0);
-  REQUIRE(send_message(bootstrap));
-  auto call = names.initRoot<capnp::rpc::Message>().initCall();
-  call.initTarget().initPromisedAnswer().setQuestionId(0);
-  call.setInterfaceId(capnp::typeId<troupe::gateway::idl::Gateway>());
-  call.setMethodId(1);
-  for (std::uint32_t id = 1; id <= 100'000; ++id) {
-    call.setQuestionId(id);
-    if (!send_message(names)) break;  // the node has stopped reading, so the send timed out
-  }
-  capnp::EzRpcClient other_peer(to_string(node.rpc));
-  CHECK_NOTHROW(other_peer.getMain<troupe::gateway::idl::Gateway>().namesRequest().send().wait(
-      other_peer.getWaitScope()));
   CHECK(node.peak_mebibytes() - peak_before < 256);
 }

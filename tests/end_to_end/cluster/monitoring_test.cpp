@@ -15,10 +15,10 @@
 
 #include "actors/blocking.hpp"
 #include "cli_fixture.hpp"
-#include "components/gateway/http.hpp"
 #include "core/actors/eventually.hpp"
 #include "local_cluster/free_ports.hpp"
 #include "local_cluster/process.hpp"
+#include "support/raw_http.hpp"
 
 namespace {
 

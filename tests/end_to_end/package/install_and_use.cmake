@@ -56,8 +56,8 @@ endif()
 # If a program needs a component that it was not linked with, the error names that component.
 execute_process(COMMAND "${prefix}/${libdir}/troupe/examples/shop/shop_cart" --metrics-listen 127.0.0.1:0
   TIMEOUT 10 RESULT_VARIABLE status ERROR_VARIABLE error_output)
-if(NOT status EQUAL 1 OR NOT error_output MATCHES "link it with troupe::gateway")
-  message(FATAL_ERROR "a program without the gateway exited with ${status}: ${error_output}")
+if(NOT status EQUAL 1 OR NOT error_output MATCHES "link it with troupe::monitoring")
+  message(FATAL_ERROR "a program without troupe::monitoring exited with ${status}: ${error_output}")
 endif()
 
 build_and_use("debug" "${compiler}" Debug)

@@ -1,7 +1,7 @@
 # The demo executable, which tools/demo builds and runs.
 troupe_add_tool(troupe-demo
   SOURCES incidents.cpp live_view.cpp main.cpp report.cpp fixture.cpp tick_reader.cpp
-  LINKS troupe_static_gateway local_cluster troupe_load CLI11::CLI11 nlohmann_json::nlohmann_json)
+  LINKS troupe_static_dashboard local_cluster troupe_load CLI11::CLI11 nlohmann_json::nlohmann_json)
 troupe_optimize_lightly(troupe-demo)
 # Reuse the object files of the examples' stubs. Linking their libraries would pull in the shared Troupe library.
 foreach(stubs feed_api_idl search_api_idl)

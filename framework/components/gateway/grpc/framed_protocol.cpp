@@ -84,7 +84,7 @@ std::string to_json(const http::header_list& trailers) {
 
 class framed_protocol final : public call_protocol {
  public:
-  framed_protocol(client_request& request, const framed_content_type& type, const options& config)
+  framed_protocol(http::client_request& request, const framed_content_type& type, const options& config)
       : call_protocol(request, config), type_(type) {
     if (type.kind == dialect::grpc_web_text) body_.enable_base64();
   }
@@ -229,8 +229,8 @@ class framed_protocol final : public call_protocol {
 
 }  // namespace
 
-std::unique_ptr<call_protocol> make_framed_protocol(client_request& request, std::string_view media_type,
-                                                    const options& config) {
+std::unique_ptr<call_protocol> make_framed_protocol(http::client_request& request,
+                                                    std::string_view media_type, const options& config) {
   const auto* const type = std::ranges::find(framed_content_types, media_type, &framed_content_type::name);
   if (type == framed_content_types.end()) return nullptr;
   return std::make_unique<framed_protocol>(request, *type, config);

@@ -18,8 +18,8 @@
 namespace troupe::gateway {
 
 /// Returns the protocol that the Content-Type `media_type` selects, or null if it selects none of these.
-std::unique_ptr<call_protocol> make_framed_protocol(client_request& request, std::string_view media_type,
-                                                    const options& config);
+std::unique_ptr<call_protocol> make_framed_protocol(http::client_request& request,
+                                                    std::string_view media_type, const options& config);
 
 /// Returns the trailers in which gRPC reports `failure`, with all of `handler_trailers`. Clients and proxies
 /// accept 8 KiB by default. A message that exceeds this by itself is truncated, and the typed details and the

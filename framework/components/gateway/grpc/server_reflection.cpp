@@ -43,7 +43,8 @@ bool is_server_reflection(std::string_view path) {
          path == "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo";
 }
 
-task<> serve_server_reflection(client_request& request, call_protocol& protocol, schema_cache& schemas) {
+task<> serve_server_reflection(http::client_request& request, call_protocol& protocol,
+                               schema_cache& schemas) {
   if (protocol.protobuf_encoding() != protobuf::encoding::binary || !protocol.supports_streams())
     throw request_failure(
         415, {code::unimplemented,
@@ -60,7 +61,7 @@ task<> serve_server_reflection(client_request& request, call_protocol& protocol,
     };
     auto answering = request.run_on_pool(std::move(work));
     auto answer = co_await std::move(answering);
-    succeed_or_fail(reserve(*request.memory(), answer.size(), stream_cancelled));
+    succeed_or_fail(http::reserve(*request.memory(), answer.size(), stream_cancelled));
     protocol.write(protocol.framing().apply(std::move(answer)));
     co_await request.wait_for_output();
   }

@@ -16,6 +16,6 @@ namespace troupe::gateway {
 bool is_server_reflection(std::string_view path);
 
 /// Responds to each query until the client ends the stream. The arguments must outlive the task.
-task<> serve_server_reflection(client_request& request, call_protocol& protocol, schema_cache& schemas);
+task<> serve_server_reflection(http::client_request& request, call_protocol& protocol, schema_cache& schemas);
 
 }  // namespace troupe::gateway

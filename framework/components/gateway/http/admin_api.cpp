@@ -15,7 +15,7 @@
 
 #include "base/glob.hpp"
 #include "base/json_writer.hpp"
-#include "gateway/awaitables.hpp"
+#include "gateway/cancellable_call.hpp"
 #include "gateway/http/json_protocol.hpp"
 #include "http/codec/uri.hpp"
 
@@ -43,7 +43,7 @@ error unknown_endpoint_error(const std::string& name, std::span<const std::strin
 }
 
 /// Calls one node, and returns its entry in the response to a request for all nodes.
-task<std::string> query_member(client_request& request, const call_spec& spec,
+task<std::string> query_member(http::client_request& request, const call_spec& spec,
                                capnp::DynamicStruct::Reader params, const named_node& member) {
   cancellable_call sending(
       spec.cluster_client.start(spec.codec->method(), params).to_node(member.id).timeout(fan_out_timeout));
@@ -57,7 +57,7 @@ task<std::string> query_member(client_request& request, const call_spec& spec,
   co_return name + (json ? *json : R"({"error": )" + error_reply(json.error()).body + "}");
 }
 
-task<> query_all_members(client_request& request, const call_spec& spec,
+task<> query_all_members(http::client_request& request, const call_spec& spec,
                          const std::vector<named_node>& members) {
   capnp::MallocMessageBuilder message;
   const auto params = message.initRoot<capnp::DynamicStruct>(spec.codec->method().params);
@@ -97,7 +97,8 @@ admin_api::admin_api(const options& config, const node_interface& node, dashboar
       admin_interface_(std::make_shared<reflection::interface_view>(
           reflection::interface_view::load("troupe.Admin", capnp::Schema::from<admin::Admin>()).value())) {}
 
-const reflection::method_view& admin_api::find_method(const client_request& request, std::string_view path,
+const reflection::method_view& admin_api::find_method(const http::client_request& request,
+                                                      std::string_view path,
                                                       const std::string& principal) const {
   if (!request.is_read() && request.head().method != "POST")
     throw request_failure(405,
@@ -117,10 +118,12 @@ const reflection::method_view& admin_api::find_method(const client_request& requ
   return *admin_interface_->find(name);
 }
 
-task<> admin_api::serve_dashboard_view(client_request& request, std::string view) {
+task<> admin_api::serve_dashboard_view(http::client_request& request, std::string view) {
   if (dashboard_ == nullptr)
     throw request_failure(
-        error{code::not_found, "this gateway has no dashboard; to enable it, set gateway.dashboard"});
+        error{code::not_found,
+              "this gateway has no dashboard; to enable it, link the program with troupe::dashboard "
+              "and set gateway.dashboard"});
   if (!request.is_read())
     throw request_failure(405,
                           {code::unimplemented, "the dashboard's views accept only GET and HEAD requests"});
@@ -131,9 +134,9 @@ task<> admin_api::serve_dashboard_view(client_request& request, std::string view
   co_await std::move(sending);
 }
 
-task<> admin_api::serve(client_request& request, call_protocol& protocol, std::string_view path,
+task<> admin_api::serve(http::client_request& request, call_protocol& protocol, std::string_view path,
                         const std::string& principal) {
-  if (!request.admit(slot::other)) co_return request.refuse();
+  if (!request.admit(http::slot::other)) co_return request.refuse();
   if (path.starts_with(dashboard_view_prefix)) {
     auto serving = serve_dashboard_view(request, std::string(path.substr(dashboard_view_prefix.size())));
     co_return co_await std::move(serving);
@@ -147,9 +150,9 @@ task<> admin_api::serve(client_request& request, call_protocol& protocol, std::s
   call_spec spec{.codec = make_json_codec(admin_interface_, method, accepted_stream_format(request)),
                  .cluster_client = node_.cluster_client.on_behalf_of(principal),
                  .errors = error_filter::none(),
-                 .stream_slot = slot::watch,
+                 .stream_slot = http::slot::watch,
                  .params = std::make_shared<const std::string>(std::move(message))};
-  const auto listing = await_callback<std::vector<named_node>>(node_.list_members);
+  const auto listing = http::await_callback<std::vector<named_node>>(node_.list_members);
   const auto members = co_await listing;
   if (target == "*" && !method.result_item_type) co_return co_await query_all_members(request, spec, members);
   spec.node = value_or_fail(resolve_target(target, members));

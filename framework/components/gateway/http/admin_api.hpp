@@ -39,12 +39,12 @@ class admin_api {
 
   /// Serves a request for a `path` under /api/, or throws `request_failure`. The node that executes the admin
   /// call authorizes it with `principal` as the caller.
-  task<> serve(client_request& request, call_protocol& protocol, std::string_view path,
+  task<> serve(http::client_request& request, call_protocol& protocol, std::string_view path,
                const std::string& principal);
 
  private:
-  task<> serve_dashboard_view(client_request& request, std::string view);
-  const reflection::method_view& find_method(const client_request& request, std::string_view path,
+  task<> serve_dashboard_view(http::client_request& request, std::string view);
+  const reflection::method_view& find_method(const http::client_request& request, std::string_view path,
                                              const std::string& principal) const;
   /// Returns the ID of the node named `name`, or of the gateway's own node if `name` is empty. Errors:
   /// `not_found` if no live node has that name; `unavailable` if the cluster has no live member.

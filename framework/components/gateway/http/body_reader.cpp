@@ -93,11 +93,11 @@ task<> body_reader::fill(std::string& buffer, std::size_t size, std::optional<ti
 }
 
 task<> body_reader::reserve_message(std::size_t bytes) {
-  if (bytes > max_uncounted_bytes && large_message_check_) {
+  if (bytes > http::max_uncounted_bytes && large_message_check_) {
     const auto check = std::exchange(large_message_check_, nullptr);
     co_await check();
   }
-  succeed_or_fail(reserve(*request_.memory(), bytes, "the request was not read"));
+  succeed_or_fail(http::reserve(*request_.memory(), bytes, "the request was not read"));
 }
 
 // Memory is reserved only after the first 32 KiB have arrived, so that a client cannot tie it up just by
@@ -105,7 +105,7 @@ task<> body_reader::reserve_message(std::size_t bytes) {
 task<std::string> body_reader::read_reserved(std::size_t size, bool is_size_known) {
   std::string message;
   std::optional<time_point> deadline;  // most bodies arrive with their headers, and need none
-  auto capacity = std::min(size, max_uncounted_bytes);
+  auto capacity = std::min(size, http::max_uncounted_bytes);
   while (true) {
     co_await fill(message, capacity, deadline);
     if (message.size() < capacity || capacity == size) co_return message;
@@ -166,7 +166,7 @@ task<std::optional<std::string>> body_reader::read_line() {
     line += part;
     consume(part.size() + (is_complete ? 1 : 0));
     if (line.size() > max_message_bytes_) throw too_large();
-    succeed_or_fail(reserve(*request_.memory(), line.capacity(), stream_cancelled));
+    succeed_or_fail(http::reserve(*request_.memory(), line.capacity(), stream_cancelled));
     if (is_complete) co_return line;
   }
 }

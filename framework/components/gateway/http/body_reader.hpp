@@ -11,8 +11,10 @@
 
 #include <troupe/task.hpp>
 
-#include "gateway/http/client_request.hpp"
+#include "gateway/http/reply.hpp"
 #include "gateway/http/upload_window.hpp"
+#include "gateway/message_memory.hpp"
+#include "http/port/client_request.hpp"
 #include "node/config/gateway_options.hpp"
 
 namespace troupe::gateway {
@@ -25,7 +27,7 @@ using message_ptr = std::shared_ptr<const std::string>;
 class body_reader {
  public:
   /// The arguments must outlive this object.
-  body_reader(client_request& request, const options& config)
+  body_reader(http::client_request& request, const options& config)
       : request_(request), config_(config), max_message_bytes_(config.max_body_bytes) {}
 
   /// Lowers the limit on the size of a message from `gateway.max_body_bytes`.
@@ -77,7 +79,7 @@ class body_reader {
   task<result<std::string>> decompress_within(message_ptr compressed, std::size_t max_bytes);
   request_failure too_large() const;
 
-  client_request& request_;
+  http::client_request& request_;
   const options& config_;
   std::size_t max_message_bytes_;
   std::function<task<>()> large_message_check_;

@@ -1,7 +1,12 @@
 #include "gateway/http/call_protocol.hpp"
 
 #include <algorithm>
+#include <new>
 
+#include <troupe/detail/api/exception_message.hpp>
+
+#include "base/escape.hpp"
+#include "gateway/error_filter.hpp"
 #include "gateway/grpc/framed_protocol.hpp"
 #include "gateway/http/base64.hpp"
 #include "gateway/http/json_protocol.hpp"
@@ -15,7 +20,8 @@ namespace {
 
 /// Distinguishes a unary Connect call from a JSON API call. The name usually decides, because a name in a
 /// schema starts in lowercase and has no underscores. A method in a .proto file may have such a name too.
-bool is_connect_call(const client_request& request, std::string_view method, std::string_view media_type) {
+bool is_connect_call(const http::client_request& request, std::string_view method,
+                     std::string_view media_type) {
   if (method[0] < 'a' || method[0] > 'z' || method.find('_') != std::string_view::npos) return true;
   if (!request.is_read())
     return media_type == "application/proto" || !request.header("connect-protocol-version").empty();
@@ -26,18 +32,30 @@ bool is_connect_call(const client_request& request, std::string_view method, std
          });
 }
 
+/// For a request that is not a call, returns the JSON API, so that its errors are JSON.
+std::unique_ptr<call_protocol> select_protocol(http::client_request& request, std::string_view path,
+                                               const options& config) {
+  auto media_type = media_type_of(request.head().headers);
+  if (request.head().method == "POST")
+    if (auto framed = make_framed_protocol(request, media_type, config)) return framed;
+  if (const auto target = parse_method_path(path);
+      target && is_connect_call(request, target->method, media_type))
+    return std::make_unique<connect_unary_protocol>(request, std::move(media_type), config);
+  return std::make_unique<json_protocol>(request, std::move(media_type), config);
+}
+
 }  // namespace
 
 void call_protocol::fail(const request_failure& failure) {
   if (request_.outcome().has_ended) return;
   request_.outcome().error_code = failure.cause.code;
   request_.renew_memory();
-  if (!request_.is_admitted() && !request_.admit(slot::other)) return request_.refuse();
+  if (!request_.is_admitted() && !request_.admit(http::slot::other)) return request_.refuse();
   request_.exchange().allow_stalls(false);
   send_failure(failure);
 }
 
-reply call_protocol::make_json_error(request_failure failure) {
+http::reply call_protocol::make_json_error(request_failure failure) {
   const auto is_details = [](const auto& entry) { return entry.first == status_details_trailer; };
   if (const auto found = std::ranges::find_if(metadata.trailers, is_details);
       found != metadata.trailers.end())
@@ -61,15 +79,31 @@ bool call_protocol::is_gzip_declared(std::string_view name) const {
                                                        "'; use gzip, or send the request uncompressed"});
 }
 
-std::unique_ptr<call_protocol> select_protocol(client_request& request, std::string_view path,
-                                               const options& config) {
-  auto media_type = media_type_of(request.head().headers);
-  if (request.head().method == "POST")
-    if (auto framed = make_framed_protocol(request, media_type, config)) return framed;
-  if (const auto target = parse_method_path(path);
-      target && is_connect_call(request, target->method, media_type))
-    return std::make_unique<connect_unary_protocol>(request, std::move(media_type), config);
-  return std::make_unique<json_protocol>(request, std::move(media_type), config);
+task<> serve_in_protocol(http::client_request& request, const http::port_state& port,
+                         std::function<task<>(call_protocol& protocol, std::string_view path)> serve) {
+  const auto& config = port.config;
+  const auto normalized = http::normalize_path(request.head().target);
+  std::string_view path;
+  if (normalized) path = remove_path_prefix(*normalized, config.path_prefix);
+  const auto protocol = select_protocol(request, path, config);
+  if (!normalized) co_return protocol->fail(error{code::not_found, normalized.error().message});
+  try {
+    co_await serve(*protocol, path);
+  } catch (const request_failure& failure) {
+    protocol->fail(failure);
+  } catch (const std::bad_alloc&) {
+    const error failure{
+        code::resource_exhausted,
+        "the gateway ran out of memory, and the call may have been executed; give the process more "
+        "memory or lower gateway.max_buffer_bytes"};
+    port.log_internal_error(failure.message);
+    protocol->fail(failure);
+  } catch (...) {
+    const error failure{code::internal, "the gateway " + describe_current_exception()};
+    if (config.error_detail == error_detail_level::full)
+      port.log_internal_error(escape_log_entry(failure.message));
+    protocol->fail(error_filter(config, "", port.log_internal_error).apply(failure));
+  }
 }
 
 }  // namespace troupe::gateway

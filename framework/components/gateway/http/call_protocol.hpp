@@ -6,6 +6,7 @@
 // Everything else about a call is the same in all protocols, and is in proxied_call.hpp.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,10 +17,11 @@
 
 #include "base/rpc/metadata.hpp"
 #include "gateway/http/body_reader.hpp"
-#include "gateway/http/client_request.hpp"
 #include "gateway/http/message_codec.hpp"
 #include "gateway/http/message_framing.hpp"
 #include "gateway/http/reply.hpp"
+#include "http/port/client_request.hpp"
+#include "http/port/port_state.hpp"
 
 namespace troupe::gateway {
 
@@ -64,24 +66,26 @@ class call_protocol {
 
  protected:
   /// The arguments must outlive this object.
-  call_protocol(client_request& request, const options& config) : request_(request), body_(request, config) {}
+  call_protocol(http::client_request& request, const options& config)
+      : request_(request), body_(request, config) {}
 
   virtual void send_failure(const request_failure& failure) = 0;
   /// Returns `failure` as JSON. Moves the error details, if there are any, from the trailers into it.
-  reply make_json_error(request_failure failure);
+  http::reply make_json_error(request_failure failure);
   /// Returns true if the header `name` declares gzip. Throws `request_failure` for another compression.
   bool is_gzip_declared(std::string_view name) const;
 
-  client_request& request_;
+  http::client_request& request_;
   body_reader body_;
 };
 
 /// Appends `entries` to `headers`, with `prefix` before each key and with binary values in base64.
 void add_metadata(http::header_list& headers, const metadata_list& entries, const std::string& prefix = "");
 
-/// Returns the protocol that a request for `path` uses. For a request that is not a call, that is the JSON
-/// API, so that its errors are JSON.
-std::unique_ptr<call_protocol> select_protocol(client_request& request, std::string_view path,
-                                               const options& config);
+/// Selects the request's protocol, and runs the task that `serve` returns. If the function or the task
+/// throws, for example a `request_failure`, fails the request in that protocol. `serve` gets the normalized
+/// path without the path prefix, and its arguments outlive its task.
+task<> serve_in_protocol(http::client_request& request, const http::port_state& port,
+                         std::function<task<>(call_protocol& protocol, std::string_view path)> serve);
 
 }  // namespace troupe::gateway

@@ -23,17 +23,17 @@ authentication_request copy_request_head(const http::request_head& head, std::st
 
 }  // namespace
 
-http_authenticator::http_authenticator(const options& config, const node_interface& node,
-                                       client_authenticator& clients)
-    : config_(config), clients_(clients), custom_(config, node) {
-  if (config.jwt.is_enabled() && !config.listen.empty()) jwt_.emplace(config.jwt, node);
+http_authenticator::http_authenticator(const options& config, const node_interface& node)
+    : config_(config), clients_(config, node), custom_(config, node) {
+  if (config.jwt.is_enabled()) jwt_.emplace(config.jwt, node);
 }
 
-void http_authenticator::start(executor& tasks) {
+void http_authenticator::start(http::executor& tasks) {
   if (jwt_) tasks.spawn(jwt_->run());
 }
 
-task<result<http_caller>> http_authenticator::authenticate(client_request& source, std::string_view path,
+task<result<http_caller>> http_authenticator::authenticate(http::client_request& source,
+                                                           std::string_view path,
                                                            const credentials& presented) {
   if (!config_.authenticates_users() || clients_.has_known_token(presented))
     co_return to_caller(authentication(), presented);
@@ -44,7 +44,7 @@ task<result<http_caller>> http_authenticator::authenticate(client_request& sourc
   if (!token.empty())
     if (auto verified = jwt_->authenticate_with_known_keys(token))
       co_return to_caller(*std::move(verified), presented);
-  auto waiting = source.acquire(token.empty() ? slot::authentication : slot::key_load);
+  auto waiting = source.acquire(token.empty() ? http::slot::authentication : http::slot::key_load);
   if (!waiting) co_return waiting.error();
   auto checking = token.empty() ? custom_.authenticate(std::move(request), *std::move(waiting))
                                 : jwt_->authenticate_after_key_load(token);

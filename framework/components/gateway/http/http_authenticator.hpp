@@ -14,10 +14,10 @@
 
 #include "gateway/client_authenticator.hpp"
 #include "gateway/custom_authenticator.hpp"
-#include "gateway/executor.hpp"
-#include "gateway/http/client_request.hpp"
 #include "gateway/jwt/jwt_authenticator.hpp"
 #include "gateway/node_interface.hpp"
+#include "http/port/client_request.hpp"
+#include "http/port/executor.hpp"
 #include "node/config/gateway_options.hpp"
 
 namespace troupe::gateway {
@@ -34,19 +34,17 @@ struct http_caller {
 class http_authenticator {
  public:
   /// The references must outlive this object. Throws `std::runtime_error` if a configured file is invalid.
-  http_authenticator(const options& config, const node_interface& node, client_authenticator& clients);
+  http_authenticator(const options& config, const node_interface& node);
 
   /// Starts keeping the JWT keys up to date. Call it once, on the event loop of `tasks`.
-  void start(executor& tasks);
-  /// Returns `unavailable` if JWTs are configured and their keys have not been loaded yet.
-  result<void> check_ready() const { return jwt_ ? jwt_->check_ready() : result<void>(); }
+  void start(http::executor& tasks);
   /// Returns true if a cookie could authenticate a request that has no Authorization header.
   bool reads_cookies() const { return !config_.jwt.cookie.empty() || config_.authenticator != nullptr; }
 
   /// `path` is the request's normalized path. The arguments must outlive the task.
   /// Errors: `unauthenticated`; `unavailable`; `resource_exhausted`; any error of the application's
   /// authenticator.
-  task<result<http_caller>> authenticate(client_request& source, std::string_view path,
+  task<result<http_caller>> authenticate(http::client_request& source, std::string_view path,
                                          const credentials& presented);
   /// Returns true if `caller` was authenticated by a token from the tokens file.
   bool is_revocable(const credentials& presented, const http_caller& caller) const {
@@ -64,7 +62,7 @@ class http_authenticator {
   result<http_caller> to_caller(result<authentication> outcome, const credentials& presented);
 
   const options& config_;
-  client_authenticator& clients_;
+  client_authenticator clients_;
   std::optional<jwt_authenticator> jwt_;
   custom_authenticator custom_;
 };

@@ -29,7 +29,7 @@ request_failure unsupported_media_type(std::string message) {
 
 }  // namespace
 
-stream_format accepted_stream_format(const client_request& request) {
+stream_format accepted_stream_format(const http::client_request& request) {
   return request.header("accept").find("text/event-stream") != std::string_view::npos ? stream_format::sse
                                                                                       : stream_format::ndjson;
 }
@@ -187,7 +187,7 @@ void json_protocol::send_failure(const request_failure& failure) {
   request_.send(std::move(content), std::move(headers));
 }
 
-connect_unary_protocol::connect_unary_protocol(client_request& request, std::string media_type,
+connect_unary_protocol::connect_unary_protocol(http::client_request& request, std::string media_type,
                                                const options& config)
     : json_protocol(request, std::move(media_type), config) {
   bool is_binary = media_type_ == proto_type;

@@ -23,7 +23,7 @@ namespace troupe::gateway {
 /// response stream has no trailers.
 class json_protocol : public call_protocol {
  public:
-  json_protocol(client_request& request, std::string media_type, const options& config)
+  json_protocol(http::client_request& request, std::string media_type, const options& config)
       : call_protocol(request, config), media_type_(std::move(media_type)) {}
 
   std::optional<protobuf::encoding> protobuf_encoding() const override { return std::nullopt; }
@@ -55,7 +55,7 @@ class json_protocol : public call_protocol {
 /// Connect's unary calls, with protobuf messages in binary or JSON.
 class connect_unary_protocol final : public json_protocol {
  public:
-  connect_unary_protocol(client_request& request, std::string media_type, const options& config);
+  connect_unary_protocol(http::client_request& request, std::string media_type, const options& config);
 
   std::optional<protobuf::encoding> protobuf_encoding() const override { return encoding_; }
   codec_ptr select_codec(const service_ptr& service, const reflection::method_view& method) override;
@@ -68,6 +68,6 @@ class connect_unary_protocol final : public json_protocol {
 };
 
 /// Returns the format for a streamed response: server-sent events if the client accepts them, or else NDJSON.
-stream_format accepted_stream_format(const client_request& request);
+stream_format accepted_stream_format(const http::client_request& request);
 
 }  // namespace troupe::gateway

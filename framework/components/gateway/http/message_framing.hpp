@@ -10,9 +10,6 @@
 
 namespace troupe::gateway {
 
-/// Smaller messages are never compressed, because they fit into one packet anyway.
-inline constexpr std::size_t min_compressed_bytes = 1024;
-
 /// A length-prefixed message starts with a byte of flags, and its size as four big-endian bytes.
 inline constexpr std::size_t length_prefix_bytes = 5;
 inline constexpr unsigned char compressed_flag = 0x01;
@@ -30,7 +27,8 @@ struct message_framing {
   bool uses_base64 = false;
 
   response_message apply(std::string message) const {
-    if (!uses_gzip || message.size() < min_compressed_bytes) return {frame(0, std::move(message)), false};
+    if (!uses_gzip || message.size() < http::min_compressed_bytes)
+      return {frame(0, std::move(message)), false};
     return {frame(compressed_flag, http::gzip(message)), true};
   }
   /// Like `apply`, but never compresses. `flags` go into the length prefix.

@@ -11,7 +11,7 @@
 
 #include "actors/clock.hpp"
 #include "base/os/free_memory.hpp"
-#include "gateway/awaitables.hpp"
+#include "gateway/cancellable_call.hpp"
 #include "reflection/stream_position.hpp"
 #include "wire/streaming/flow_control.hpp"
 
@@ -48,7 +48,7 @@ struct proxied_call::decoded_message {
   capnp::MallocMessageBuilder builder{kj::arrayPtr(scratch.data(), scratch.size())};
 };
 
-proxied_call::proxied_call(client_request& request, call_protocol& protocol, call_spec spec,
+proxied_call::proxied_call(http::client_request& request, call_protocol& protocol, call_spec spec,
                            const options& config, const async_event& draining)
     : request_(request),
       protocol_(protocol),
@@ -115,9 +115,9 @@ request_failure proxied_call::to_failure(const call_error& cause) const {
 task<response_message> proxied_call::encode_message(std::size_t message_bytes, encoder encode) {
   const auto framing = protocol_.framing();
   // Even a small message can have a large encoding, so the attempt on the event loop has a low limit.
-  if (message_bytes <= max_bytes_on_event_loop) {
+  if (message_bytes <= http::max_bytes_on_event_loop) {
     co_await request_.yield_if_busy();
-    if (auto small = encode(2 * max_bytes_on_event_loop)) co_return framing.apply(*std::move(small));
+    if (auto small = encode(2 * http::max_bytes_on_event_loop)) co_return framing.apply(*std::move(small));
   }
   auto job = request_.run_on_pool(
       [framing, encode = std::move(encode), message_bytes]() -> result<response_message> {
@@ -140,7 +140,7 @@ task<> proxied_call::respond(raw_response outcome) {
                        return codec->encode_results(*outcome, max_bytes);
                      });
   auto message = co_await std::move(encoding);
-  succeed_or_fail(reserve(*request_.memory(), message.bytes.size(), response_dropped));
+  succeed_or_fail(http::reserve(*request_.memory(), message.bytes.size(), http::response_dropped));
   protocol_.respond(std::move(message));
 }
 
@@ -148,7 +148,7 @@ task<> proxied_call::respond(raw_response outcome) {
 
 task<> proxied_call::run_unary() {
   auto params = co_await read_params();
-  succeed_or_fail(reserve(*request_.memory(), params->bytes(), call_not_executed));
+  succeed_or_fail(http::reserve(*request_.memory(), params->bytes(), call_not_executed));
   auto sending = send_within(request_.memory(),
                              apply_options(spec_.cluster_client.start(method_, params->as(method_.params)))
                                  .timeout(remaining_timeout()));
@@ -201,8 +201,8 @@ task<> proxied_call::open_and_forward_streams() {
   for (const auto& entry : spec_.options.metadata)
     bytes += entry_overhead + entry.first.size() + entry.second.size();
   if (!method_.param_item_type) request_.memory()->resize(0);
-  permit retained(request_.account().retained_memory);
-  if (!retained.try_resize(bytes)) throw request_failure(buffers_full_error(bytes, call_not_executed));
+  runtime::permit retained(request_.account().retained_memory);
+  if (!retained.try_resize(bytes)) throw request_failure(http::buffers_full_error(bytes, call_not_executed));
   auto forwarding = !method_.result_item_type  ? run_upload(std::move(params))
                     : !method_.param_item_type ? run_server_stream(std::move(params))
                                                : run_bidi(std::move(params));
@@ -214,7 +214,8 @@ task<> proxied_call::run_upload(decoded_ptr params) {
   const auto response_memory = request_.new_memory();
   auto admit = [weak_memory = std::weak_ptr(response_memory)](std::size_t bytes) {
     const auto memory = weak_memory.lock();
-    return memory ? reserve_response(*memory, bytes) : buffers_full_error(bytes, response_dropped);
+    return memory ? reserve_response(*memory, bytes)
+                  : http::buffers_full_error(bytes, http::response_dropped);
   };
   cancellable_call opening(
       apply_options(spec_.cluster_client.start_upload(method_, params->as(method_.params)))
@@ -259,7 +260,7 @@ task<> proxied_call::run_bidi(decoded_ptr params) {
 
 template <class Stream>
 task<> proxied_call::forward_request_items(Stream& stream) {
-  permit memory(request_.account().memory);
+  runtime::permit memory(request_.account().memory);
   std::size_t sent_bytes = 0;
   for (bool is_open = true, is_first = true; is_open; is_first = false) {
     const auto message = co_await protocol_.read_item();
@@ -277,7 +278,7 @@ task<> proxied_call::forward_request_items(Stream& stream) {
     const bool keeps_all = method_.info.traits.idempotency != rpc::idempotency::none &&
                            sent_bytes < streaming::stream_window::default_initial_size;
     const auto bytes = (keeps_all ? sent_bytes : 0) + item->bytes();
-    succeed_or_fail(reserve(memory, bytes, stream_cancelled));
+    succeed_or_fail(http::reserve(memory, bytes, stream_cancelled));
     sent_bytes += item->bytes();
     auto sending = stream.send(item->root());
     is_open = co_await sending;
@@ -348,7 +349,7 @@ task<> proxied_call::write_message(stream_memory& memory, std::size_t retained_b
                                    std::size_t message_bytes, encoder encode) {
   const auto reserve_output = [&](std::size_t bytes) {
     if (!memory.try_resize_output(retained_bytes + bytes))
-      throw request_failure(buffers_full_error(bytes, stream_cancelled));
+      throw request_failure(http::buffers_full_error(bytes, stream_cancelled));
   };
   reserve_output(message_bytes);  // avoids encoding a message that cannot fit
   auto encoding = encode_message(message_bytes, std::move(encode));

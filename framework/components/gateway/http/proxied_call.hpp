@@ -33,7 +33,7 @@ struct call_spec {
   std::optional<end_user> user = {};
   time_point credentials_expire_at = never;
   node_id node = {};  // if set, the call goes to this node
-  slot stream_slot = slot::stream;
+  http::slot stream_slot = http::slot::stream;
   message_ptr params = nullptr;  // if set, it replaces the request's message
 };
 
@@ -42,7 +42,7 @@ class proxied_call {
  public:
   /// A response stream ends when `draining` is set, because it could otherwise run forever. The references
   /// must outlive this object.
-  proxied_call(client_request& request, call_protocol& protocol, call_spec spec, const options& config,
+  proxied_call(http::client_request& request, call_protocol& protocol, call_spec spec, const options& config,
                const async_event& draining);
 
   /// Executes the call and sends the response, or throws `request_failure`. Destroying the task cancels the
@@ -95,7 +95,7 @@ class proxied_call {
   std::vector<task<>> watch_stream();
   task<> send_keepalives();
 
-  client_request& request_;
+  http::client_request& request_;
   call_protocol& protocol_;
   call_spec spec_;
   const reflection::method_view& method_;

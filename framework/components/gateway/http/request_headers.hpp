@@ -5,18 +5,15 @@
 #pragma once
 
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include <troupe/endpoint.hpp>
 #include <troupe/metadata.hpp>
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 #include <troupe/trace_context.hpp>
 
-#include "base/ip_range.hpp"
 #include "http/codec/message.hpp"
 #include "node/config/gateway_options.hpp"
 
@@ -57,14 +54,5 @@ bool is_metadata_header(std::string_view name, const options& config);
 /// Returns true if a Host header, such as "localhost:8080", holds an IP address, a name that cannot be in the
 /// public DNS, or one of `allowed_hosts`. In a DNS rebinding attack, it holds the attacker's domain instead.
 bool is_allowed_host(std::string_view host, const std::vector<std::string>& allowed_hosts);
-
-/// Returns the address of the client that sent a request through `peer`. Each proxy appends the address of
-/// its own client to X-Forwarded-For, so the last address that is not a trusted proxy is the first that a
-/// client cannot forge.
-endpoint find_client(const endpoint& peer, const http::header_list& headers,
-                     std::span<const ip_range> trusted_proxies);
-
-/// Removes and returns the last element of a comma-separated header value, without surrounding whitespace.
-std::string_view pop_last_element(std::string_view& list);
 
 }  // namespace troupe::gateway

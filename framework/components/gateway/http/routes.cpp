@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -15,10 +16,13 @@
 #include "base/escape.hpp"
 #include "base/method_names.hpp"
 #include "base/rpc/metadata.hpp"
-#include "gateway/awaitables.hpp"
+#include "gateway/cancellable_call.hpp"
+#include "gateway/grpc/health_service.hpp"
 #include "gateway/grpc/server_reflection.hpp"
 #include "gateway/http/openapi.hpp"
 #include "gateway/http/proxied_call.hpp"
+#include "http/port/forwarded_for.hpp"
+#include "monitoring/monitoring_port.hpp"
 
 namespace troupe::gateway {
 
@@ -43,7 +47,12 @@ const reflection::method_view* find_exposed(const exposed_service& service, std:
   return is_grpc_name ? service.find_by_grpc_name(name) : service.find(name);
 }
 
-task<> send_redirect(client_request& request, std::string location) {
+error shutting_down_error() {
+  return {code::unavailable,
+          "this gateway is shutting down; the call was not executed, so send it to another gateway"};
+}
+
+task<> send_redirect(http::client_request& request, std::string location) {
   http::header_list headers;
   headers.add("location", std::move(location));
   co_return request.send({307, ""}, std::move(headers));
@@ -51,37 +60,46 @@ task<> send_redirect(client_request& request, std::string location) {
 
 }  // namespace
 
-call_routes::call_routes(const options& config, const node_interface& node, port_state& port,
-                         schema_cache& schemas, http_authenticator& authenticator,
-                         dashboard_backend* dashboard, const async_event& draining)
-    : config_(config),
+call_routes::call_routes(const http::port_state& port, const node_interface& node, schema_cache& schemas,
+                         http_authenticator& authenticator, dashboard_backend* dashboard,
+                         const async_event& draining)
+    : port_(port),
+      config_(port.config),
       node_(node),
       schemas_(schemas),
       authenticator_(authenticator),
       draining_(draining),
       log_error_(port.log_call_error),
-      limits_(port.limits),
       dashboard_(dashboard),
-      health_(node, draining, &schemas, &authenticator, config.error_detail),
-      admin_(config, node, dashboard, draining) {}
+      health_(port.node, draining, config_.error_detail,
+              std::bind_front(&schema_cache::is_exposed, &schemas)),
+      admin_(config_, node, dashboard, draining) {}
 
-task<> call_routes::serve(client_request& request, call_protocol& protocol, std::string_view path) {
+task<> call_routes::serve(http::client_request& request) {
+  return serve_in_protocol(request, port_, [this, &request](call_protocol& protocol, std::string_view path) {
+    return route(request, protocol, path);
+  });
+}
+
+task<> call_routes::route(http::client_request& request, call_protocol& protocol, std::string_view path) {
   if (const auto origin = request.header("origin"); is_allowed_origin(origin))
     request.allow_origin(origin, uses_cookies());
   check_host(request);
   if (request.head().method == "OPTIONS") return send_preflight(request);
-  if (health_endpoints::is_health_check(path)) return health_.serve_health_check(request, protocol, path);
+  if (monitoring::health_endpoints::is_probe(path)) return health_.serve_probe(request, path);
+  if (path.starts_with(monitoring::grpc_health_prefix))
+    return serve_health_service(request, protocol, path, health_);
   if (dashboard_ == nullptr) return serve_protected(request, protocol, path);
   // The dashboard's URLs are relative, so its address must end with a slash.
   if (path == config_.path_prefix) return send_redirect(request, config_.path_prefix + "/");
   if (!dashboard_->is_file_path(path)) return serve_protected(request, protocol, path);
   if (!request.is_read())
     throw request_failure(405, {code::unimplemented, "the dashboard accepts only GET and HEAD requests"});
-  succeed_or_fail(request.admit(slot::other));
+  succeed_or_fail(request.admit(http::slot::other));
   return request.compress_and_send(dashboard_->read_file(path));
 }
 
-void call_routes::check_host(const client_request& request) const {
+void call_routes::check_host(const http::client_request& request) const {
   // HTTPS needs no check, because the client verifies the host name against the gateway's certificate. Only
   // HTTP/1.0 may omit the header, which browsers never do.
   const auto& host = request.head().authority;
@@ -101,7 +119,7 @@ bool call_routes::uses_cookies() const {
   return authenticator_.reads_cookies() || is_metadata_header("cookie", config_);
 }
 
-void call_routes::check_origin(const client_request& request) const {
+void call_routes::check_origin(const http::client_request& request) const {
   // A browser presents its client certificate and its cookies even if another site's page sent the request.
   // Checking the origin prevents cross-site request forgery.
   const auto origin = request.header("origin");
@@ -116,11 +134,11 @@ void call_routes::check_origin(const client_request& request) const {
                                   " are not allowed; to allow them, add the origin to gateway.cors_origins"});
 }
 
-task<> call_routes::send_preflight(client_request& request) const {
+task<> call_routes::send_preflight(http::client_request& request) const {
   std::string allowed = cors_request_headers;
   const auto requested = http::to_lower(request.header("access-control-request-headers"));
   for (std::string_view remaining = requested; !remaining.empty();)
-    if (const auto name = pop_last_element(remaining); is_metadata_header(name, config_))
+    if (const auto name = http::pop_last_element(remaining); is_metadata_header(name, config_))
       allowed.append(", ").append(name);
   http::header_list headers;
   headers.add("access-control-allow-methods", "GET, POST");
@@ -129,7 +147,8 @@ task<> call_routes::send_preflight(client_request& request) const {
   co_return request.send({204, ""}, std::move(headers));
 }
 
-task<> call_routes::serve_protected(client_request& request, call_protocol& protocol, std::string_view path) {
+task<> call_routes::serve_protected(http::client_request& request, call_protocol& protocol,
+                                    std::string_view path) {
   check_origin(request);
   // A proxy might check one of the headers while the gateway used the other.
   if (request.head().headers.count("authorization") > 1)
@@ -158,12 +177,12 @@ task<> call_routes::serve_protected(client_request& request, call_protocol& prot
     throw request_failure(error{code::unauthenticated, "the request's token was revoked"});
 }
 
-task<> call_routes::serve_unauthenticated(client_request& request, call_protocol& protocol,
+task<> call_routes::serve_unauthenticated(http::client_request& request, call_protocol& protocol,
                                           std::string_view path, const error& denial) {
   const auto target = parse_method_path(path);
   if (!target) co_return protocol.fail(denial);
   const http_caller caller{std::string(principal_kind::anonymous)};
-  auto looking_up = request.acquire(slot::authentication);
+  auto looking_up = request.acquire(http::slot::authentication);
   if (!looking_up) co_return protocol.fail(looking_up.error());
   auto lookup = schemas_.find_anonymous(std::string(target->service),
                                         error_filter(config_, caller.principal, log_error_));
@@ -183,7 +202,7 @@ task<> call_routes::serve_unauthenticated(client_request& request, call_protocol
                                                      "; send credentials to get more time"});
 }
 
-task<> call_routes::serve_authenticated(client_request& request, call_protocol& protocol,
+task<> call_routes::serve_authenticated(http::client_request& request, call_protocol& protocol,
                                         std::string_view path, const http_caller& caller) {
   if (path == "/metrics" || path.starts_with("/api/")) {
     succeed_or_fail(check_admin_access(config_, caller.principal));
@@ -195,8 +214,8 @@ task<> call_routes::serve_authenticated(client_request& request, call_protocol& 
   return serve_call(request, protocol, path, caller, nullptr);
 }
 
-task<> call_routes::serve_openapi(client_request& request) {
-  if (!request.admit(slot::other)) co_return request.refuse();
+task<> call_routes::serve_openapi(http::client_request& request) {
+  if (!request.admit(http::slot::other)) co_return request.refuse();
   auto services = co_await schemas_.find_all();
   const openapi_options described{
       .path_prefix = config_.path_prefix,
@@ -213,15 +232,15 @@ task<> call_routes::serve_openapi(client_request& request) {
   co_await std::move(sending);
 }
 
-task<> call_routes::serve_reflection(client_request& request, call_protocol& protocol) {
-  succeed_or_fail(request.admit(slot::stream));
+task<> call_routes::serve_reflection(http::client_request& request, call_protocol& protocol) {
+  succeed_or_fail(request.admit(http::slot::stream));
   // Tools keep the stream open for as long as they run, which must not delay a shutdown.
   auto first_to_end = when_any(draining_.wait(), serve_server_reflection(request, protocol, schemas_));
   const auto ended = co_await std::move(first_to_end);
   if (ended.index() == 0) throw request_failure(shutting_down_error());
 }
 
-task<> call_routes::serve_call(client_request& request, call_protocol& protocol, std::string_view path,
+task<> call_routes::serve_call(http::client_request& request, call_protocol& protocol, std::string_view path,
                                const http_caller& caller, service_ptr service) {
   const bool is_protobuf = protocol.protobuf_encoding().has_value();
   if (!request.is_read() && request.head().method != "POST")
@@ -241,7 +260,8 @@ task<> call_routes::serve_call(client_request& request, call_protocol& protocol,
                            {{config_.client_address_metadata, format_ip_address(request.client())}});
 
   if (request.connection().rejects_calls) co_return protocol.fail(shutting_down_error());
-  if (const auto admitted = request.admit(slot::call); !admitted) co_return protocol.fail(admitted.error());
+  if (const auto admitted = request.admit(http::slot::call); !admitted)
+    co_return protocol.fail(admitted.error());
 
   const error_filter errors(config_, caller.principal, log_error_);
   const std::string service_name(target->service);
@@ -325,17 +345,6 @@ const reflection::method_view& call_routes::find_method(const exposed_service& s
   throw request_failure(
       error{unknown_method_code(is_grpc_name), service.service() + " has no method '" + std::string(name) +
                                                    "'" + did_you_mean(name, {names.begin(), names.end()})});
-}
-
-task<> monitoring_routes::serve(client_request& request, call_protocol& protocol, std::string_view path) {
-  if (health_endpoints::is_health_check(path)) return health_.serve_health_check(request, protocol, path);
-  if (path == "/metrics") {
-    succeed_or_fail(request.charge_to(principal_kind::anonymous));  // this port requires no credentials
-    return health_.serve_metrics(request);
-  }
-  throw request_failure(error{
-      unknown_method_code(protocol.protobuf_encoding().has_value()),
-      "unknown path; this port serves only /metrics, /live, /ready, /ready/SERVICE and gRPC health checks"});
 }
 
 }  // namespace troupe::gateway

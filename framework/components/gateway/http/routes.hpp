@@ -10,50 +10,49 @@
 #include <troupe/synchronization.hpp>
 #include <troupe/task.hpp>
 
-#include "gateway/client_limits.hpp"
 #include "gateway/http/admin_api.hpp"
-#include "gateway/http/health_endpoints.hpp"
 #include "gateway/http/http_authenticator.hpp"
-#include "gateway/http/http_server.hpp"
 #include "gateway/load_shedder.hpp"
 #include "gateway/schema_cache.hpp"
+#include "http/port/port_state.hpp"
+#include "monitoring/health_endpoints.hpp"
 #include "net/event_loop.hpp"
 #include "node/config/gateway_options.hpp"
 
 namespace troupe::gateway {
 
 /// Must be used on one `executor`.
-class call_routes final : public http_routes {
+class call_routes {
  public:
   /// `dashboard` is null if the dashboard is disabled. The arguments must outlive this object.
-  call_routes(const options& config, const node_interface& node, port_state& port, schema_cache& schemas,
+  call_routes(const http::port_state& port, const node_interface& node, schema_cache& schemas,
               http_authenticator& authenticator, dashboard_backend* dashboard, const async_event& draining);
 
-  task<> serve(client_request& request, call_protocol& protocol, std::string_view path) override;
-  /// Returns true if no call or stream is in flight on any event loop.
-  bool is_idle() const { return limits_.is_idle(); }
+  /// Responds to `request`, which must outlive the task.
+  task<> serve(http::client_request& request);
 
  private:
+  task<> route(http::client_request& request, call_protocol& protocol, std::string_view path);
   /// Throws if the Host header is not allowed. This prevents DNS rebinding attacks.
-  void check_host(const client_request& request) const;
+  void check_host(const http::client_request& request) const;
   bool is_allowed_origin(std::string_view origin) const;
   /// Returns true if the gateway or its services may authenticate a request by its cookies.
   bool uses_cookies() const;
   /// Throws if a page of another site sent the request with the user's credentials.
-  void check_origin(const client_request& request) const;
-  task<> send_preflight(client_request& request) const;
+  void check_origin(const http::client_request& request) const;
+  task<> send_preflight(http::client_request& request) const;
 
-  task<> serve_protected(client_request& request, call_protocol& protocol, std::string_view path);
+  task<> serve_protected(http::client_request& request, call_protocol& protocol, std::string_view path);
   /// Serves the call if its method is marked as anonymous. Any other request gets `denial`, so that a client
   /// without valid credentials cannot learn which methods exist.
-  task<> serve_unauthenticated(client_request& request, call_protocol& protocol, std::string_view path,
+  task<> serve_unauthenticated(http::client_request& request, call_protocol& protocol, std::string_view path,
                                const error& denial);
-  task<> serve_authenticated(client_request& request, call_protocol& protocol, std::string_view path,
+  task<> serve_authenticated(http::client_request& request, call_protocol& protocol, std::string_view path,
                              const http_caller& caller);
-  task<> serve_openapi(client_request& request);
-  task<> serve_reflection(client_request& request, call_protocol& protocol);
+  task<> serve_openapi(http::client_request& request);
+  task<> serve_reflection(http::client_request& request, call_protocol& protocol);
   /// `service` is the schema if it has been looked up already, or else null.
-  task<> serve_call(client_request& request, call_protocol& protocol, std::string_view path,
+  task<> serve_call(http::client_request& request, call_protocol& protocol, std::string_view path,
                     const http_caller& caller, service_ptr service);
   /// Logs that a call is shed, and returns the error for its client.
   error report_overload(duration loop_delay) const;
@@ -65,34 +64,20 @@ class call_routes final : public http_routes {
   const reflection::method_view& find_method(const exposed_service& service, std::string_view name,
                                              bool is_grpc_name);
 
+  const http::port_state& port_;
   const options& config_;
   const node_interface& node_;
   schema_cache& schemas_;
   http_authenticator& authenticator_;
   const async_event& draining_;
-  const log_function log_error_;
-  const client_limits& limits_;
+  const http::log_function log_error_;
   dashboard_backend* const dashboard_;
-  health_endpoints health_;
+  monitoring::health_endpoints health_;
   admin_api admin_;
   load_shedder shedder_{[](time_point now) {
     auto* const loop = net::event_loop::current();  // null if a call is destroyed after the loop has stopped
     return loop != nullptr ? loop->busy_time(now) : duration::zero();
   }};
-};
-
-/// The routes of the port `metrics_listen`: only health checks and metrics, without authentication.
-class monitoring_routes final : public http_routes {
- public:
-  /// `authenticator` may be null. The arguments must outlive this object.
-  monitoring_routes(const node_interface& node, const http_authenticator* authenticator,
-                    const async_event& draining)
-      : health_(node, draining, nullptr, authenticator, error_detail_level::full) {}
-
-  task<> serve(client_request& request, call_protocol& protocol, std::string_view path) override;
-
- private:
-  health_endpoints health_;
 };
 
 }  // namespace troupe::gateway

@@ -112,6 +112,7 @@ result<void> jwt_authenticator::install_keys(const result<std::string>& text) {
   keys_text_ = *text;
   const std::lock_guard lock(mutex_);
   keys_ = std::make_shared<const key_set>(*std::move(parsed));
+  node_.report_jwt_keys();
   return {};
 }
 
@@ -120,11 +121,6 @@ void jwt_authenticator::record_load(const result<void>& outcome) {
   if (outcome) return node_.warn("loaded the JWT keys after an earlier failure");
   node_.warn(outcome.error().message + (keys()->empty() ? "; the gateway is not ready until it can"
                                                         : "; the previous keys stay in use"));
-}
-
-result<void> jwt_authenticator::check_ready() const {
-  if (!keys()->empty()) return {};
-  return {code::unavailable, "the gateway has not loaded the keys that verify JWTs (gateway.jwt.jwks)"};
 }
 
 std::optional<result<authentication>> jwt_authenticator::authenticate_with_known_keys(

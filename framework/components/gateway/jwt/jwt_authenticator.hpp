@@ -31,8 +31,6 @@ class jwt_authenticator {
 
   /// Reloads the keys until the task is destroyed. Call it once.
   task<> run();
-  /// Returns `unavailable` until keys have been loaded.
-  result<void> check_ready() const;
   /// Returns nullopt if the token's key is unknown. Errors: `unauthenticated`.
   std::optional<result<authentication>> authenticate_with_known_keys(const std::string& token) const;
   /// Errors: `unauthenticated`; `unavailable` if the token's key is unknown and the keys cannot be loaded.

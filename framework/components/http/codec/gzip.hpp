@@ -9,6 +9,9 @@
 
 namespace troupe::http {
 
+/// Smaller messages are never compressed, because they fit into one packet anyway.
+inline constexpr std::size_t min_compressed_bytes = 1024;
+
 /// Returns true if the value of an Accept-Encoding header, or of its gRPC or Connect equivalent, allows gzip.
 bool accepts_gzip(std::string_view accept_encoding);
 

@@ -2,6 +2,7 @@
 // their node.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -67,6 +68,9 @@ class managed_node {
   /// The readiness of the hosted services, and whether they are stuck.
   server::service_health_table health;
   certificate_table certificates;
+  /// Set once the gateway has loaded the keys that verify JWTs. If it needs them, the node is not ready
+  /// before.
+  std::atomic<bool> has_jwt_keys{false};
   /// The recent log lines of this node's handlers.
   const std::shared_ptr<call_log_buffer> call_logs = std::make_shared<call_log_buffer>();
   /// The application's custom metrics and spans.

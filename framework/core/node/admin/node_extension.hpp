@@ -6,8 +6,8 @@
 namespace troupe {
 
 /// A part of a node that an optional library provides, such as the gateway or the host of virtual actors. The
-/// node owns its extensions, and calls each function on all of them in the order in which they were added.
-/// The functions may block. An abrupt shutdown calls only `stop`.
+/// node owns its extensions, and calls each function on all of them: `stop` in reverse order, and the others
+/// in the order in which they were added. The functions may block. An abrupt shutdown calls only `stop`.
 class node_extension {
  public:
   virtual ~node_extension() = default;

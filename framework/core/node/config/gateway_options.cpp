@@ -22,10 +22,6 @@ constexpr std::array all_options = {
         "The ADDRESS:PORT on which the gateway serves HTTP and gRPC. Port 0 picks a free "
         "port. If empty, HTTP is disabled. A non-loopback address requires gateway.certificate or "
         "gateway.allow_plaintext, and a way to authenticate clients or gateway.allow_anonymous."),
-    option_of<&gateway_options::rpc_listen>(
-        "rpc_listen", any_value(),
-        "The loopback ADDRESS:PORT on which the gateway serves Cap'n Proto RPC "
-        "(idl/troupe/gateway.capnp). If empty, Cap'n Proto RPC is disabled."),
     option_of<&gateway_options::certificate>(
         "certificate", any_value(),
         "The PEM file with the certificate for HTTPS, and optionally its private key. If empty, the gateway "
@@ -102,13 +98,13 @@ constexpr std::array all_options = {
         "dashboard", any_value(),
         "Serve the web dashboard on gateway.listen. To record its history, the gateway connects to all "
         "members and polls each of them every few seconds, even while no page is open. If you run many "
-        "gateways, enable it on only a few."),
+        "gateways, enable it on only a few. It needs troupe::dashboard, and by default is served if the "
+        "program links that library."),
     option_of<&gateway_options::max_connections>(
         "max_connections", between(1, 100'000),
-        "The limit on open connections to gateway.listen and gateway.rpc_listen together, capped at 3/4 of "
-        "ulimit -n. At the limit, a new connection evicts one that never sent a request, or one from the "
-        "address "
-        "that has the most connections."),
+        "The limit on open connections to gateway.listen, capped at 3/4 of ulimit -n. At the limit, a new "
+        "connection evicts one that never sent a request, or one from the address that has the most "
+        "connections."),
     option_of<&gateway_options::max_calls>(
         "max_calls", between(1, 1'000'000),
         "The limit on unary calls in flight. One client (a principal, or an anonymous address) may use 90% "
@@ -227,11 +223,6 @@ result<void> options::validate() const {
     return option_error("gateway.certificate", "empty", "a PEM file, because gateway.client_ca is set");
   if (!listen.empty() && certificate.empty() && !certificate_key.empty())
     return option_error("gateway.certificate", "empty", "a PEM file, because gateway.certificate_key is set");
-  if (const auto address = parse_endpoint(rpc_listen);
-      !rpc_listen.empty() && !(address && address->is_loopback()))
-    return option_error(
-        "gateway.rpc_listen", "'" + rpc_listen + "'",
-        "a loopback address with a port, such as 127.0.0.1:8080, because Cap'n Proto RPC is not encrypted");
   return listen.empty() ? result<void>() : validate_listen(*this);
 }
 

@@ -134,7 +134,8 @@ class otel_translator {
     const auto ignore = [&](const std::string& reason) { warn("ignoring " + url.name + ": " + reason); };
     if (!can_export)
       return ignore(
-          "this program cannot export spans; link it with troupe::gateway (pkg-config: troupe-gateway)");
+          "this program cannot export spans; link it with troupe::monitoring (pkg-config: "
+          "troupe-monitoring)");
     const auto protocol = get("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "OTEL_EXPORTER_OTLP_PROTOCOL");
     if (protocol.keyword() == "grpc")
       return ignore(protocol.describe() +

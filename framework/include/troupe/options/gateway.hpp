@@ -1,11 +1,12 @@
-// The options of a node's gateway, which lets clients without a Troupe library call services over HTTP,
-// gRPC or Cap'n Proto RPC. See framework/docs/guides/http-gateway.md, and framework/docs/reference/options.md
+// The options of a node's gateway, which lets clients without a Troupe library call services over HTTP or
+// gRPC. See framework/docs/guides/http-gateway.md, and framework/docs/reference/options.md
 // for the range of each option.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -49,8 +50,6 @@ struct gateway_options {
   /// The ADDRESS:PORT for HTTP and gRPC. Port 0 picks a free port. If empty, HTTP is disabled. A non-loopback
   /// address requires `certificate`, and one of `tokens`, `client_ca`, `jwt` and `authenticator`.
   std::string listen;
-  /// The loopback ADDRESS:PORT for Cap'n Proto RPC. If empty, Cap'n Proto RPC is disabled.
-  std::string rpc_listen;
   /// The ADDRESS:PORT of a separate, unauthenticated port for health checks and metrics. If empty, no such
   /// port is opened. In configuration files and flags, it is named `metrics_listen`, without "gateway.".
   std::string metrics_listen;
@@ -103,8 +102,10 @@ struct gateway_options {
   std::vector<std::string> admin_principals = {"operator:*"};
   /// Serves the dashboard on the `listen` port. To record the dashboard's history, the gateway polls all
   /// members of the cluster, even while no page is open. See framework/docs/guides/dashboard.md.
-  bool dashboard = true;
-  /// The limit on open connections to `listen` and `rpc_listen` together. It is capped at 3/4 of the file
+  /// If it is not set, the dashboard is served if the program links `troupe::dashboard`. If it is true, the
+  /// node does not start without that library.
+  std::optional<bool> dashboard;
+  /// The limit on open connections to `listen`. It is capped at 3/4 of the file
   /// descriptor limit.
   std::size_t max_connections = 1'000;
   /// The limit on unary calls in flight. One client may use 90% of what the others leave. A client is a

@@ -8,7 +8,7 @@
 
 #include <nghttp2/nghttp2.h>
 
-#include "components/gateway/http.hpp"
+#include "support/raw_http.hpp"
 
 namespace raw_http {
 

@@ -6,8 +6,8 @@
 
 #include <doctest/doctest.h>
 
-#include "components/gateway/http.hpp"
 #include "core/api/lab.hpp"
+#include "support/raw_http.hpp"
 
 using namespace troupe;
 using json = nlohmann::json;

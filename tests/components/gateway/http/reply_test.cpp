@@ -24,8 +24,8 @@ TEST_CASE("each error code maps to its Connect protocol name and HTTP status") {
         code_mapping{code::unavailable, "unavailable", 503},
         code_mapping{code::unauthenticated, "unauthenticated", 401},
         code_mapping{static_cast<code>(999), "unknown", 500}}) {
-    CHECK(gateway::connect_code_name(expected.code) == expected.name);
-    CHECK(gateway::http_status_of(expected.code) == expected.status);
+    CHECK(http::connect_code_name(expected.code) == expected.name);
+    CHECK(http::http_status_of(expected.code) == expected.status);
   }
 }
 

@@ -7,6 +7,8 @@
 
 #include <doctest/doctest.h>
 
+#include "http/port/forwarded_for.hpp"
+
 namespace troupe::gateway::request_headers_test {
 
 http::header_list headers_of(const std::vector<std::pair<std::string, std::string>>& entries) {
@@ -90,8 +92,8 @@ TEST_CASE("only a path with a service and a method names a call") {
 TEST_CASE("the client is the last address in X-Forwarded-For that a trusted proxy added") {
   const std::vector trusted{ip_range::parse("10.0.0.0/9").value(), ip_range::parse("::1").value()};
   const auto client_of = [&](const char* peer, const std::string& forwarded) {
-    return format_ip_address(
-        find_client(parse_ip_address(peer).value(), headers_of({{"x-forwarded-for", forwarded}}), trusted));
+    return format_ip_address(http::find_client(parse_ip_address(peer).value(),
+                                               headers_of({{"x-forwarded-for", forwarded}}), trusted));
   };
   CHECK(client_of("10.128.0.1", "1.2.3.4") == "10.128.0.1");
   CHECK(client_of("10.127.0.1", "6.6.6.6, 1.2.3.4") == "1.2.3.4");

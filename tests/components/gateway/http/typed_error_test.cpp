@@ -7,10 +7,10 @@
 #include <troupe/call.capnp.h>
 #include <troupe/reflection/json.hpp>
 
-#include "components/gateway/http.hpp"
 #include "core/api/booking.hpp"
 #include "core/api/lab.hpp"
 #include "gateway/http/reply.hpp"
+#include "support/raw_http.hpp"
 
 using namespace troupe;
 

@@ -99,7 +99,7 @@ TEST_CASE("an endpoint that the program cannot use is ignored with a warning") {
     CHECK_MESSAGE(outcome.warns(reason), outcome.warnings);
     CHECK(!outcome.warns("HUNTER2"));
   };
-  check_ignored(translate_otel({otel_endpoint}, false), "troupe::gateway");
+  check_ignored(translate_otel({otel_endpoint}, false), "troupe::monitoring");
   check_ignored(translate_otel({otel_endpoint, {"EXPORTER_OTLP_PROTOCOL", "grpc"}}), "use http/json");
   check_ignored(translate_otel({otel_endpoint, {"TRACES_EXPORTER", "zipkin"}}), "set it to otlp");
   check_ignored(translate_otel({{"EXPORTER_OTLP_ENDPOINT", "http://ann:HUNTER2@a"}}), "must be a URL");

@@ -51,10 +51,11 @@ std::string different_value(const option& spec, const void* object) {
   const auto current = spec.read(object);
   const auto* number = std::get_if<double>(&current);
   if (number == nullptr) {
-    const bool is_address = spec.name == "listen" || spec.name == "advertise" ||
-                            spec.name == "metrics_listen" || spec.name == "rpc_listen";
+    const bool is_address =
+        spec.name == "listen" || spec.name == "advertise" || spec.name == "metrics_listen";
     if (spec.kind == option_kind::number || spec.kind == option_kind::integer)
-      return "1";  // an optional number that is not set
+      return "1";                                       // an optional number that is not set
+    if (spec.kind == option_kind::flag) return "true";  // an optional flag that is not set
     if (spec.name == "otlp_endpoint") return "http://127.0.0.1:4318";
     if (spec.name == "otlp_headers" || spec.name == "resource_attributes") return "key=value";
     if (spec.name == "expose") return "shop.Cart.*";

@@ -10,7 +10,7 @@ function(add_hotel_version version hotel_schema rooms_schema)
   add_library(hotel_idl_v${version} STATIC)
   troupe_add_idl(hotel_idl_v${version} "${hotel_schema}" "${rooms_schema}")
   target_compile_definitions(hotel_idl_v${version} PUBLIC HOTEL_VERSION=${version})
-  target_link_libraries(hotel_idl_v${version} PUBLIC troupe::troupe troupe::gateway)
+  target_link_libraries(hotel_idl_v${version} PUBLIC troupe::troupe troupe::gateway troupe::dashboard)
   troupe_add_tool(hotel_troupe_v${version} SOURCES troupe/main.cpp LINKS hotel_idl_v${version} hotel_logic)
   troupe_add_tool(hotel_actors_v${version}
     SOURCES soak/actor_reservations.cpp

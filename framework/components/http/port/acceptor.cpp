@@ -1,0 +1,65 @@
+#include "http/port/acceptor.hpp"
+
+#include <string>
+#include <utility>
+
+#include "net/clock.hpp"
+#include "net/tcp_options.hpp"
+
+namespace troupe::http {
+
+namespace {
+
+/// Without these probes, a stream that is idle would stay open forever after its client's machine has
+/// vanished.
+constexpr duration tcp_keepalive_interval = std::chrono::seconds(30);
+
+}  // namespace
+
+acceptor::acceptor(net::event_loop& loop, port_state& port, net::owned_fd socket,
+                   std::function<void(accepted_connection)> serve,
+                   std::function<void(connection_id)> close_connection)
+    : loop_(loop),
+      table_(port.connections),
+      write_timeout_(port.config.write_timeout),
+      log_error_(port.make_log()),
+      serve_(std::move(serve)),
+      close_connection_(std::move(close_connection)),
+      listener_(std::make_unique<net::listener>(
+          loop, std::move(socket),
+          [this](net::owned_fd accepted, endpoint peer) { admit(std::move(accepted), peer); },
+          [this] { on_accept_failed(); })) {
+  listener_->start();
+}
+
+void acceptor::close() {
+  if (!listener_) return;
+  listener_->stop();
+  loop_.dispose(std::move(listener_));
+}
+
+void acceptor::admit(net::owned_fd socket, const endpoint& peer) {
+  // Setting an option fails only if the client has already reset the connection.
+  if (!net::set_no_delay(socket.get()) || !net::set_write_timeout(socket.get(), write_timeout_) ||
+      !net::set_tcp_keepalive(socket.get(), tcp_keepalive_interval))
+    return;
+  const auto [accepted, evicted] = table_.add(client_address_of(peer), net::now());
+  if (evicted || !accepted)
+    log_error_("reached the limit of " + std::to_string(table_.capacity()) +
+               " connections (gateway.max_connections, or a share of ulimit -n): " +
+               (accepted ? "evicted a connection to admit " : "rejected ") + to_string(peer));
+  if (evicted) close_connection_(*evicted);
+  if (accepted) serve_({*accepted, std::move(socket), peer});
+}
+
+void acceptor::on_accept_failed() {
+  log_error_(
+      "cannot accept connections: too many open files, or too little memory; raise the limit on file "
+      "descriptors (ulimit -n)");
+  for (const auto id : table_.unused_connections(net::now())) {
+    table_.remove(id);
+    close_connection_(id);
+  }
+}
+
+}  // namespace troupe::http

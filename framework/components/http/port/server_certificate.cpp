@@ -1,0 +1,57 @@
+#include "http/port/server_certificate.hpp"
+
+#include <stdexcept>
+#include <utility>
+
+#include "actors/clock.hpp"
+
+namespace troupe::http {
+
+server_certificate::server_certificate(const gateway::options& config, managed_node& node)
+    : files_{config.certificate, config.certificate_key, config.client_ca},
+      node_(node),
+      loaded_version_(security::version_of(files_)) {
+  if (!files_.authority.empty() && node_.shared->cluster.empty())
+    throw std::runtime_error(
+        "gateway.client_ca needs the cluster's name to verify client certificates; set the option 'cluster'");
+  auto loaded = net::tls_server_config::read(files_, node_.shared->cluster);
+  if (!loaded) throw std::runtime_error(loaded.error().message);
+  install(*std::move(loaded));
+}
+
+void server_certificate::install(net::tls_server_config loaded) {
+  tls_ = std::make_shared<const net::tls_server_config>(std::move(loaded));
+  node_.certificates.set("gateway.certificate", tls_->validity());
+}
+
+std::shared_ptr<const net::tls_server_config> server_certificate::current() {
+  const std::lock_guard lock(mutex_);
+  if (const auto now = runtime::now(); now >= next_check_) {
+    next_check_ = now + 1s;
+    reload_if_changed();
+  }
+  return tls_;
+}
+
+void server_certificate::reload_if_changed() {
+  auto version = security::version_of(files_);
+  if (version == loaded_version_) return;
+  auto loaded = net::tls_server_config::read(files_, node_.shared->cluster);
+  if (loaded) {
+    install(*std::move(loaded));
+    loaded_version_ = std::move(version);
+    reload_error_.clear();
+  } else if (std::exchange(reload_error_, loaded.error().message) != loaded.error().message) {
+    node_.shared->log->warn("cannot reload the gateway's certificate, so the previous one stays in use: " +
+                            reload_error_);
+  }
+}
+
+void server_certificate::log_rejection(const error& reason) {
+  const std::lock_guard lock(mutex_);
+  if (runtime::now() < next_warning_) return;
+  next_warning_ = runtime::now() + 10s;
+  node_.shared->log->warn("the gateway rejected a client certificate: " + reason.message);
+}
+
+}  // namespace troupe::http

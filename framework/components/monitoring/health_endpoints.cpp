@@ -1,0 +1,88 @@
+#include "monitoring/health_endpoints.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <troupe/combinators.hpp>
+#include <troupe/timer.hpp>
+
+#include "actors/clock.hpp"
+#include "monitoring/metrics.hpp"
+#include "monitoring/readiness.hpp"
+
+namespace troupe::monitoring {
+
+namespace {
+
+constexpr const char* metrics_content_type = "text/plain; version=0.0.4; charset=utf-8";
+constexpr duration stuck_poll_interval = 10ms;
+
+error event_loop_stuck() {
+  return {code::unavailable, "this node's event loop is stuck; look for a handler that blocks it"};
+}
+
+}  // namespace
+
+bool health_endpoints::is_probe(std::string_view path) {
+  return path == "/live" || path == "/ready" || path.starts_with("/live/") || path.starts_with("/ready/");
+}
+
+task<> health_endpoints::serve_probe(http::client_request& request, std::string_view path) {
+  if (!request.admit(http::slot::other)) co_return request.refuse();
+  if (path == "/live") co_return request.send({200, R"({"status":"live"})"});
+  const auto separator = path.find('/', 1);
+  const std::string service(separator == std::string_view::npos ? "" : path.substr(separator + 1));
+  if (path.ends_with('/'))
+    co_return send_unavailable(request, {code::unavailable, "the path names no service"});
+  const auto health = co_await check(path.starts_with("/live") ? condition::live : condition::ready, service);
+  if (!health) co_return send_unavailable(request, health.error());
+  request.send({200, R"({"status":"ready"})"});
+}
+
+task<> health_endpoints::serve_metrics(http::client_request& request) {
+  if (!request.admit(http::slot::other)) co_return request.refuse();
+  const auto snapshot = http::await_callback<std::function<std::string()>>(
+      [this](auto on_ready) { collect_metrics(node_, std::move(on_ready)); });
+  const auto writer = co_await with_timeout(stuck_timeout(), snapshot);
+  if (!writer) co_return send_unavailable(request, event_loop_stuck());
+  auto text = co_await request.run_on_pool(*writer);
+  co_await request.compress_and_send({200, std::move(text), metrics_content_type});
+}
+
+duration health_endpoints::time_until_stuck() const { return node_.server().stuck_at() - runtime::now(); }
+
+// The event loop gets at least 100 ms, even if it already looks stuck. It may only look that way because the
+// whole process was paused.
+duration health_endpoints::stuck_timeout() const { return std::max<duration>(time_until_stuck(), 100ms); }
+
+void health_endpoints::send_unavailable(http::client_request& request, const error& reason) const {
+  request.send(http::error_reply(error{
+      code::unavailable, detail_ == error_detail_level::full ? reason.message : "the health check failed"}));
+}
+
+task<result<void>> health_endpoints::check(condition wanted, const std::string& service) {
+  if (wanted == condition::ready && draining_.is_set())
+    co_return error{code::unavailable, "node " + node_.shared->name + " is draining"};
+  auto outcome = co_await with_timeout(stuck_timeout(), query_node(wanted, service));
+  if (!outcome) co_return event_loop_stuck();
+  co_return *std::move(outcome);
+}
+
+task<result<void>> health_endpoints::query_node(condition wanted, const std::string& service) {
+  // The first loop answers the queries below even if another loop is stuck. In that case, `check` times out
+  // here.
+  while (time_until_stuck() < duration::zero()) co_await sleep(stuck_poll_interval);
+  if (const auto& config = node_.options.gateway;
+      service.empty() && !config.listen.empty() && config.jwt.is_enabled() && !node_.has_jwt_keys)
+    co_return error{code::unavailable,
+                    "the gateway has not loaded the keys that verify JWTs (gateway.jwt.jwks)"};
+  const auto view = co_await http::await_callback<membership::gossip_actor::report>(
+      [this](auto on_done) { node_.gossip().inspect(std::move(on_done)); });
+  if (service.empty()) co_return node_readiness(view, node_);
+  bool is_live = std::ranges::binary_search(live_service_names(view.members), service);
+  if (is_live && is_visible_) is_live = co_await is_visible_(service);
+  if (!is_live) co_return error{code::not_found, "no live node serves '" + service + "'"};
+  co_return wanted == condition::live ? result<void>() : service_readiness(view.members, service);
+}
+
+}  // namespace troupe::monitoring

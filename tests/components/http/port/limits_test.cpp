@@ -1,0 +1,197 @@
+// Tests for a port's connection table and its clients' accounts, in virtual time.
+#include <chrono>
+#include <coroutine>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include "actors/run_queue.hpp"
+#include "http/port/client_limits.hpp"
+#include "http/port/connection_table.hpp"
+#include "http/port/message_memory.hpp"
+#include "node/config/gateway_options.hpp"
+
+using namespace troupe;
+using namespace troupe::http;
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr std::size_t mebibyte = 1u << 20;
+
+client_address address_of_host(int number) {
+  return client_address_of(parse_endpoint("10.0.0." + std::to_string(number) + ":1").value());
+}
+
+struct connection_table_fixture {
+  connection_table::admission connect(int host) {
+    now += 1ms;
+    return table.add(address_of_host(host), now);
+  }
+  connection_id connect_busy(int host) {
+    const auto id = connect(host).accepted.value_or(0);
+    table.begin_request(id);
+    return id;
+  }
+
+  connection_table table{4};
+  time_point now{};
+};
+
+struct accounts_fixture {
+  static gateway::options small_options() { return {{.max_calls = 80, .max_buffer_bytes = 32 * mebibyte}}; }
+  /// Admits requests until the account is full, and returns their number.
+  std::size_t fill(const account_ptr& account, slot kind = slot::call) {
+    const auto before = held.size();
+    while (auto admitted = account->admit(kind)) held.push_back(*std::move(admitted));
+    return held.size() - before;
+  }
+  account_ptr user(const std::string& name, int host = 1) {
+    return limits.account_of("user:" + name, address_of_host(host));
+  }
+
+  client_limits limits{small_options(), 4, 1000};
+  std::vector<permit> held;
+};
+
+task<> occupy_pool_thread(account_ptr account, int& running_jobs) {
+  auto acquiring = account->pool_jobs.acquire();
+  const auto granted = co_await std::move(acquiring);
+  ++running_jobs;
+  co_await std::suspend_always();
+}
+
+}  // namespace
+
+TEST_CASE("IPv6 clients are grouped by their /64 prefix") {
+  const auto address = [](const char* text) { return client_address_of(parse_endpoint(text).value()); };
+  CHECK(address("[2001:db8::1]:1") == address("[2001:db8::2]:2"));
+  CHECK(address("[2001:db8::1]:1") != address("[2001:db8:0:1::1]:1"));
+  CHECK(address("10.0.0.1:1") != address("10.0.0.2:1"));
+}
+
+TEST_CASE_FIXTURE(connection_table_fixture,
+                  "one address may use every connection and nothing is evicted below the limit") {
+  for (int i = 0; i < 4; ++i) {
+    now += 1h;
+    const auto outcome = connect(1);
+    CHECK(outcome.accepted);
+    CHECK(!outcome.evicted);
+  }
+  table.remove(1);
+  CHECK(!connect(1).evicted);
+}
+
+TEST_CASE_FIXTURE(connection_table_fixture,
+                  "busy connections are evicted only until the clients have equal shares") {
+  for (int i = 0; i < 4; ++i) connect_busy(1);
+  CHECK(!connect(1).accepted);
+  CHECK(connect_busy(2) != 0);
+  CHECK(connect_busy(2) != 0);
+  CHECK(!connect(2).accepted);
+  CHECK(!connect(1).accepted);
+  CHECK(connect(3).accepted);
+}
+
+TEST_CASE_FIXTURE(connection_table_fixture,
+                  "a flood of connections evicts only connections from the same address") {
+  const auto other = connect(2).accepted;
+  for (int i = 0; i < 100; ++i) CHECK(connect(1).evicted != other);
+}
+
+TEST_CASE_FIXTURE(
+    connection_table_fixture,
+    "connections that never sent a request are evicted first and then idle ones before busy ones") {
+  connect_busy(1);
+  const auto idle = connect_busy(1);
+  table.end_request(idle, now);
+  connect_busy(1);
+  const auto unused = connect(2).accepted.value_or(0);
+  CHECK(table.unused_connections(now).empty());
+  now += 1s;
+  CHECK(table.unused_connections(now) == std::vector{unused});
+  CHECK(connect(3).evicted == unused);
+  CHECK(connect(3).evicted == idle);
+}
+
+TEST_CASE_FIXTURE(accounts_fixture,
+                  "a principal may use 90% of the calls that others leave, from any address") {
+  CHECK(fill(user("eve")) == 72);
+  CHECK(fill(user("eve", 2)) == 0);
+  CHECK(fill(user("ann")) == 8);
+  CHECK(user("eve")->admit(slot::call).error().message.find("gateway.max_calls") != std::string::npos);
+  CHECK(user("eve")->admit(slot::stream));
+  held.clear();
+  CHECK(limits.is_idle());
+  CHECK(fill(user("eve")) == 72);
+}
+
+TEST_CASE_FIXTURE(accounts_fixture, "the clients of an open gateway have the full limits, by address") {
+  CHECK(fill(limits.account_of("anonymous", address_of_host(1))) == 72);
+  CHECK(fill(limits.account_of("anonymous", address_of_host(2))) == 8);
+}
+
+TEST_CASE_FIXTURE(accounts_fixture,
+                  "anonymous clients together count as one if the gateway also has principals") {
+  auto config = small_options();
+  config.tokens = "file";
+  config.allow_anonymous = true;
+  client_limits mixed(config, 4, 1000);
+  for (int host = 1; host < 100; ++host) fill(mixed.account_of("anonymous", address_of_host(host)));
+  CHECK(held.size() == 72);
+  CHECK(mixed.account_of("user:ann", address_of_host(1))->admit(slot::call));
+}
+
+TEST_CASE_FIXTURE(accounts_fixture,
+                  "unauthenticated requests share a small pool that takes nothing from principals") {
+  std::size_t calls = 0, bytes = 0;
+  for (int host = 1; host < 100; ++host) {
+    const auto stranger = limits.unauthenticated_account(address_of_host(host));
+    calls += fill(stranger);
+    fill(stranger, slot::other);
+    bytes += held.emplace_back(stranger->memory, stranger->memory->limit()).size();
+  }
+  CHECK(calls == 10);
+  CHECK(bytes == 4 * mebibyte);
+  CHECK_FALSE(limits.is_idle());
+  CHECK(limits.unauthenticated_account(address_of_host(1))->admit(slot::authentication));
+  CHECK(fill(user("ann")) == 72);
+  CHECK(user("ann")->memory->has_room(16 * mebibyte));
+}
+
+TEST_CASE_FIXTURE(accounts_fixture, "unused accounts are removed, and those in use are kept") {
+  const auto busy = user("ann");
+  for (int i = 0; i < 10'000; ++i) user(std::to_string(i));
+  CHECK(limits.account_count() < 2000);
+  CHECK(user("ann") == busy);
+}
+
+TEST_CASE_FIXTURE(accounts_fixture, "a principal's jobs take at most half of the worker pool") {
+  const auto queue = std::make_shared<runtime::run_queue>();
+  const runtime::run_queue::scope scope(queue);
+  int greedy_jobs = 0, modest_jobs = 0, unauthenticated_jobs = 0;
+  std::vector<task<>> jobs;
+  for (int host = 1; host <= 10; ++host) {
+    jobs.push_back(occupy_pool_thread(user("eve", host), greedy_jobs));
+    jobs.push_back(
+        occupy_pool_thread(limits.unauthenticated_account(address_of_host(host)), unauthenticated_jobs));
+  }
+  jobs.push_back(occupy_pool_thread(user("ann"), modest_jobs));
+  for (auto& job : jobs) job.start();
+  CHECK(greedy_jobs == 2);
+  CHECK(unauthenticated_jobs == 1);
+  CHECK(modest_jobs == 1);
+}
+
+TEST_CASE_FIXTURE(accounts_fixture,
+                  "a full share of memory rejects only large messages of the same principal") {
+  permit full(user("eve")->memory), further(user("eve")->memory), other(user("ann")->memory);
+  CHECK(reserve(full, 16 * mebibyte, call_not_executed));
+  CHECK_FALSE(reserve(further, mebibyte, call_not_executed));
+  CHECK(reserve(further, max_uncounted_bytes, call_not_executed));
+  CHECK(reserve(other, 8 * mebibyte, call_not_executed));
+  full.resize(0);
+  CHECK(reserve(further, mebibyte, call_not_executed));
+}

@@ -1,0 +1,156 @@
+// Tests that readiness probes and the member list report a service as stuck if its handlers block for longer
+// than `stuck_timeout`, and not if it is merely idle or busy. The probes also follow a service's readiness.
+#include <atomic>
+#include <list>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <troupe/admin.troupe.hpp>
+
+#include "core/api/lab.hpp"
+#include "membership/swim/member.hpp"
+#include "monitoring/readiness.hpp"
+#include "support/raw_http.hpp"
+
+using namespace troupe;
+using lab::eventually;
+
+namespace {
+
+struct probed_node {
+  explicit probed_node(const service_config& config, duration stuck_timeout = 1s)
+      : server(options(stuck_timeout)) {
+    lab::host_bench(server, handler_state, config);
+    server.mark_ready();
+  }
+  ~probed_node() { handler_state->release = true; }
+
+  static node_options options(duration stuck_timeout) {
+    auto config = lab::options_of("probed");
+    config.gateway.metrics_listen = "127.0.0.1:0";
+    config.server.stuck_timeout = stuck_timeout;
+    return config;
+  }
+  raw_http::response get(const std::string& path) const {
+    return raw_http::get(*server.metrics_address(), path);
+  }
+  bool is_ready() const { return get("/ready").status == 200 && get("/ready/lab.Bench").status == 200; }
+  bool is_reported_stuck() const {
+    for (const auto* path : {"/ready", "/ready/lab.Bench"})
+      if (const auto response = get(path);
+          response.status != 503 || response.body.find("stuck") == std::string::npos)
+        return false;
+    return true;
+  }
+  void block_one_handler() const {
+    bench.block(lab::bench::until_released).then([](auto) {});
+  }
+
+  std::shared_ptr<lab::bench_state> handler_state = std::make_shared<lab::bench_state>();
+  node server;
+  client<lab::Bench> bench = server.client<lab::Bench>();
+};
+
+/// Asks the node `observer` for the cluster's member list, and returns the concatenated names of all services
+/// that the list marks as stuck.
+std::string stuck_services_seen_by(const node& observer) {
+  const auto reply = observer.client<admin::Admin>().members().to_node(observer.self().node).wait();
+  std::string names;
+  for (const auto member : reply.value().getMembers())
+    for (const auto service : member.getStuckServices()) names += service.cStr();
+  return names;
+}
+
+/// A service that is starting in phase 0, not ready in phase 1, and ready in phase 2.
+class phased_aide final : public lab::AideService {
+ public:
+  explicit phased_aide(const std::atomic<int>* phase) : phase_(*phase) {}
+
+  task<> on_start(context& ctx) override {
+    while (phase_ == 0) co_await ctx.sleep(1ms);
+    ctx.set_ready(false, "no database");
+    ctx.spawn([this](context& own) -> task<> {
+      while (phase_ == 1) co_await own.sleep(1ms);
+      own.set_ready(true);
+    });
+  }
+
+ private:
+  const std::atomic<int>& phase_;
+};
+
+}  // namespace
+
+TEST_CASE("the readiness probes fail with the reason while a service is starting or not ready") {
+  std::atomic<int> phase{0};
+  probed_node probed({});
+  probed.server.host<phased_aide>({}, &phase);
+  const auto fails_with = [&](const char* path, const char* reason) {
+    return eventually([&] {
+      const auto response = probed.get(path);
+      return response.status == 503 && response.body.find(reason) != std::string::npos;
+    });
+  };
+  CHECK(fails_with("/ready", "is starting"));
+  CHECK(fails_with("/ready/lab.Aide", "is starting"));
+  CHECK(probed.get("/ready/lab.Bench").status == 200);
+  phase = 1;
+  CHECK(fails_with("/ready", "is not ready: no database"));
+  CHECK(fails_with("/ready/lab.Aide", "is not ready"));
+  phase = 2;
+  CHECK(eventually([&] { return probed.is_ready(); }));
+}
+
+TEST_CASE("a stuck service is not ready under any placement and recovers when its handler returns") {
+  std::list<probed_node> nodes;
+  for (const auto runs_on : {placement::pool, placement::thread, placement::event_loop})
+    nodes.emplace_back(service_config{.runs_on = runs_on});
+  const node peer(lab::options_of("peer", {lab::address_of(nodes.front().server)}));
+  for (const auto& probed : nodes) probed.block_one_handler();
+  for (const auto& probed : nodes) {
+    CHECK(eventually([&] { return probed.is_reported_stuck(); }));
+    CHECK(probed.get("/live").status == 200);
+  }
+  CHECK(eventually([&] { return stuck_services_seen_by(peer) == "lab.Bench"; }));
+  // Hosting another service makes the node publish its service list again, which must not clear the stuck
+  // state.
+  nodes.front().server.host<lab::aide>({}, std::string("probed"));
+  CHECK(nodes.front().is_reported_stuck());
+  for (const auto& probed : nodes) probed.handler_state->release = true;
+  for (const auto& probed : nodes) CHECK(eventually([&] { return probed.is_ready(); }));
+  CHECK(eventually([&] { return stuck_services_seen_by(peer).empty(); }));
+}
+
+TEST_CASE(
+    "a service is not reported as stuck if it is merely idle, busy or suspended, or has a working instance "
+    "left") {
+  constexpr auto stuck_timeout = 2s;
+  const probed_node idle({}, stuck_timeout), busy({}, stuck_timeout), awaiting({}, stuck_timeout);
+  const probed_node partly_stuck({.runs_on = placement::thread, .instances = 2}, stuck_timeout);
+  awaiting.bench.hold().then([](auto) {});
+  partly_stuck.block_one_handler();
+  const auto end = std::chrono::steady_clock::now() + stuck_timeout + 1500ms;
+  while (std::chrono::steady_clock::now() < end) {
+    busy.bench.block(100).then([](auto) {});
+    for (const auto* probed : {&idle, &busy, &awaiting, &partly_stuck}) REQUIRE(probed->is_ready());
+    std::this_thread::sleep_for(90ms);
+  }
+  CHECK(partly_stuck.bench.echo("").wait());
+}
+
+TEST_CASE("a service is not ready while its only replica drains") {
+  std::vector<membership::member> members(1);
+  members[0].state = membership::state::alive;
+  members[0].mode = membership::mode::draining;
+  members[0].registration.services.emplace_back().name = "lab.Bench";
+  const auto draining = service_readiness(members, "lab.Bench");
+  REQUIRE_FALSE(draining);
+  CHECK(draining.error().message.find("is draining") != std::string::npos);
+  members.push_back(members[0]);
+  members[1].mode = membership::mode::ready;
+  CHECK(service_readiness(members, "lab.Bench"));
+}
