@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "actors/clock.hpp"
-#include "core/wire_fields.hpp"
 #include "gateway/protobuf/grpc_messages.hpp"
+#include "gateway/protobuf/wire_fields.hpp"
 
 namespace troupe::attach {
 
@@ -23,7 +23,7 @@ task<result<std::string>> query_server(upstream_channel& channel, const char* ve
   upstream_call call(channel,
                      std::string("/grpc.reflection.") + version + ".ServerReflection/ServerReflectionInfo",
                      runtime::now() + 10s);
-  auto exchange = call.exchange(message_with_string(static_cast<int>(kind), argument));
+  auto exchange = call.exchange(protobuf::message_with_string(static_cast<int>(kind), argument));
   (void)co_await std::move(exchange);
   if (call.status().code != code::ok) co_return call.status();
   co_return std::string(call.message_text());
@@ -43,8 +43,9 @@ task<result<reflected_files>> fetch_by_reflection(upstream_channel& channel, con
   }
   reflected_files found;
   std::vector<std::pair<query, std::string>> pending;
-  for (const auto& service : wire_fields(wire_fields(*listed).string(services_field)).strings(1))
-    if (auto name = wire_fields(service).string(1); is_selected(name, config))
+  for (const auto& service :
+       protobuf::wire_fields(protobuf::wire_fields(*listed).string(services_field)).strings(1))
+    if (auto name = protobuf::wire_fields(service).string(1); is_selected(name, config))
       pending.emplace_back(query::file_by_symbol, found.services.emplace_back(std::move(name)));
   std::set<std::string> received, requested;
   for (std::size_t i = 0; i < pending.size(); ++i) {
@@ -53,8 +54,9 @@ task<result<reflected_files>> fetch_by_reflection(upstream_channel& channel, con
     const auto response = co_await std::move(fetching);
     if (!response) co_return response.error();
     // A file that the server lacks may define only options. The importer reports it if it is needed.
-    for (auto& descriptor : wire_fields(wire_fields(*response).string(files_field)).strings(1)) {
-      const wire_fields file(descriptor);
+    for (auto& descriptor :
+         protobuf::wire_fields(protobuf::wire_fields(*response).string(files_field)).strings(1)) {
+      const protobuf::wire_fields file(descriptor);
       if (!received.insert(file.string(file_name_field)).second) continue;
       for (auto& dependency : file.strings(dependency_field))
         if (requested.insert(dependency).second)

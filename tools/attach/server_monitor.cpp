@@ -10,7 +10,7 @@
 #include "actors/clock.hpp"
 #include "base/escape.hpp"
 #include "base/glob.hpp"
-#include "core/wire_fields.hpp"
+#include "gateway/protobuf/wire_fields.hpp"
 #include "http/port/executor.hpp"
 #include "node/admin/managed_node.hpp"
 #include "reflection_client.hpp"
@@ -198,7 +198,7 @@ task<> server_monitor::check_health(const std::vector<std::string>& services) {
 // The call has no deadline, so that checks do not pile up in a busy server.
 task<health> server_monitor::ask_for_health(std::string service) {
   upstream_call call(channel_, health_check_path, never);
-  auto exchange = call.exchange(message_with_string(1, service));
+  auto exchange = call.exchange(protobuf::message_with_string(1, service));
   (void)co_await std::move(exchange);
   co_return parse_health(call.status().code, call.message_text());
 }

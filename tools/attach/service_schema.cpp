@@ -8,7 +8,7 @@
 #include <google/protobuf/descriptor.h>
 
 #include "base/glob.hpp"
-#include "core/wire_fields.hpp"
+#include "gateway/protobuf/wire_fields.hpp"
 #include "server/authorization/authorization_policy.hpp"
 #include "wire/annotations.hpp"
 #include "wire/schema_nodes.hpp"
@@ -40,7 +40,7 @@ result<idl::proto_set> read_embedded_protos(const options& config) {
       if (!set) continue;
       embedded.services.emplace_back(
           wire::text_annotation(annotations, wire::service_annotation.id).value_or(""));
-      for (auto& descriptor : wire_fields(wire::bytes_of(set->getData())).strings(1))
+      for (auto& descriptor : protobuf::wire_fields(wire::bytes_of(set->getData())).strings(1))
         embedded.descriptors.push_back(std::move(descriptor));
     }
   }

@@ -7,7 +7,7 @@
 #include "base/key_value_list.hpp"
 #include "base/rpc/load_metrics.hpp"
 #include "gateway/http/base64.hpp"
-#include "wire_fields.hpp"
+#include "gateway/protobuf/wire_fields.hpp"
 
 namespace troupe::attach {
 
@@ -40,11 +40,11 @@ load_metrics metrics_of(orca_report report) {
 
 load_metrics parse_orca_report(std::string_view message) {
   constexpr int cpu = 1, memory = 2, utilization = 5, named_metrics = 8, application = 9;
-  const wire_fields fields(message);
+  const protobuf::wire_fields fields(message);
   orca_report report{fields.real(cpu), fields.real(memory), fields.real(application)};
   for (const int map : {named_metrics, utilization})
     for (const auto& serialized : fields.strings(map)) {
-      const wire_fields entry(serialized);
+      const protobuf::wire_fields entry(serialized);
       report.named.emplace_back(entry.string(1), entry.real(2));
     }
   return metrics_of(std::move(report));

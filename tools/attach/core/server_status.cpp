@@ -5,7 +5,7 @@
 #include <cctype>
 #include <utility>
 
-#include "wire_fields.hpp"
+#include "gateway/protobuf/wire_fields.hpp"
 
 namespace troupe::attach {
 
@@ -14,7 +14,7 @@ health parse_health(code status, std::string_view response) {
   if (status == code::not_found) return health::unknown_service;
   if (status == code::unimplemented) return health::unimplemented;
   if (status != code::ok) return health::no_verdict;
-  const auto reported = wire_fields(response).integer(1);
+  const auto reported = protobuf::wire_fields(response).integer(1);
   return reported == serving           ? health::serving
          : reported == service_unknown ? health::unknown_service
                                        : health::not_serving;

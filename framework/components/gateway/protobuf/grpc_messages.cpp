@@ -10,13 +10,13 @@
 
 #include "base/json_writer.hpp"
 #include "base/utf8.hpp"
+#include "gateway/protobuf/wire_fields.hpp"
 
 namespace troupe::protobuf {
 
 namespace {
 
-// These messages are so small that field numbers are clearer than generated code would be. An
-// `UnknownFieldSet` is libprotobuf's message without a schema.
+// An `UnknownFieldSet` is libprotobuf's message without a schema; see wire_fields.hpp for the reason.
 using schemaless_message = google::protobuf::UnknownFieldSet;
 
 std::string serialize_fields(const schemaless_message& fields) {
@@ -25,28 +25,10 @@ std::string serialize_fields(const schemaless_message& fields) {
   return bytes;
 }
 
-std::string single_field_message(int number, const std::string& value) {
-  schemaless_message fields;
-  fields.AddLengthDelimited(number, value);
-  return serialize_fields(fields);
-}
-
-/// Returns each value of a string, bytes or message field, or none if `message` is malformed.
-std::vector<std::string> values_of_field(int number, const std::string& message) {
-  schemaless_message fields;
-  std::vector<std::string> values;
-  if (!fields.ParseFromString(message)) return values;
-  for (int i = 0; i < fields.field_count(); ++i)
-    if (const auto& entry = fields.field(i);
-        entry.number() == number && entry.type() == entry.TYPE_LENGTH_DELIMITED)
-      values.emplace_back(entry.length_delimited());
-  return values;
-}
-
 std::string encode_reflection_response(const reflection_request& request, int number,
                                        const std::string& value) {
   constexpr int original_request = 2;
-  return single_field_message(original_request, request.serialized) + single_field_message(number, value);
+  return message_with_string(original_request, request.serialized) + message_with_string(number, value);
 }
 
 std::string parse_file_descriptor(const char* text) {
@@ -123,11 +105,10 @@ std::string encode_status(code status, const std::string& message, std::span<con
 
 std::vector<error_message> decode_status_details(const std::string& status) {
   std::vector<error_message> details;
-  for (const auto& any : values_of_field(3, status)) {
-    const auto urls = values_of_field(1, any), values = values_of_field(2, any);
-    if (urls.empty()) continue;
-    details.push_back(
-        {urls.back().substr(urls.back().rfind('/') + 1), values.empty() ? "" : values.back(), ""});
+  for (const auto& serialized : wire_fields(status).strings(3)) {
+    const wire_fields any(serialized);
+    if (const auto url = any.string(1); !url.empty())
+      details.push_back({url.substr(url.rfind('/') + 1), any.string(2), ""});
   }
   return details;
 }
@@ -139,7 +120,7 @@ error_message make_retry_info(duration delay) {
   fields.AddVarint(1, seconds);
   fields.AddVarint(2, nanos);
   const auto nine_digits = std::to_string(1'000'000'000 + nanos).substr(1);
-  return {"google.rpc.RetryInfo", single_field_message(1, serialize_fields(fields)),
+  return {"google.rpc.RetryInfo", message_with_string(1, serialize_fields(fields)),
           json_object().add("retryDelay", std::to_string(seconds) + "." + nine_digits + "s").text()};
 }
 
@@ -154,14 +135,9 @@ result<std::string> decode_health_request(const std::string& message, encoding f
     if (!service->is_string()) return malformed;
     return service->get<std::string>();
   }
-  schemaless_message fields;
-  if (!fields.ParseFromString(message)) return malformed;
-  std::string service;
-  for (int i = 0; i < fields.field_count(); ++i)
-    if (const auto& entry = fields.field(i);
-        entry.number() == 1 && entry.type() == entry.TYPE_LENGTH_DELIMITED)
-      service = entry.length_delimited();
-  return service;
+  const wire_fields fields(message);
+  if (!fields.is_valid()) return malformed;
+  return fields.string(1);
 }
 
 std::string encode_health_response(serving_status status, encoding format) {
@@ -205,14 +181,14 @@ std::string encode_file_response(const reflection_request& request,
 std::string encode_no_extensions_response(const reflection_request& request) {
   constexpr int all_extension_numbers_response = 5;
   return encode_reflection_response(request, all_extension_numbers_response,
-                                    single_field_message(1, request.argument));
+                                    message_with_string(1, request.argument));
 }
 
 std::string encode_services_response(const reflection_request& request,
                                      std::span<const std::string> services) {
   constexpr int list_services_response = 6;
   schemaless_message list;
-  for (const auto& name : services) list.AddLengthDelimited(1, single_field_message(1, name));
+  for (const auto& name : services) list.AddLengthDelimited(1, message_with_string(1, name));
   return encode_reflection_response(request, list_services_response, serialize_fields(list));
 }
 

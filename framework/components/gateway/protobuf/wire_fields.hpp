@@ -1,4 +1,7 @@
 // Reads and writes the few small protobuf messages that gRPC's standard services use, without generated code.
+//
+// Generated classes would register the names of gRPC's .proto files with libprotobuf, which aborts a program
+// that has a second copy of one, such as an application's own or that of gRPC's reflection library.
 #pragma once
 
 #include <bit>
@@ -10,14 +13,17 @@
 
 #include <google/protobuf/unknown_field_set.h>
 
-namespace troupe::attach {
+namespace troupe::protobuf {
 
 /// The fields of a message, which may be untrusted. A malformed message has none.
 class wire_fields {
  public:
   explicit wire_fields(std::string_view message) {
-    if (!fields_.ParseFromArray(message.data(), static_cast<int>(message.size()))) fields_.Clear();
+    is_valid_ = fields_.ParseFromArray(message.data(), static_cast<int>(message.size()));
+    if (!is_valid_) fields_.Clear();
   }
+
+  bool is_valid() const { return is_valid_; }
 
   /// Returns the values of a field that holds strings, bytes or messages.
   std::vector<std::string> strings(int number) const {
@@ -54,6 +60,7 @@ class wire_fields {
   }
 
   google::protobuf::UnknownFieldSet fields_;
+  bool is_valid_ = false;
 };
 
 /// Returns a message in which only the string field `number` is set.
@@ -65,4 +72,4 @@ inline std::string message_with_string(int number, const std::string& value) {
   return message;
 }
 
-}  // namespace troupe::attach
+}  // namespace troupe::protobuf
