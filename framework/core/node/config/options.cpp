@@ -174,8 +174,8 @@ constexpr std::array node_option_table = {
 // Checks at compile time that no member of `node_options` was left out of the table above by mistake.
 // - Ten members have no entry: `membership`, `discovery`, `server`, `connections`, `keepalive`, `tracing`
 //   and `hosting` have their own tables, and `interceptors`, `configure_caf` and `tuning` are only for code.
-// - Three members have several entries, which adds twelve: `trust` has eleven, `gateway` two and `log` two.
-constexpr std::size_t members_without_option = 10, additional_entries = 12;
+// - Three members have several entries, which adds eleven: `trust` has ten, `gateway` two and `log` two.
+constexpr std::size_t members_without_option = 10, additional_entries = 11;
 static_assert(covers_all_members<node_options>(node_option_table,
                                                members_without_option - additional_entries));
 
