@@ -188,10 +188,10 @@ TEST_CASE_FIXTURE(accounts_fixture, "a principal's jobs take at most half of the
 TEST_CASE_FIXTURE(accounts_fixture,
                   "a full share of memory rejects only large messages of the same principal") {
   permit full(user("eve")->memory), further(user("eve")->memory), other(user("ann")->memory);
-  CHECK(reserve(full, 16 * mebibyte, call_not_executed));
-  CHECK_FALSE(reserve(further, mebibyte, call_not_executed));
-  CHECK(reserve(further, max_uncounted_bytes, call_not_executed));
-  CHECK(reserve(other, 8 * mebibyte, call_not_executed));
+  CHECK(reserve(full, 16 * mebibyte, response_dropped));
+  CHECK_FALSE(reserve(further, mebibyte, response_dropped));
+  CHECK(reserve(further, max_uncounted_bytes, response_dropped));
+  CHECK(reserve(other, 8 * mebibyte, response_dropped));
   full.resize(0);
-  CHECK(reserve(further, mebibyte, call_not_executed));
+  CHECK(reserve(further, mebibyte, response_dropped));
 }
