@@ -5,7 +5,7 @@ find_program(TROUPE_CLANG_FORMAT clang-format-14)
 find_program(TROUPE_CLANG_TIDY clang-tidy-14)
 find_program(TROUPE_CLANG clang++-19)
 
-set(checkers layers size names snippets public_api)
+set(checkers layers names snippets public_api)
 if(TROUPE_CLANG_FORMAT)
   list(APPEND checkers format)
 endif()

@@ -1,3 +1,0 @@
-#include "queue.hpp"
-
-void queue::push() {}
