@@ -39,7 +39,7 @@
 // - An outsider has no cluster key, but can observe, drop, delay, replay, modify and inject packets. It sees
 //   sizes, timing, addresses, key ids, salts, sequence numbers and the start time of the receiver. It cannot
 //   read, modify, forge or replay a message. Drops and delays are handled like any other network problem. A
-//   forged packet costs a node 2.5 us, and a valid one 0.5 us (tools/dev/benchmarks/encryption_bench.cpp).
+//   forged packet costs a node 2.5 us, and a valid one 0.5 us.
 // - An insider has a cluster key. It is indistinguishable from any other member, and can forge updates about
 //   any node. Without certificates, a new key is distributed under the old one, so an attacker who has the
 //   old key gets the new key too. After a key is stolen from such a cluster, distribute the new key manually.

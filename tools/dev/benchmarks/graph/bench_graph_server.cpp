@@ -12,8 +12,8 @@
 
 #include <troupe/troupe.hpp>
 
-#include "../worker/work.hpp"
 #include "graph.troupe.hpp"
+#include "work.hpp"
 
 namespace {
 

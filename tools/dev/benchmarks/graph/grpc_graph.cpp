@@ -17,9 +17,9 @@
 #include <unistd.h>
 
 #include "../../../attach/grpc_locks.hpp"
-#include "../worker/work.hpp"
 #include "graph.grpc.pb.h"
 #include "graph_load.hpp"
+#include "work.hpp"
 
 namespace {
 

@@ -56,7 +56,7 @@ print(up["http"], *(node["pid"] for node in up["nodes"] if node["name"] == "gree
   done
   move_to_cgroup "$pid" "$node_cgroup"
   calls=$(wrk -t1 -c16 -d"$seconds" --latency \
-    -s "$troupe_root/tools/dev/benchmarks/http/greet.lua" "$url/hello.Greeter/greet" |
+    -s "$troupe_root/tools/dev/benchmarks/neighbour/greet.lua" "$url/hello.Greeter/greet" |
     awk '/ 99%/ { p99 = $2 } /requests in/ { total = $1 } /Non-2xx/ { failed = $NF }
          END { printf "%.0f | %s | %d", (total - failed) / seconds, p99, failed }' seconds="$seconds")
   troupe logs watcher-1 >watcher.log
