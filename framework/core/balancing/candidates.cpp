@@ -3,6 +3,7 @@
 
 #include <troupe/balancing/policy.hpp>
 
+#include "balancing/lowest_score.hpp"
 #include "balancing/replica_table.hpp"
 #include "balancing/score.hpp"
 #include "balancing/score_cache.hpp"
@@ -10,7 +11,8 @@
 
 namespace troupe::balancing {
 
-candidates::candidates(const replica_estimates& estimates, const score_cache& cache, min_score_index& scratch)
+candidates::candidates(const replica_estimates& estimates, const score_cache& cache,
+                       std::vector<float>& scratch)
     : replica_estimates(estimates),
       indices_(cache.eligible()),
       cache_(&cache),
@@ -34,17 +36,18 @@ double candidates::hard_load_bound() const {
   return std::max(soft_load_bound(), mean + 4 * std::sqrt(mean));
 }
 
-const min_score_index& candidates::indexed_scores() const {
+std::span<const float> candidates::scores() const {
   if (is_full_list_) return cache_->scores();
-  scratch_->reset(size());
-  for (std::uint32_t k = 0; k < size(); ++k) scratch_->set(k, score(indices_[k]));
+  scratch_->clear();
+  scratch_->reserve(all_replicas().size());  // so that a later, longer list does not allocate
+  for (const replica_index i : indices_) scratch_->push_back(score(i));
   return *scratch_;
 }
 
-float candidates::lowest_score() const { return indexed_scores().lowest(); }
+float candidates::lowest_score() const { return empty() ? excluded_score : std::ranges::min(scores()); }
 
 pick_result candidates::pick_lowest(random_source& random) const {
-  const auto best = indexed_scores().draw(static_cast<float>(settings().score_tolerance), random);
+  const auto best = draw_lowest(scores(), static_cast<float>(settings().score_tolerance), random);
   return {indices_[best.index], best.runner_up};
 }
 

@@ -179,7 +179,7 @@ picked_replica replica_set::apply_policy(policy& pick_policy, const candidates& 
 // queue.
 std::uint32_t replica_set::redirect_threshold_for(const candidates& replicas,
                                                   const pick_result& picked) const {
-  const bool has_runner_up = picked.runner_up_score > 0 && picked.runner_up_score < min_score_index::excluded;
+  const bool has_runner_up = picked.runner_up_score > 0 && picked.runner_up_score < excluded_score;
   const score_cache& cache = caches_[last_cache_];
   if (!has_runner_up || !probing_.can_redirect() || !cache.contains(picked.replica)) return 0;
   const replica_stats& stats = stats_.for_replica(picked.replica);

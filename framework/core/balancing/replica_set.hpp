@@ -181,7 +181,7 @@ class replica_set {
   std::size_t last_cache_ = 0;  // index into `caches_` that the most recent pick of a replica used
   std::vector<replica_index> narrowed_;
   /// Scratch space for the scores of the replicas in `narrowed_`, the filtered candidates of one pick.
-  min_score_index scores_;
+  std::vector<float> scores_;
 };
 
 }  // namespace troupe::balancing

@@ -30,7 +30,7 @@ void score_cache::rescore(std::uint32_t position, const replica_estimates& estim
     estimates.update_load(replica, forecasts_[position]);
   else
     forecasts_[position] = estimates.forecast_of(replica);
-  scores_.set(position, estimates.computed_score(replica, forecasts_[position]));
+  scores_[position] = estimates.computed_score(replica, forecasts_[position]);
   changes_[position] = change::none;
 }
 
@@ -49,7 +49,7 @@ void score_cache::refresh(const replica_estimates& estimates) {
   const double old_rotation = rotation_;
   rotation_ += std::min({size, size * elapsed / to_seconds(max_score_age), max_rescores_per_pick});
   for (auto n = static_cast<std::uint32_t>(old_rotation); n < static_cast<std::uint32_t>(rotation_); ++n)
-    rescore(n % scores_.size(), estimates);
+    rescore(n % static_cast<std::uint32_t>(scores_.size()), estimates);
   if (rotation_ >= size) rotation_ = std::fmod(rotation_, std::max(size, 1.));
 }
 
@@ -58,7 +58,7 @@ void score_cache::rebuild(const replica_estimates& estimates, const ejection_sta
   filter_eligible(estimates, filter_, eligible_);
   const auto size = static_cast<std::uint32_t>(eligible_.size());
   positions_.assign(estimates.all_replicas().size(), not_eligible);
-  scores_.reset(size);
+  scores_.resize(size);
   forecasts_.resize(size);
   changes_.resize(size);
   dirty_.clear();

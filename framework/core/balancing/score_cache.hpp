@@ -17,7 +17,7 @@
 #include <troupe/time.hpp>
 
 #include "balancing/cost_model.hpp"
-#include "balancing/min_score_index.hpp"
+#include "balancing/lowest_score.hpp"
 #include "balancing/replica.hpp"
 #include "balancing/score.hpp"
 
@@ -66,14 +66,14 @@ class score_cache {
   /// Returns the indices of the replicas that the load balancer may currently pick, in ascending order.
   std::span<const replica_index> eligible() const { return eligible_; }
   bool contains(replica_index replica) const { return positions_[replica] != not_eligible; }
-  /// Returns the replica's score, or `min_score_index::excluded` if it is not eligible.
+  /// Returns the replica's score, or `excluded_score` if it is not eligible.
   float score(replica_index replica) const {
-    return contains(replica) ? scores_[positions_[replica]] : min_score_index::excluded;
+    return contains(replica) ? scores_[positions_[replica]] : excluded_score;
   }
   /// Returns the estimates from which the replica's score was computed. REQUIRES: `contains(replica)`.
   const forecast& forecast_of(replica_index replica) const { return forecasts_[positions_[replica]]; }
   /// Returns the scores in the order of `eligible`.
-  const min_score_index& scores() const { return scores_; }
+  std::span<const float> scores() const { return scores_; }
 
  private:
   static constexpr std::uint32_t not_eligible = ~std::uint32_t{0};
@@ -83,10 +83,10 @@ class score_cache {
   pick_args filter_;
   std::vector<replica_index> eligible_;
   std::vector<std::uint32_t> positions_;  // each replica's position in `eligible_`, or `not_eligible`
-  min_score_index scores_;
-  std::vector<forecast> forecasts_;   // indexed by position
-  std::vector<std::uint32_t> dirty_;  // positions whose score must be recomputed, without duplicates
-  std::vector<change> changes_;       // indexed by position
+  std::vector<float> scores_;             // indexed by position
+  std::vector<forecast> forecasts_;       // indexed by position
+  std::vector<std::uint32_t> dirty_;      // positions whose score must be recomputed, without duplicates
+  std::vector<change> changes_;           // indexed by position
   bool is_built_ = false;
   ejection_state ejections_;
   double refreshed_at_ = -1;  // time of the last refresh or rebuild, in seconds

@@ -106,14 +106,14 @@ TEST_CASE("the cache lists reachable replicas in ascending order and excludes al
   fixture.set_flag(1, health_flag::unreachable);
   fixture.set_flag(3, health_flag::unreachable);
   CHECK(fixture.rebuild_and_list() == indices{0, 2, 4});
-  CHECK(fixture.score(0) != min_score_index::excluded);
-  CHECK(fixture.score(1) == min_score_index::excluded);
+  CHECK(fixture.score(0) != excluded_score);
+  CHECK(fixture.score(1) == excluded_score);
   fixture.set_flag(0, health_flag::unreachable);
   CHECK(fixture.rebuild_and_list() == indices{2, 4});
-  CHECK(fixture.score(0) == min_score_index::excluded);
+  CHECK(fixture.score(0) == excluded_score);
   for (replica_index i = 0; i < 5; ++i) fixture.set_flag(i, health_flag::unreachable);
   CHECK(fixture.rebuild_and_list().empty());
-  CHECK(fixture.cache.scores().lowest() == min_score_index::excluded);
+  CHECK(fixture.cache.scores().empty());
 }
 
 TEST_CASE("unresponsive replicas are listed only as a fallback and draining ones only after those") {
@@ -195,7 +195,7 @@ TEST_CASE("invalidating the score of an ineligible replica leaves it excluded") 
   fixture.rebuild();
   fixture.cache.invalidate(1);
   fixture.cache.refresh(fixture.estimates());
-  CHECK(fixture.score(1) == min_score_index::excluded);
+  CHECK(fixture.score(1) == excluded_score);
 }
 
 TEST_CASE("all scores are recomputed in rotation within the maximum score age") {
@@ -253,7 +253,7 @@ TEST_CASE("cached picks agree with a scan of all replicas while versions and met
     float lowest = 0;
     fixture.on_pick([&](const candidates& replicas) {
       offered.assign(replicas.begin(), replicas.end());
-      lowest = min_score_index::excluded;
+      lowest = excluded_score;
       for (const replica_index i : replicas) lowest = std::min(lowest, replicas.score(i));
     });
     random_source random(count);

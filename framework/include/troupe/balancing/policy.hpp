@@ -22,6 +22,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <troupe/ids.hpp>
 #include <troupe/options/routing.hpp>
@@ -137,7 +138,6 @@ class replica_estimates {
   const method_stats* method_;
 };
 
-class min_score_index;
 class score_cache;
 
 /// The choice that a policy returns.
@@ -157,9 +157,9 @@ class candidates : public replica_estimates {
   /// The first constructor lists all eligible replicas in `cache`, the second only those in `narrowed`.
   /// `pick_lowest` uses `scratch` as temporary storage. `cache`, `narrowed` and `scratch` must outlive this
   /// object.
-  candidates(const replica_estimates& estimates, const score_cache& cache, min_score_index& scratch);
+  candidates(const replica_estimates& estimates, const score_cache& cache, std::vector<float>& scratch);
   candidates(const replica_estimates& estimates, const score_cache& cache,
-             std::span<const replica_index> narrowed, min_score_index& scratch)
+             std::span<const replica_index> narrowed, std::vector<float>& scratch)
       : replica_estimates(estimates),
         indices_(narrowed),
         cache_(&cache),
@@ -187,10 +187,10 @@ class candidates : public replica_estimates {
   /// trial call.
   float score(replica_index i) const;
   /// Returns the lowest (best) score among the candidates. The result is -1 if a new or previously ejected
-  /// replica is due for a call that tests it. O(size / 64), or O(size) for a retry or a `subset`.
+  /// replica is due for a call that tests it. O(size).
   float lowest_score() const;
   /// Picks uniformly among the candidates whose score is within `options::score_tolerance` of the lowest, and
-  /// also reports the runner-up's score. Has the same complexity as `lowest_score`.
+  /// also reports the runner-up's score. O(size).
   pick_result pick_lowest(random_source& random) const;
 
   // --- Affinity keys ---
@@ -210,11 +210,11 @@ class candidates : public replica_estimates {
 
  private:
   /// Returns the scores in the order of `indices_`.
-  const min_score_index& indexed_scores() const;
+  std::span<const float> scores() const;
 
   std::span<const replica_index> indices_;
   const score_cache* cache_;
-  min_score_index* scratch_;
+  std::vector<float>* scratch_;
   bool is_full_list_;  // true if `indices_` is the cache's list of all eligible replicas
 };
 
