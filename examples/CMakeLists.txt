@@ -1,6 +1,9 @@
 # Each example is a directory with a README and a cluster file, and is run by a test. The starter example is not
 # listed, because it is a standalone project: `troupe new` copies it, and tests/end_to_end/package builds it.
-set(examples caf feed hello inference policy search shop)
+set(examples feed hello inference policy search shop)
+if(TARGET troupe::caf)
+  list(APPEND examples caf)
+endif()
 if(TARGET troupe::sqlite)
   list(APPEND examples bank)
 endif()

@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "command_line.hpp"
+
 namespace troupe::command {
 
 namespace {

@@ -2,7 +2,7 @@
 
 #include <wordexp.h>
 
-#include "command.hpp"
+#include "command_line.hpp"
 #include "load/scenario_reader.hpp"
 #include "parameters.hpp"
 #include "usage_error.hpp"

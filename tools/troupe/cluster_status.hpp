@@ -1,4 +1,4 @@
-// The statistics that `troupe top`, `graph`, `stats` and `actors` print. They come from `Admin.status`,
+// The statistics that `troupe top`, `graph`, `stats` and `actor stats` print. They come from `Admin.status`,
 // through the same code as those of the dashboard.
 #pragma once
 

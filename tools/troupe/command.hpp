@@ -1,22 +1,26 @@
-// Infrastructure shared by all `troupe` commands: exit codes, error reporting, global options and command
-// registration.
+// Infrastructure shared by all `troupe` commands: exit codes, error reporting and global options.
+// It does not include CLI11, which is slow to compile; see command_line.hpp.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include <CLI/CLI.hpp>
-
 #include <troupe/call_error.hpp>
 #include <troupe/reflection/json.hpp>
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
+namespace CLI {  // NOLINT(readability-identifier-naming)
+class App;
+class Option;
+}  // namespace CLI
+
 namespace troupe::command {
+
+struct command_line;
 
 /// Process exit codes, as listed by `troupe --help`. Scripts rely on them, so the values must not change.
 enum exit_code : int {
@@ -78,42 +82,7 @@ struct common_options {
   std::string certificate;                             // file path; defaults to that of the local cluster
   std::string certificate_key, certificate_authority;  // file paths; both default to the `certificate` file
   std::vector<std::string> served_by;
+  std::vector<std::string> arguments;  // the whole command line, starting with the program
 };
-
-/// The registry of commands. When `app` parses the command line, it stores the selected command's function in
-/// `action`. `main` runs `action` after parsing has succeeded.
-struct command_line {
-  CLI::App& app;
-  common_options& common;
-  std::function<void()>& action;
-
-  /// Registers a command. `run` is called only after the whole command line has been parsed.
-  CLI::App* add_command(const std::string& name, const std::string& description, const std::string& examples,
-                        std::function<void()> run) {
-    auto* subcommand = app.add_subcommand(name, description);
-    subcommand->footer("Examples:\n" + examples + "\nFor global options, see troupe --help");
-    subcommand->callback([action = &action, run = std::move(run)] { *action = run; });
-    return subcommand;
-  }
-};
-
-/// Adds an option whose value is a duration, such as "300ms". `target` may be an optional.
-CLI::Option* add_duration_option(CLI::App* command, const std::string& name, auto& target,
-                                 const std::string& description) {
-  return command
-      ->add_option_function<std::string>(
-          name,
-          [&target, name](const std::string& text) {
-            const auto parsed = parse_duration(text);
-            if (!parsed) throw CLI::ValidationError(name, parsed.error().message);
-            target = *parsed;
-          },
-          description)
-      ->type_name("DURATION");
-}
-
-/// Registers all commands. The definition is generated from the list in CMakeLists.txt, which sets their
-/// order and grouping.
-void add_commands(command_line& cli);
 
 }  // namespace troupe::command

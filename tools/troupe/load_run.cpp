@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "command_line.hpp"
 #include "fan_out.hpp"
 #include "load/chart.hpp"
 #include "output.hpp"

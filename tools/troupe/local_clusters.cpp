@@ -10,12 +10,10 @@
 
 #include <unistd.h>
 
-#include <troupe/endpoint.hpp>
-
-#include "local_cluster/free_ports.hpp"
+#include "command_line.hpp"
+#include "local_cluster/gateway_node.hpp"
 #include "local_cluster/readiness.hpp"
 #include "local_cluster/secrets.hpp"
-#include "net/socket.hpp"
 #include "node/keyring_loader.hpp"
 #include "output.hpp"
 
@@ -64,56 +62,27 @@ std::string preserve_logs(const local::local_cluster& cluster) {
                  : "its logs are in " + target.string() + " until the next start";
 }
 
-constexpr const char* gateway_option = "--gateway.listen";
-constexpr const char* expose_all_argument = "--gateway.expose=*";
-
-/// Appends the settings that open a gateway for development, except for the options that `arguments` sets.
-void add_development_defaults(std::vector<std::string>& arguments) {
-  const auto option_name = [](std::string_view argument) { return argument.substr(0, argument.find('=')); };
-  for (const auto* setting : {expose_all_argument, "--gateway.error_detail=full",
-                              "--gateway.admin_principals=*", "--gateway.allowed_metadata=*"})
-    if (std::none_of(arguments.begin(), arguments.end(),
-                     [&](const auto& argument) { return option_name(argument) == option_name(setting); }))
-      arguments.emplace_back(setting);
-}
-
 bool exposes_all_methods(const local::local_cluster& cluster) {
   const auto groups = cluster.groups();
   return std::any_of(groups.begin(), groups.end(), [](const auto& group) {
-    return std::count(group.arguments.begin(), group.arguments.end(), expose_all_argument) > 0;
+    return std::count(group.arguments.begin(), group.arguments.end(), local::expose_all_argument) > 0;
   });
 }
 
-/// Adds a node that runs the HTTP gateway. Unless the file chooses a port, it listens on port 8080 if that
-/// port is free, and on another free port otherwise.
-void add_gateway(local::cluster_file& file) {
-  endpoint address = parse_endpoint(default_gateway_address).value();
-  if (const auto is_free = net::listen_tcp(address); !is_free) address.port = 0;
-  auto options = file.options;
-  for (const auto& flag : file.options) {
-    if (!flag.starts_with("--gateway.listen=")) continue;
-    for (auto& group : file.groups) std::erase(group.arguments, flag);  // Only one process can use the port.
-    std::erase(options, flag);
-    address = parse_endpoint(flag.substr(flag.find('=') + 1)).value();
-  }
-  if (address.port == 0)
-    if (const auto free_ports = local::find_free_ports(1)) address.port = free_ports->front();
-  add_development_defaults(options);
-  options.insert(options.end(), {gateway_option, to_string(address)});
-  file.groups.push_back({.name = "gateway",
-                         .program = fs::read_symlink("/proc/self/exe"),
-                         .arguments = std::move(options),
-                         .subcommand = "gateway"});
-  if (file.certificates)
-    for (auto& group : file.groups)
-      group.arguments.emplace_back("--impersonate=node:gateway-1: client:* operator:*,node:*: user:*");
+/// Adds a node that runs the HTTP gateway, if its program exists.
+void add_gateway_if_available(local::cluster_file& file) {
+  if (const auto program = local::find_program(gateway_program.name))
+    local::add_gateway(file, *program);
+  else if (std::ranges::any_of(file.options, [](const auto& flag) { return flag.starts_with("--gateway."); }))
+    print_warning("the cluster file configures a gateway, but none is started: " +
+                  describe_missing(gateway_program));
 }
 
 /// Returns the gateway's listen address, such as "127.0.0.1:8080", or an empty string if no node is
 /// configured with one.
 std::string http_address_of(const local::local_cluster& cluster) {
   for (const auto& group : cluster.groups()) {
-    const auto flag = std::find(group.arguments.begin(), group.arguments.end(), gateway_option);
+    const auto flag = std::find(group.arguments.begin(), group.arguments.end(), local::gateway_option);
     if (flag != group.arguments.end() && flag + 1 != group.arguments.end()) return flag[1];
   }
   return {};
@@ -124,7 +93,8 @@ std::string http_address_of(const local::local_cluster& cluster) {
 /// authentication.
 std::string operator_token_of(const local::local_cluster& cluster) {
   for (const auto& group : cluster.groups()) {
-    if (std::find(group.arguments.begin(), group.arguments.end(), gateway_option) == group.arguments.end())
+    if (std::find(group.arguments.begin(), group.arguments.end(), local::gateway_option) ==
+        group.arguments.end())
       continue;
     const bool has_own_authentication =
         std::any_of(group.arguments.begin(), group.arguments.end(), [](const auto& argument) {
@@ -201,7 +171,7 @@ void add_start_options(CLI::App* command, start_options& options) {
 local::local_cluster start_cluster(const common_options& common, local::cluster_file file,
                                    const start_options& options) {
   if (!common.cluster.empty()) file.name = common.cluster;
-  if (!options.no_gateway) add_gateway(file);
+  if (!options.no_gateway) add_gateway_if_available(file);
   // Record the current directory as the nodes' default working directory, so that a node keeps it even if
   // `troupe restart` is later run from a subdirectory.
   for (auto& group : file.groups)

@@ -12,9 +12,6 @@
 
 namespace troupe::command {
 
-/// The address on which the HTTP gateway listens by default.
-inline constexpr const char* default_gateway_address = "127.0.0.1:8080";
-
 /// Opens the local cluster named by --cluster, or otherwise the only one in the nearest .troupe directory.
 /// Throws `command_error` if there is no such cluster, the choice is ambiguous, or --address is set.
 local::local_cluster open_local_cluster(const common_options& common);

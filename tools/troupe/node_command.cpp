@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <string_view>
 
+#include "command_line.hpp"
+
 namespace troupe::command {
 
 void add_node_command(command_line& cli, const std::string& name, const std::string& description,
-                      void (*run)(const common_options& common, std::vector<std::string> args)) {
+                      const std::function<void(const common_options&, std::vector<std::string> args)>& run) {
   auto* command = cli.add_command(name, description, "", [] {});
   command->set_help_flag();
   command->fallthrough(false);

@@ -1,6 +1,7 @@
 // What the commands that run a node have in common: `troupe gateway` and `troupe attach`.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,7 +15,7 @@ namespace troupe::command {
 
 /// Adds a command that passes all of its arguments, including --help, to `run`.
 void add_node_command(command_line& cli, const std::string& name, const std::string& description,
-                      void (*run)(const common_options& common, std::vector<std::string> args));
+                      const std::function<void(const common_options&, std::vector<std::string> args)>& run);
 
 bool has_option(const std::vector<std::string>& args, const std::string& option);
 /// Returns true unless `args` name a cluster to join, or ask for help.

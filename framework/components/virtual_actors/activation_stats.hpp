@@ -1,6 +1,6 @@
-// Queries about a replica's virtual actors, for the commands `troupe actors` and `troupe locate`. The queries
-// never load (activate) an actor. An actor's key is formatted as in JSON but without quotes: a Cap'n Proto
-// `Data` key in base64, and an enum key by name or number.
+// Queries about a replica's virtual actors, for the commands `troupe actor stats` and `troupe actor locate`.
+// The queries never load (activate) an actor. An actor's key is formatted as in JSON but without quotes: a
+// Cap'n Proto `Data` key in base64, and an enum key by name or number.
 #pragma once
 
 #include <memory>

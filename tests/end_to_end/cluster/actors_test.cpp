@@ -12,7 +12,7 @@ TEST_CASE("a virtual actor survives the loss of its node and a restart of the cl
       R"(call bank.Account.transfer '{"from": "ann", "to": "bob", "cents": 120}')";
   cli.run_ok(up_command);
   cli.run_ok(R"(call bank.Account.open '{"account": "ann", "cents": 500}')");
-  const std::string owner = cli.run_ok("locate bank.Account ann -o json").as_json().at("owner");
+  const std::string owner = cli.run_ok("actor locate bank.Account ann -o json").as_json().at("owner");
   cli.run_ok("kill " + owner);
   cli.run_ok(transfer_command);
   const auto balance_of = [&](const std::string& name) {
@@ -20,23 +20,27 @@ TEST_CASE("a virtual actor survives the loss of its node and a restart of the cl
     return reply.at("state").value("balance", "0");
   };
   CHECK(troupe::test::eventually([&] { return balance_of("bob") == "120"; }));
-  const auto location = cli.run_ok("locate bank.Account ann -o json").as_json();
+  const auto location = cli.run_ok("actor locate bank.Account ann -o json").as_json();
   CHECK(location.at("owner").get<std::string>() != owner);
-  CHECK(cli.run_ok("actors bank.Account -o json").as_json().at("nodes").size() == 2);
-  CHECK(contains(cli.run("actors troupe.Admin").err, "is not a virtual actor service"));
+  CHECK(cli.run_ok("actor stats bank.Account -o json").as_json().at("nodes").size() == 2);
+  CHECK(contains(cli.run("actor stats troupe.Admin").err, "is not a virtual actor service"));
   CHECK(contains(cli.run("policy bank.Account round_robin").err, "its calls always go to the actor's owner"));
   const auto long_key_command =
       R"(call bank.Account.statement '{"account": ")" + std::string(1025, 'a') + "\"}'";
   CHECK(contains(cli.run(long_key_command).err, "but the limit is 1024"));
   cli.run_ok("down");
 
-  CHECK(cli.run_ok("store check bank.db -o json").as_json().at("services").at(0).at("actors").get<int>() ==
-        2);
-  CHECK(contains(cli.run_ok("store dump bank.db").out, "\"bob\""));
-  CHECK(cli.run("store check nowhere.db").exit_code == 3);
+  CHECK(cli.run_ok("actor store check bank.db -o json")
+            .as_json()
+            .at("services")
+            .at(0)
+            .at("actors")
+            .get<int>() == 2);
+  CHECK(contains(cli.run_ok("actor store dump bank.db").out, "\"bob\""));
+  CHECK(cli.run("actor store check nowhere.db").exit_code == 3);
   cli.run_ok(up_command);
   cli.run_ok(transfer_command);
-  CHECK(cli.run_ok("inspect bank.Account ann").as_json().at("balance").get<std::string>() == "260");
+  CHECK(cli.run_ok("actor inspect bank.Account ann").as_json().at("balance").get<std::string>() == "260");
 }
 
 TEST_CASE("an operator deletes an actor, and restores it from a backup that was taken while nodes ran") {
@@ -49,28 +53,28 @@ TEST_CASE("an operator deletes an actor, and restores it from a backup that was 
   CHECK(cli.run("actor cancel bank.Account ann --reminder interest").exit_code == 3);
   CHECK(cli.run("actor retry bank.Account ann").exit_code == 2);
   cli.run_ok("actor deactivate bank.Account ann");
-  CHECK(!cli.run_ok("locate bank.Account ann -o json").as_json().at("live").get<bool>());
+  CHECK(!cli.run_ok("actor locate bank.Account ann -o json").as_json().at("live").get<bool>());
 
-  CHECK(cli.run_ok("store backup bank.db 12:00.backup -o json").as_json().at("rows").get<int>() == 1);
+  CHECK(cli.run_ok("actor store backup bank.db 12:00.backup -o json").as_json().at("rows").get<int>() == 1);
   using std::filesystem::perms;
   CHECK(status(cli.directory().path() / "12:00.backup").permissions() ==
         (perms::owner_read | perms::owner_write));
-  CHECK(contains(cli.run("store backup bank.db bank.db").err, "already exists"));
+  CHECK(contains(cli.run("actor store backup bank.db bank.db").err, "already exists"));
   cli.run_ok("actor delete bank.Account ann");
   CHECK(cli.run_ok("actor keys bank.Account -o json").as_json().empty());
-  CHECK(contains(cli.run("store restore 12:00.backup bank.db --overwrite").err, "running nodes"));
+  CHECK(contains(cli.run("actor store restore 12:00.backup bank.db --overwrite").err, "running nodes"));
   cli.run_ok("down");
-  CHECK(contains(cli.run("store restore 12:00.backup bank.db --force").err, "--overwrite"));
-  CHECK(!contains(cli.run("store restore postgresql://ann:secret@db/bank bank.db").err, "secret"));
-  cli.run_ok("store restore 12:00.backup bank.db --overwrite");
+  CHECK(contains(cli.run("actor store restore 12:00.backup bank.db --force").err, "--overwrite"));
+  CHECK(!contains(cli.run("actor store restore postgresql://ann:secret@db/bank bank.db").err, "secret"));
+  cli.run_ok("actor store restore 12:00.backup bank.db --overwrite");
   cli.run_ok(up_command);
-  CHECK(cli.run_ok("inspect bank.Account ann").as_json().at("balance").get<std::string>() == "500");
+  CHECK(cli.run_ok("actor inspect bank.Account ann").as_json().at("balance").get<std::string>() == "500");
 
   if (troupe::test::postgres_fixture::bin_directory().empty()) return;
   const troupe::test::postgres_fixture server;
   const auto uri = "'" + server.uri() + "'";
-  cli.run_ok("store copy bank.db " + uri);
-  cli.run_ok("store restore 12:00.backup " + uri + " --overwrite");
-  cli.run_ok("store copy " + uri + " copy.db");
-  CHECK(cli.run_ok("store dump copy.db").out == cli.run_ok("store dump bank.db").out);
+  cli.run_ok("actor store copy bank.db " + uri);
+  cli.run_ok("actor store restore 12:00.backup " + uri + " --overwrite");
+  cli.run_ok("actor store copy " + uri + " copy.db");
+  CHECK(cli.run_ok("actor store dump copy.db").out == cli.run_ok("actor store dump bank.db").out);
 }

@@ -197,15 +197,16 @@ TEST_CASE("the command reports round-trip times and membership events and makes 
     }
     return false;
   };
-  CHECK(eventually([&] { return cli.run_ok("rtt -o json").as_json().at("roundTrips").size() == 2; }));
-  const auto rtt = cli.run_ok("rtt -o json").as_json();
+  CHECK(
+      eventually([&] { return cli.run_ok("members --rtt -o json").as_json().at("roundTrips").size() == 2; }));
+  const auto rtt = cli.run_ok("members --rtt -o json").as_json();
   for (const auto& sample : rtt.at("roundTrips")) {
     CHECK(sample.at("micros").get<int>() > 0);
     CHECK(sample.at("from") != sample.at("to"));
   }
-  CHECK(contains(cli.run_ok("rtt").out, "FARTHEST"));
-  CHECK(contains(cli.run_ok("rtt greeter-1").out, "greeter-2"));
-  CHECK(cli.run("rtt nobody").exit_code == 3);
+  CHECK(contains(cli.run_ok("members --rtt").out, "FARTHEST"));
+  CHECK(contains(cli.run_ok("members --rtt --node greeter-1").out, "greeter-2"));
+  CHECK(cli.run("members --rtt --node nobody").exit_code == 3);
 
   // Returns the membership events that greeter-1 has observed. The command prints one per line.
   const auto history = [&] {
@@ -236,13 +237,13 @@ TEST_CASE("the command reports round-trip times and membership events and makes 
   CHECK(has_event("died", "greeter-2"));
 
   cli.run_ok("restart greeter-2");
-  const auto leave_result = cli.run_ok("leave greeter-2 -o json").as_json();
+  const auto leave_result = cli.run_ok("drain --wait greeter-2 -o json").as_json();
   CHECK(leave_result.at("acknowledgements").get<int>() == 1);
   const auto members = cli.run_ok("members --node greeter-1 -o json").as_json().at("members");
   REQUIRE(members.size() == 2);
   CHECK(members[members[0].at("name") == "greeter-2" ? 0 : 1].at("state").get<std::string>() == "left");
   CHECK(eventually([&] { return cli.state_of("greeter-2") == "exited"; }));
-  CHECK(cli.run("leave nobody").exit_code == 3);
+  CHECK(cli.run("drain --wait nobody").exit_code == 3);
 }
 
 TEST_CASE("join merges two clusters that have the same name") {
@@ -304,7 +305,7 @@ TEST_CASE("top and tap show live traffic") {
     while (!stop) (void)raw_http::post(gateway, "/hello.Greeter/greet", R"({"name": "Ann"})");
   });
   const auto top = cli.run("top --interval 500ms --duration 500ms -o json");
-  const auto tap = cli.run("tap hello.Greeter.greet --duration 1s");
+  const auto tap = cli.run("calls --follow hello.Greeter.greet --duration 1s");
   stop = true;
   caller.join();
   double share = 0;
@@ -316,7 +317,7 @@ TEST_CASE("top and tap show live traffic") {
   }
   CHECK(share == doctest::Approx(1));
   CHECK_MESSAGE(contains(tap.out, "hello.Greeter.greet"), tap.err);
-  CHECK(cli.run("tap hello.Greeter.gret.x").exit_code == 3);
+  CHECK(cli.run("calls --follow hello.Greeter.gret.x").exit_code == 3);
 }
 
 TEST_CASE("trace shows the call tree of a request across all nodes") {

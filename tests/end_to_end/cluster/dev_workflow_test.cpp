@@ -48,7 +48,7 @@ TEST_CASE("the command lists its subcommands in groups and reports usage errors 
   const cli_fixture cli;
   CHECK(contains(cli.run_ok("").out, "Local clusters:\n  up "));
   CHECK(contains(cli.run("memebrs").err, "unknown command 'memebrs'; did you mean 'members'?"));
-  CHECK(contains(cli.run("store chek").err, "did you mean 'check'?"));
+  CHECK(contains(cli.run("actor store chek").err, "did you mean 'check'?"));
   CHECK(contains(cli.run("ps --adress x").err, "did you mean 'address'?"));
   for (const auto* line : {"-o json bogus", "kill -o json", "ps --bogus --output=json", "ps -o json"}) {
     const auto result = cli.run(line);

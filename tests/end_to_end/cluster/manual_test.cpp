@@ -1,24 +1,25 @@
-// Tests the built-in help of the `troupe` command: documentation, man pages and shell completion.
+// Tests the built-in help of the `troupe` command: man pages and shell completion.
 #include "cli_fixture.hpp"
 
-TEST_CASE("docs finds a section by keyword and prints it by name") {
+TEST_CASE("without the separate programs, their commands have help and fail with a remedy") {
   const cli_fixture cli;
-  CHECK(contains(cli.run_ok("docs").out, "tutorial"));
-  const auto best_match = cli.run_ok("docs STOLEN key -o json").as_json().at(0).at("page").get<std::string>();
-  CHECK(best_match == "guides/certificate-rotation#replace-a-stolen-cluster-key");
-  const auto section = cli.run_ok("docs " + best_match).out;
-  CHECK(section.starts_with("## Replace a stolen cluster key\n"));
-  CHECK(contains(cli.run_ok("docs guides/certificate-rotation").out, section));
-  CHECK(contains(cli.run_ok("docs certificate-rotation").out, section));
-  CHECK(contains(cli.run("docs tutorail").err, "did you mean 'tutorial'"));
-  for (const std::string invalid_page : {"''", "'.*'", "../../../etc/passwd"})
-    CHECK(cli.run("docs " + invalid_page).exit_code == 3);
+  const auto directory = cli.directory().path();
+  std::filesystem::copy_file(required_env("TROUPE_BIN_DIR") + "/troupe", directory / "troupe");
+  const auto run_copy = [&](const std::string& arguments) {
+    return cli.run(arguments, R"(sh -c 'shift; PATH= exec ./troupe "$@"' sh)");
+  };
+  CHECK(contains(run_copy("idl check --help").out, "--against"));
+  for (const auto* command : {"gateway", "idl proto a.capnp", "actor store check a.db", "attach"}) {
+    const auto failed = run_copy(command);
+    CHECK(failed.exit_code == 1);
+    CHECK(contains(failed.err, "cannot find the program troupe-"));
+  }
 }
 
 TEST_CASE("man writes a page for each command and subcommand") {
   const cli_fixture cli;
   cli.run_ok("man pages");
-  for (const auto* page : {"troupe.1", "troupe-drain.1", "troupe-idl-check.1"})
+  for (const auto* page : {"troupe.1", "troupe-drain.1", "troupe-idl-check.1", "troupe-actor-store-copy.1"})
     CHECK(std::filesystem::exists(cli.directory().path() / "pages" / page));
   CHECK(contains(cli.run("man pages/troupe.1").err, "cannot write"));
 }

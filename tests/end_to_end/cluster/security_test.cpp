@@ -106,7 +106,7 @@ TEST_CASE("a cluster with certificates enforces its allow rules and can-i report
   CHECK(decision.at("nodes").size() == 2);
   CHECK(cli.run("can-i greeter-1 hello.Greeter.greet").exit_code == 0);
   // An unauthorized caller gets a permission error, not a report that no node responded.
-  for (const auto* command : {"calls", "tap --duration 100ms"}) {
+  for (const auto* command : {"calls", "calls --follow --duration 100ms"}) {
     const auto denied = cli.run(command);
     CHECK(denied.exit_code == 1);
     CHECK(contains(denied.err, "operator:troupe may not call troupe.Admin.calls"));

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Checks the installed documentation, shell completions and man pages. The checks that need zsh, fish or groff are
+# Checks the installed programs, shell completions and man pages. The checks that need zsh, fish or groff are
 # skipped if that program is not installed.
 # usage: installed_files.sh PREFIX
 set -eux
 PATH=$1/bin:$PATH
 cd "$1/share"
 
-troupe docs systemd | grep '^# .*systemd'
+for program in gateway idl store; do test -x "$1/bin/troupe-$program"; done
 . bash-completion/completions/troupe
 COMP_LINE='troupe dra --reason' COMP_POINT=10 _troupe
 [ "${COMPREPLY[*]}" = drain ]

@@ -23,11 +23,6 @@ struct Owner {
   marks @9 :List(Void);
 }
 
-struct LaterCase {
-  content @0 :Text;
-  added @1 :Text $Troupe.secret;
-}
-
 interface Vault $Troupe.service("test.Vault") {
   open @0 (owner :Owner, password :Text $Troupe.secret, box :Int8) -> (name :Text, token :Text $Troupe.secret);
 }

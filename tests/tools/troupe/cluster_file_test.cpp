@@ -165,8 +165,9 @@ TEST_CASE("authorization rules are passed to every node and require certificates
 
 TEST_CASE("a program is also found next to the running executable and on the PATH") {
   const scratch_directory scratch;
-  scratch.write("cluster.toml",
-                "[[node]]\nname = 'a'\nrun = 'troupe_test_tools'\n[[node]]\nname = 'b'\nrun = 'sh'\n");
+  scratch.write(
+      "cluster.toml",
+      "[[node]]\nname = 'a'\nrun = 'troupe_test_command_libraries'\n[[node]]\nname = 'b'\nrun = 'sh'\n");
   const auto parsed = read_cluster_file(scratch.path());
   REQUIRE(parsed);
   CHECK(parsed->groups[0].program == std::filesystem::read_symlink("/proc/self/exe"));

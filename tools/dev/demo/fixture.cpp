@@ -3,6 +3,7 @@
 #include <array>
 #include <cstdlib>
 #include <local_cluster/cluster_file.hpp>
+#include <local_cluster/gateway_node.hpp>
 #include <local_cluster/readiness.hpp>
 #include <local_cluster/secrets.hpp>
 #include <utility>
@@ -42,6 +43,10 @@ std::filesystem::path make_temporary_directory() {
 result<std::unique_ptr<fixture>> fixture::start(const settings& config) {
   auto file = local::read_cluster_file(config.cluster_file);
   if (!file) return file.error();
+  const auto gateway_program = local::find_program("troupe-gateway");
+  if (config.dashboard && !gateway_program)
+    return error{code::not_found,
+                 "cannot find the program troupe-gateway; run tools/demo --dashboard to build it"};
   const auto directory = make_temporary_directory();
   if (directory.empty())
     return error{code::internal,
@@ -55,14 +60,18 @@ result<std::unique_ptr<fixture>> fixture::start(const settings& config) {
       {.name = "ticker",
        .program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "feed_ticker",
        .replicas = 2});
+  const auto gateway_address = config.dashboard ? to_string(local::add_gateway(*file, *gateway_program)) : "";
   auto cluster = local::local_cluster::up(
       *file, {.directory = directory / "cluster", .lifetime = local::lifetime::bound});
   if (!cluster) return cluster.error();
   if (const auto ready = local::wait_until_ready(*cluster, {}, cluster_ready_timeout); !ready)
     return ready.error();
-  auto observer = local::observe(*cluster, "127.0.0.1:0");
+  auto observer = local::observe(*cluster);
   if (!observer) return observer.error();
   std::unique_ptr<fixture> env(new fixture(std::move(*cluster), std::move(*observer), directory));
+  if (config.dashboard)
+    env->dashboard_url_ =
+        "http://" + gateway_address + "/#token=" + local::operator_token(env->cluster().directory());
   env->start_load(config);
   return env;
 }
@@ -99,11 +108,6 @@ void fixture::start_load(const settings& config) {
       load::steady_rate(config.clicks_per_second), [front](auto number, auto on_done) {
         front.recordClick(clicked_paths[number % clicked_paths.size()]).then(on_done);
       });
-}
-
-std::string fixture::dashboard_url() const {
-  return "http://" + to_string(*observer_.gateway_address()) +
-         "/#token=" + local::operator_token(cluster_->directory());
 }
 
 std::optional<node_id> fixture::id_of(const std::string& node) const {

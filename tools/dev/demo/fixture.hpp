@@ -24,6 +24,7 @@ struct settings {
   double queries_per_second = 200;
   double clicks_per_second = 20;
   std::filesystem::path cluster_file;
+  bool dashboard = false;
 };
 
 /// The state of one replica, as reported by the callers' routers.
@@ -65,8 +66,9 @@ class fixture {
   /// Starts or restarts the demo's load: search queries, `recordClick` calls, and a stream from
   /// `feed.Ticker`.
   void start_load(const settings& config);
-  /// Returns the URL of the cluster's dashboard, which includes the operator's token.
-  std::string dashboard_url() const;
+  /// Returns the URL of the cluster's dashboard, which includes the operator's token. It is empty
+  /// without `settings::dashboard`.
+  const std::string& dashboard_url() const { return dashboard_url_; }
 
  private:
   fixture(local::local_cluster cluster, node observer, std::filesystem::path directory);
@@ -74,6 +76,7 @@ class fixture {
   std::vector<node_id> fronts() const;
 
   std::filesystem::path directory_;
+  std::string dashboard_url_;
   std::optional<local::local_cluster> cluster_;
   node observer_;
   std::unique_ptr<load::generator> queries_;

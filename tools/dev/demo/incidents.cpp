@@ -104,8 +104,8 @@ result<incident> freeze_replica(fixture& env, duration length) {
   const auto serving_at = tracker.time_until(resumed_at + start_timeout,
                                              [&] { return is_serving(env, "search.Shard.1", "shard1-2"); });
   if (serving_at) tracker.record().serving_after = *serving_at - resumed_at;
-  tracker.record().note = "bytes sent to it after the first second of the pause: " +
-                          std::to_string(*tracker.record().late_bytes_sent) + "; it recovered automatically";
+  tracker.record().note = "it was sent " + std::to_string(*tracker.record().late_bytes_sent) +
+                          " bytes after the first second, and recovered";
   return tracker.finish();
 }
 
@@ -164,16 +164,15 @@ result<incident> restart_replica(fixture& env, duration length) {
 
 result<incident> kill_streaming_replica(fixture& env, duration length) {
   const auto before = env.ticks();
-  incident_tracker tracker(env, "stream",
-                           "SIGKILL to " + before.replica + ", which was serving the tick stream");
+  incident_tracker tracker(env, "stream", "SIGKILL to " + before.replica + ", the source of the ticks");
   if (const auto status = env.cluster().kill(before.replica, SIGKILL); !status) return status.error();
   tracker.record().serving_after =
       tracker.time_until(length, [&] { return env.ticks().replica != before.replica; });
   tracker.sleep_until(length / 4);
   const auto after = env.ticks();
-  tracker.record().note = "the stream resumed on " + after.replica + ", " +
+  tracker.record().note = "resumed on " + after.replica + ", " +
                           std::to_string(after.ticks.out_of_sequence - before.ticks.out_of_sequence) +
-                          " ticks lost or duplicated";
+                          " lost or duplicated";
   if (const auto status = env.cluster().restart(before.replica); !status) return status.error();
   return tracker.finish();
 }

@@ -1,9 +1,12 @@
 #include "live_view.hpp"
 
+#include <algorithm>
 #include <array>
+#include <cmath>
 #include <cstdio>
 
 #include "actors/clock.hpp"
+#include "output.hpp"
 
 namespace troupe::demo {
 
@@ -30,7 +33,7 @@ void live_view::run() {
   while (!stopping_) {
     std::this_thread::sleep_for(stop_poll_interval);
     if (runtime::now() - last_printed_ < print_interval) continue;
-    std::fprintf(stderr, "%s\n", next_status_line().c_str());
+    print_wrapped(next_status_line());
   }
 }
 
@@ -38,8 +41,8 @@ std::string live_view::next_status_line() {
   const auto now = runtime::now();
   const auto summary = env_.queries().summarize(last_printed_, now);
   std::array<char, 160> buffer{};
-  std::snprintf(buffer.data(), buffer.size(),
-                "%5.1f s  %4.0f calls/s  p50 %-8s p99 %-8s total failed %llu  |", to_seconds(now - started_),
+  std::snprintf(buffer.data(), buffer.size(), "%2.0f s %4.0f calls/s  p50 %-7s p99 %-7s failed %llu |",
+                to_seconds(now - started_),
                 static_cast<double>(summary.calls) / to_seconds(now - last_printed_),
                 format_duration(summary.p50).c_str(), format_duration(summary.p99).c_str(),
                 static_cast<unsigned long long>(env_.queries().totals().errors));
@@ -54,11 +57,16 @@ std::string live_view::next_status_line() {
     by_node[node] = static_cast<double>(count - base);
     by_group[node.substr(0, node.find('-'))] += by_node[node];
   }
-  for (const auto& [node, count] : by_node) {
-    const auto group_total = by_group[node.substr(0, node.find('-'))];
-    std::snprintf(buffer.data(), buffer.size(), " %s %.0f%%", node.c_str(),
-                  group_total > 0 ? 100 * count / group_total : 0.);
-    text += buffer.data();
+  // Such as " shard0 -/50/50", where the first replica does not respond.
+  for (const auto& [node, count] : counts) replicas_.insert(node);
+  std::string previous_group;
+  for (const auto& node : replicas_) {
+    const auto group = node.substr(0, node.find('-'));
+    text += group == previous_group ? "/" : " " + group + " ";
+    text += by_node.contains(node)
+                ? std::to_string(std::lround(100 * by_node[node] / std::max(by_group[group], 1.)))
+                : "-";
+    previous_group = group;
   }
   last_counts_ = counts;
   last_printed_ = now;

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <map>
+#include <set>
 #include <string>
 #include <thread>
 
@@ -24,6 +25,7 @@ class live_view {
   time_point started_;
   time_point last_printed_;
   std::map<std::string, std::uint64_t> last_counts_;
+  std::set<std::string> replicas_;  // all that have ever responded
   std::atomic<bool> stopping_{false};
   std::thread thread_;
 };

@@ -42,7 +42,7 @@ std::string format_as_table(const results& report) {
   for (const auto& entry : report.incidents)
     text += "  " + entry.name + ": " + entry.description + "; " + entry.note + "\n";
   std::snprintf(line.data(), line.size(),
-                "\n%zu processes, %s: %llu idempotent calls, %llu failed; %llu non-idempotent calls, %llu "
+                "\n%zu processes, %s: %llu idempotent calls, %llu failed\n%llu non-idempotent calls, %llu "
                 "failed, %llu executed twice\n"
                 "overall latency: p50 %s, p99 %s, max %s\n",
                 report.processes, format_duration(report.length).c_str(),

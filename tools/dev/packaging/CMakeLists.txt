@@ -1,8 +1,4 @@
-# Files installed with the troupe command: the pages for `troupe docs`, man pages, shell completions and a systemd unit.
-
-# Mirror the installed layout, so that the command also finds the documentation when it runs from the build tree.
-file(MAKE_DIRECTORY "${PROJECT_BINARY_DIR}/share/troupe")
-file(CREATE_LINK "${PROJECT_SOURCE_DIR}/framework/docs" "${PROJECT_BINARY_DIR}/share/troupe/docs" SYMBOLIC)
+# Files installed with the troupe command: man pages, shell completions and a systemd unit.
 
 if(NOT TROUPE_INSTALL)
   return()
@@ -25,7 +21,6 @@ install(DIRECTORY "${output_dir}/man1" TYPE MAN)
 install(FILES "${output_dir}/troupe" DESTINATION "${CMAKE_INSTALL_DATADIR}/bash-completion/completions")
 install(FILES "${output_dir}/_troupe" DESTINATION "${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions")
 install(FILES "${output_dir}/troupe.fish" DESTINATION "${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d")
-install(DIRECTORY "${PROJECT_SOURCE_DIR}/framework/docs" DESTINATION share/troupe)
 install(FILES troupe-node@.service DESTINATION lib/systemd/system)
 # The HTML site is installed only if tools/dev/packaging/build_site has built it.
 install(DIRECTORY "${PROJECT_SOURCE_DIR}/build/site/" DESTINATION "${CMAKE_INSTALL_DOCDIR}/html"

@@ -17,7 +17,7 @@ set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS "${PROJECT_BINARY_DIR}/framework
 set(debian_dir "${PROJECT_BINARY_DIR}/debian")
 string(TIMESTAMP now "%a, %d %b %Y %H:%M:%S +0000" UTC)
 file(WRITE "${debian_dir}/changelog" "troupe (${PROJECT_VERSION}) unstable; urgency=medium\n\n"
-  "  * Run 'troupe docs changelog' for the list of changes.\n\n -- ${CPACK_PACKAGE_CONTACT}  ${now}\n")
+  "  * The package troupe-doc has the list of changes.\n\n -- ${CPACK_PACKAGE_CONTACT}  ${now}\n")
 execute_process(COMMAND gzip -9nf "${debian_dir}/changelog" COMMAND_ERROR_IS_FATAL ANY)
 
 # The binaries contain code from these packages, whose licenses require a notice. GCC's notice covers libbacktrace.

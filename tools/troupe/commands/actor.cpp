@@ -1,13 +1,16 @@
-// `troupe actor` lists the keys, reminders and messages of a virtual actor service, and changes single
-// actors.
+// `troupe actor` groups the commands for virtual actors. This file has those that list the keys, reminders
+// and messages of a service, and those that change single actors.
 #include <cstdio>
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "../actor_commands.hpp"
 #include "../admin_json.hpp"
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../fan_out.hpp"
 #include "../output.hpp"
+#include "../separate_programs.hpp"
 #include "base/format_bytes.hpp"
 #include "wire/text.hpp"
 
@@ -129,7 +132,7 @@ void add_actor_change_commands(command_line& cli, const std::shared_ptr<actor_co
                           call_actor_owner(common, *options, outcome, make_call);
                         });
     command->add_option("SERVICE", options->service, "name of a virtual actor service")->required();
-    command->add_option("KEY", options->key, "actor key, as for troupe locate")->required();
+    command->add_option("KEY", options->key, "actor key, as for troupe actor locate")->required();
     return command;
   };
   using admin_stub = const client<admin::Admin>&;
@@ -161,14 +164,20 @@ void add_actor_change_commands(command_line& cli, const std::shared_ptr<actor_co
 }  // namespace
 
 void add_actor_command(command_line& cli) {
-  auto* actor =
-      cli.app.add_subcommand("actor", "List, deactivate or delete actors, and manage reminders and messages");
+  auto* actor = cli.app.add_subcommand(
+      "actor", "Inspect and manage virtual actors, their reminders, messages and store");
   actor->require_subcommand(1);
-  actor->footer("Examples:\n  troupe actor keys bank.Account\n  troupe actor pending bank.Account --dead\n");
+  actor->footer(
+      "Examples:\n  troupe actor stats bank.Account\n  troupe actor inspect bank.Account ann\n"
+      "  troupe actor pending bank.Account --dead\n  troupe actor store check bank.db\n");
   command_line actor_cli{*actor, cli.common, cli.action};
   const auto options = std::make_shared<actor_command_options>();
+  add_actor_stats_command(actor_cli);
+  add_actor_locate_command(actor_cli);
+  add_actor_inspect_command(actor_cli);
   add_actor_list_commands(actor_cli, options);
   add_actor_change_commands(actor_cli, options);
+  add_actor_store_command(actor_cli);
 }
 
 }  // namespace troupe::command

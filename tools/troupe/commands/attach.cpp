@@ -1,15 +1,11 @@
 // `troupe attach` runs the program troupe-attach, which makes a gRPC server a replica. That program is
 // separate, so that this one does not depend on gRPC.
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
-#include <filesystem>
 #include <string>
 #include <vector>
 
-#include <unistd.h>
-
 #include "../node_command.hpp"
+#include "../separate_programs.hpp"
 
 namespace troupe::command {
 
@@ -48,18 +44,7 @@ void run_attach(const common_options& common, std::vector<std::string> args) {
   add("--served-by", common.served_by);
   args.insert(args.begin(), "troupe attach");
   args.insert(args.end(), server_command.begin(), server_command.end());
-  std::vector<char*> argv;
-  for (auto& arg : args) argv.push_back(arg.data());
-  argv.push_back(nullptr);
-  std::error_code ignored;
-  ::execv(std::filesystem::read_symlink("/proc/self/exe", ignored).replace_filename("troupe-attach").c_str(),
-          argv.data());
-  ::execvp("troupe-attach", argv.data());
-  throw command_error(
-      exit_failed,
-      std::string("cannot run troupe-attach: ") + std::strerror(errno) +
-          "; install the package troupe-attach, or install libgrpc++-dev and protobuf-compiler-grpc "
-          "and build Troupe again");
+  exec_program(attach_program, std::move(args));
 }
 
 }  // namespace

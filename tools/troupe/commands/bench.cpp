@@ -4,6 +4,7 @@
 
 #include <troupe/reflection/dynamic_client.hpp>
 
+#include "../command_line.hpp"
 #include "../load_run.hpp"
 #include "../number_between.hpp"
 #include "../output.hpp"

@@ -12,11 +12,11 @@
 #include <troupe/reflection/json.hpp>
 
 #include "../caller_options.hpp"
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../fan_out.hpp"
 #include "../output.hpp"
 #include "../parameters.hpp"
-#include "idl_check/release.hpp"
 
 namespace troupe::command {
 
@@ -31,14 +31,13 @@ struct call_options {
   caller_options caller;
   std::string idl_file;
   std::vector<std::string> import_dirs;
+  decltype(separate_commands::read_services) read_services = nullptr;  // set if there is an `idl_file`
 };
 
 reflection::interface_view load_interface_from_file(const call_options& options, const std::string& service) {
-  const idl::schema_source source{
-      .import_directories = {options.import_dirs.begin(), options.import_dirs.end()}};
-  auto release = value_or_throw(idl_check::read_release({options.idl_file}, source), exit_usage);
+  auto services = options.read_services(options.idl_file, options.import_dirs);
   std::vector<std::string> names;
-  for (auto& interface : release.services) {
+  for (auto& interface : services) {
     if (interface.service() == service) return std::move(interface);
     names.push_back(interface.service());
   }
@@ -212,7 +211,11 @@ void add_call_command(command_line& cli) {
                       "64-bit integers are strings in responses; requests accept strings or numbers.\n"
                       "Data fields are base64; requests also accept a list of bytes or \"@FILE\".\n"
                       "Run troupe describe SERVICE.METHOD to see an example request.\n",
-                      [&common = cli.common, options] { run_call(common, *options); });
+                      [&common = cli.common, read = cli.separate.read_services, options] {
+                        if (!options->idl_file.empty())
+                          options->read_services = here_or_in(idl_program, read, common);
+                        run_call(common, *options);
+                      });
   command
       ->add_option("SERVICE.METHOD", options->method,
                    "method to call (see troupe services and troupe describe)")

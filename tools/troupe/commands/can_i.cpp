@@ -4,6 +4,7 @@
 
 #include <troupe/principal.hpp>
 
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../output.hpp"
 #include "wire/text.hpp"

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "../admin_json.hpp"
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../fan_out.hpp"
 #include "../output.hpp"

@@ -5,7 +5,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "../command.hpp"
+#include "../command_line.hpp"
 #include "../output.hpp"
 #include "base/name_validation.hpp"
 #include "net/security/certificate_authority.hpp"

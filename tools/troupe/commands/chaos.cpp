@@ -12,6 +12,7 @@
 #include "../caller_options.hpp"
 #include "../canary_load.hpp"
 #include "../chaos_plan.hpp"
+#include "../command_line.hpp"
 #include "../output.hpp"
 #include "../parameters.hpp"
 #include "../subprocess.hpp"

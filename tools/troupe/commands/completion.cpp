@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 
+#include "../command_line.hpp"
 #include "../command_tree.hpp"
 #include "../local_clusters.hpp"
 

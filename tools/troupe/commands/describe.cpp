@@ -10,6 +10,7 @@
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/reflection/json.hpp>
 
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../effective_settings.hpp"
 #include "../output.hpp"

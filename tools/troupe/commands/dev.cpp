@@ -15,6 +15,7 @@
 
 #include "../caller_options.hpp"
 #include "../canary_load.hpp"
+#include "../command_line.hpp"
 #include "../local_clusters.hpp"
 #include "../output.hpp"
 #include "../parameters.hpp"

@@ -3,6 +3,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "../command_line.hpp"
 #include "../local_clusters.hpp"
 #include "../output.hpp"
 

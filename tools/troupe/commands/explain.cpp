@@ -13,6 +13,7 @@
 
 #include "../admin_json.hpp"
 #include "../call_lookup.hpp"
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../fan_out.hpp"
 #include "../output.hpp"

@@ -1,40 +1,16 @@
 // `troupe gateway` runs a node that hosts no application services and acts as the HTTP gateway of its
-// cluster.
-#include <cstdio>
-#include <string>
-#include <vector>
-
-#include <troupe/node.hpp>
-
+// cluster. The program troupe-gateway implements it.
+#include "../command_line.hpp"
 #include "../node_command.hpp"
 
 namespace troupe::command {
 
-namespace {
-
-/// Runs the gateway until it is interrupted. `args` may contain any node option. Without --address, --join or
-/// --config, the gateway joins the local cluster.
-void run_gateway(const common_options& common, std::vector<std::string> args) {
-  const auto address = translate_address(common, args);
-  auto defaults = node_defaults(
-      common, uses_local_cluster(args) ? open_local_cluster(common) : find_local_cluster_at(address));
-  defaults.gateway.listen = default_gateway_address;
-  args.insert(args.begin(), "troupe gateway");
-  std::vector<char*> argv;
-  for (auto& arg : args) argv.push_back(arg.data());
-  const int code = run(static_cast<int>(argv.size()), argv.data(), defaults, [](const node& gateway_node) {
-    std::printf("http://%s\n", to_string(*gateway_node.gateway_address()).c_str());
-    std::fflush(stdout);
-  });
-  if (code != exit_ok)  // The node has already logged why it failed.
-    throw command_error(static_cast<exit_code>(code),
-                        common.format == format::json ? "the gateway failed; see its log for details" : "");
-}
-
-}  // namespace
-
 void add_gateway_command(command_line& cli) {
-  add_node_command(cli, "gateway", "Run an HTTP gateway for a cluster until interrupted", run_gateway);
+  add_node_command(
+      cli, "gateway", "Run an HTTP gateway for a cluster until interrupted",
+      [run_gateway = cli.separate.run_gateway](const common_options& common, std::vector<std::string> args) {
+        here_or_in(gateway_program, run_gateway, common)(common, std::move(args));
+      });
 }
 
 }  // namespace troupe::command

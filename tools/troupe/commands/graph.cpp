@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "../cluster_status.hpp"
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../output.hpp"
 #include "../until_interrupted.hpp"

@@ -1,208 +1,69 @@
-// `troupe idl check` detects breaking schema changes. It compares schema files with older files, with a git
-// revision, or with the schemas of a running cluster.
-#include <algorithm>
-#include <array>
-#include <cstdio>
-#include <filesystem>
+// The arguments of `troupe idl`. The program troupe-idl implements its subcommands.
 #include <memory>
-#include <nlohmann/json.hpp>
-#include <set>
 
-#include <troupe/reflection/interface_view.hpp>
-
-#include "../connection.hpp"
-#include "../fan_out.hpp"
-#include "../idl_import.hpp"
-#include "../idl_proto.hpp"
-#include "../output.hpp"
-#include "idl_check/changes.hpp"
-#include "idl_check/git_revision.hpp"
-#include "wire/annotations.hpp"
+#include "../command_line.hpp"
 
 namespace troupe::command {
 
 namespace {
 
-using json = nlohmann::ordered_json;
-
-struct idl_options {
-  std::vector<std::string> files;
-  std::vector<std::string> against;
-  bool running = false;
-  std::vector<std::string> import_dirs;
-  std::vector<std::string> allowed;
-};
-
-struct detected_change : idl_check::change {
-  std::vector<std::string> nodes;  // The nodes that run the old schema. Empty when comparing files.
-
-  std::string kind() const {
-    return std::array{"wire", "behaviour", "protobuf", "source", "nothing"}[static_cast<std::size_t>(breaks)];
-  }
-  std::vector<std::string> affected_parties() const {
-    std::vector<std::string> names;
-    if (affects & idl_check::old_callers) names.emplace_back("old callers");
-    if (affects & idl_check::new_callers) names.emplace_back("new callers");
-    if (affects & idl_check::stored_data) names.emplace_back("stored data");
-    if (breaks == idl_check::breaks::protobuf) names.emplace_back("gRPC clients");
-    if (breaks == idl_check::breaks::source) names.emplace_back("code");
-    return names;
-  }
-};
-
-std::vector<std::filesystem::path> schema_paths(const std::vector<std::string>& names) {
-  return {names.begin(), names.end()};
+void add_idl_import_command(command_line& idl_cli) {
+  const auto options = std::make_shared<idl_import_options>();
+  auto* command =
+      idl_cli.add_command("import", "Write a schema for each .proto file, or update it",
+                          "  troupe idl import shop.proto --expose --idempotent 'shop.Catalog.*'\n"
+                          "  troupe idl import proto/shop/*.proto -I proto -I third_party --check\n",
+                          [&common = idl_cli.common, run = idl_cli.separate.import_idl, options] {
+                            here_or_in(idl_program, run, common)(common, *options);
+                          });
+  command->add_option("FILE", options->files, ".proto files")->required();
+  command
+      ->add_option("-I,--import-path", options->import_dirs, "directory to search for imports, as in protoc")
+      ->type_name("DIR")
+      ->allow_extra_args(false);
+  command
+      ->add_option("--out", options->output_dir,
+                   "directory for the schemas (default: the import directory of the first file)")
+      ->type_name("DIR");
+  command->add_flag("--check", options->check,
+                    "write nothing, and exit with 1 if a schema is missing or out of date");
+  command->add_flag("--expose", options->annotations.expose, "let clients of a gateway call the methods");
+  command
+      ->add_option("--idempotent", options->annotations.idempotent,
+                   "methods that are safe to retry, such as 'shop.Catalog.Get*'")
+      ->type_name("PATTERN")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  add_duration_option(command, "--timeout", options->annotations.timeout,
+                      "timeout of calls whose caller sets none (default: 1m)");
 }
 
-std::vector<detected_change> compare_with_files(const idl_options& options, const idl_check::release& after) {
-  constexpr std::string_view git_prefix = "git:";
-  const idl::schema_source source{schema_paths(options.import_dirs)};
-  const auto before =
-      value_or_throw(options.against.size() == 1 && options.against[0].starts_with(git_prefix)
-                         ? idl_check::read_release_at(options.against[0].substr(git_prefix.size()),
-                                                      schema_paths(options.files), source)
-                         : idl_check::read_release(schema_paths(options.against), source),
-                     exit_usage);
-  std::vector<detected_change> changes;
-  for (auto& change : value_or_throw(changes_between(before, after))) changes.push_back({std::move(change)});
-  return changes;
-}
-
-/// Loads the schema that a replica returned, and names it after the service name declared in that schema. The
-/// replica may host the service under an alias (`hosted_name`), which would not match the name in the schema
-/// files that it is compared with.
-reflection::interface_view load_under_declared_name(const std::string& hosted_name,
-                                                    admin::Admin::DescribeResults::Reader description) {
-  const auto view = value_or_throw(
-      reflection::interface_view::load(hosted_name, description.getInterfaceId(), description.getNodes()));
-  const auto name =
-      wire::text_annotation(view.schema().getProto().getAnnotations(), wire::service_annotation.id);
-  return value_or_throw(
-      reflection::interface_view::load(std::string(name.value_or(hosted_name)), view.schema()));
-}
-
-/// Compares the new schema in `release`, which must hold exactly one service, with the schema that each
-/// replica of that service runs. Replicas may run different versions, so `changes` receives each difference
-/// once, with the nodes that it applies to. Returns false if the service has no replica.
-bool compare_with_replicas(const connection& cluster, const idl_check::release& release,
-                           std::vector<detected_change>& changes) {
-  const auto& after = release.services.front();
-  const auto hosted_name_on = [&](const membership::member& member) {
-    std::string name;
-    for (const auto& offered : member.registration.services) {
-      if (offered.name == after.service()) return offered.name;
-      if (offered.interface_id == after.schema().getProto().getId()) name = offered.name;
-    }
-    return name;
-  };
-  auto replicas = cluster.live_members();
-  std::erase_if(replicas, [&](const auto& member) { return hosted_name_on(member).empty(); });
-  const auto responses = fan_out(replicas, [&](const auto& member) {
-    return cluster.admin().describe(hosted_name_on(member)).to_node(member.id.node);
-  });
-  for (std::size_t i = 0; i < replicas.size(); ++i) {
-    if (!responses[i])
-      throw command_error(exit_failed,
-                          replicas[i].name + " did not return its schema: " + responses[i].error().message);
-    idl_check::release before;
-    before.services.push_back(load_under_declared_name(hosted_name_on(replicas[i]), *responses[i]));
-    for (const auto& change : value_or_throw(changes_between(before, release))) {
-      auto existing = std::find(changes.begin(), changes.end(), change);
-      if (existing == changes.end()) existing = changes.insert(existing, {change});
-      if (std::count(existing->nodes.begin(), existing->nodes.end(), replicas[i].name) == 0)
-        existing->nodes.push_back(replicas[i].name);
-    }
-  }
-  return !replicas.empty();
-}
-
-/// Warns about what the check does not cover: running services that are not in the files, and dead nodes.
-void warn_about_unchecked(const connection& cluster, const idl_check::release& after) {
-  std::set<std::string> services, dead;
-  for (const auto& member : cluster.members()) {
-    if (member.state == membership::state::dead) dead.insert(member.name);
-    if (member.state != membership::state::alive) continue;
-    for (const auto& offered : member.registration.services)
-      if (offered.name != admin_service_name &&
-          std::none_of(after.services.begin(), after.services.end(), [&](const auto& service) {
-            return service.service() == offered.name ||
-                   service.schema().getProto().getId() == offered.interface_id;
-          }))
-        services.insert(offered.name);
-  }
-  for (const auto& [reason, names] :
-       {std::pair{"running services that are not in these files", services}, {"dead nodes", dead}})
-    if (!names.empty())
-      std::fprintf(stderr, "troupe: skipped %s: %s\n", reason,
-                   join_strings({names.begin(), names.end()}).c_str());
-}
-
-std::vector<detected_change> compare_with_cluster(const common_options& common, idl_check::release after) {
-  const connection cluster(common);
-  warn_about_unchecked(cluster, after);
-  std::vector<detected_change> changes;
-  bool any_running = false;
-  for (auto& interface : after.services) {
-    idl_check::release release;
-    const auto& service = release.services.emplace_back(std::move(interface));
-    if (compare_with_replicas(cluster, release, changes))
-      any_running = true;
-    else
-      changes.push_back({{.location = service.service(), .description = "is not running on any node"}});
-  }
-  if (!any_running)
-    throw command_error(exit_not_found, "cluster " + cluster.cluster_name() +
-                                            " runs none of the services in these files; see troupe services");
-  std::stable_sort(changes.begin(), changes.end(),
-                   [](const auto& a, const auto& b) { return a.breaks < b.breaks; });
-  return changes;
-}
-
-void check_idl(const common_options& common, idl_options options) {
-  if (std::erase(options.against, "--running") > 0) options.running = true;  // Accept "--against --running".
-  if (options.running != options.against.empty())
-    throw command_error(exit_usage,
-                        "idl check requires exactly one of --against FILE, --against git:REV or --running");
-  auto after = value_or_throw(
-      idl_check::read_release(schema_paths(options.files), {schema_paths(options.import_dirs)}), exit_usage);
-  const auto changes =
-      options.running ? compare_with_cluster(common, std::move(after)) : compare_with_files(options, after);
-  json changes_json = json::array();
-  table output({{"BREAKAGE"}, {"AFFECTED"}, {"LOCATION"}, {"DESCRIPTION"}});
-  std::size_t breaking_count = 0;
-  for (const auto& change : changes) {
-    const bool is_allowed =
-        change.breaks == idl_check::breaks::nothing ||
-        std::any_of(options.allowed.begin(), options.allowed.end(), [&](const auto& exemption) {
-          return exemption == change.kind() || exemption == change.location;
-        });
-    breaking_count += is_allowed ? 0 : 1;
-    changes_json.push_back(json::object({{"breaks", change.kind()},
-                                         {"affects", change.affected_parties()},
-                                         {"location", change.location},
-                                         {"description", change.description},
-                                         {"nodes", change.nodes},
-                                         {"passed", is_allowed}}));
-    output.add_row({{change.kind(), is_allowed ? color::dim : color::red},
-                    change.affected_parties().empty() ? "-" : join_strings(change.affected_parties()),
-                    change.location,
-                    change.description +
-                        (change.nodes.empty() ? "" : " (compared with " + join_strings(change.nodes) + ")")});
-  }
-  if (common.format == format::json)
-    print_json(json::object({{"changes", std::move(changes_json)}, {"breaking", breaking_count}}));
-  else
-    changes.empty() ? print_line("no changes found") : output.print();
-  std::fflush(stdout);
-  if (breaking_count > 0)
-    throw command_error(exit_failed, "breaking changes found: " + std::to_string(breaking_count) +
-                                         "; accept an intended change with --allow LOCATION");
+void add_idl_proto_command(command_line& idl_cli) {
+  const auto options = std::make_shared<idl_proto_options>();
+  auto* command = idl_cli.add_command("proto", "Write a .proto file for each service, for gRPC clients",
+                                      "  troupe idl proto cart.capnp --out proto\n"
+                                      "  troupe idl proto *.capnp --expose 'shop.Cart.*'\n",
+                                      [&common = idl_cli.common, run = idl_cli.separate.write_protos,
+                                       options] { here_or_in(idl_program, run, common)(common, *options); });
+  command->add_option("FILE", options->files, "schema files")->required();
+  command
+      ->add_option("--out", options->output_dir, "directory for the .proto files (default: the current one)")
+      ->type_name("DIR");
+  command->add_option("-I,--import-path", options->import_dirs, "directory to search for absolute imports")
+      ->type_name("DIR")
+      ->allow_extra_args(false);
+  command
+      ->add_option("--expose", options->expose,
+                   "methods to include if they have no $Troupe.expose, as in gateway.expose (default: all)")
+      ->type_name("PATTERN")
+      ->delimiter(',')
+      ->allow_extra_args(false);
 }
 
 }  // namespace
 
 void add_idl_command(command_line& cli) {
-  const auto options = std::make_shared<idl_options>();
+  const auto options = std::make_shared<idl_check_options>();
   const std::string examples =
       "  troupe idl check cart.capnp --against old/cart.capnp\n"
       "  troupe idl check *.capnp --against git:origin/main --allow source,protobuf\n"
@@ -212,10 +73,12 @@ void add_idl_command(command_line& cli) {
   idl->require_subcommand(1);
   idl->footer("Examples:\n" + examples +
               "  troupe idl import shop.proto\n  troupe idl proto cart.capnp --out proto\n");
-  command_line idl_cli{*idl, cli.common, cli.action};
+  command_line idl_cli{*idl, cli.common, cli.action, cli.separate};
   auto* command = idl_cli.add_command(
       "check", "Compare schemas with an earlier version and exit with 1 on breaking changes", examples,
-      [&common = cli.common, options] { check_idl(common, *options); });
+      [&common = cli.common, run = cli.separate.check_idl, options] {
+        here_or_in(idl_program, run, common)(common, *options);
+      });
   command->add_option("FILE", options->files, "new schema files or .proto files")->required();
   command
       ->add_option("--against", options->against,

@@ -4,6 +4,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../keyring_command.hpp"
 #include "../node_keys.hpp"

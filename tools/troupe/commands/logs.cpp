@@ -14,6 +14,7 @@
 #include <regex.h>
 #include <spdlog/common.h>
 
+#include "../command_line.hpp"
 #include "../local_clusters.hpp"
 #include "../output.hpp"
 

@@ -4,6 +4,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "../command_line.hpp"
 #include "../command_tree.hpp"
 #include "../output.hpp"
 
@@ -68,9 +69,8 @@ void write_man_page(std::ostream& page, const CLI::App& command) {
   write_man_options(page, command);
   if (!command.get_footer().empty())
     page << ".SH USAGE\n.EX\n" << escape_roff(command.get_footer()) << "\n.EE\n";
-  page << ".SH SEE ALSO\n.BR "
-       << escape_roff(command.get_parent() == nullptr ? "troupe-docs" : man_name(*command.get_parent()))
-       << " (1)\n";
+  if (command.get_parent() != nullptr)
+    page << ".SH SEE ALSO\n.BR " << escape_roff(man_name(*command.get_parent())) << " (1)\n";
 }
 
 /// Writes the pages of `command` and all its subcommands, and returns the number of pages.

@@ -8,6 +8,7 @@
 
 #include <troupe/ids.hpp>
 
+#include "../command_line.hpp"
 #include "../output.hpp"
 #include "../starter.hpp"
 #include "base/name_validation.hpp"

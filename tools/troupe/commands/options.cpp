@@ -2,7 +2,7 @@
 // framework/docs/reference/options.md.
 #include <cstdio>
 
-#include "../command.hpp"
+#include "../command_line.hpp"
 #include "node/config/help.hpp"
 
 namespace troupe::command {

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../fan_out.hpp"
 #include "../output.hpp"
@@ -306,7 +307,7 @@ void add_policy_command(command_line& cli) {
       "  troupe policy shop.Cart round_robin\n"
       "  troupe policy shop.Cart dynamic_score --weight load=.8\n"
       "  troupe policy shop.Cart --reset\n\n"
-      "The cluster keeps a policy while any member runs. See troupe docs traffic-policy.\n\n"
+      "The cluster keeps a policy while any member runs.\n\n"
       "For global options, see troupe --help");
   // This callback runs after that of a subcommand.
   command->callback([command, action = &cli.action, &common = cli.common, options] {

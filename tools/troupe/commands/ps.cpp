@@ -1,4 +1,5 @@
 // `troupe ps` lists the processes of a local cluster.
+#include "../command_line.hpp"
 #include "../local_clusters.hpp"
 
 namespace troupe::command {

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "../command_line.hpp"
 #include "../local_clusters.hpp"
 #include "../output.hpp"
 

@@ -8,6 +8,7 @@
 
 #include "../admin_json.hpp"
 #include "../cluster_status.hpp"
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../fan_out.hpp"
 #include "../output.hpp"

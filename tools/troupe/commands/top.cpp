@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "../cluster_status.hpp"
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../output.hpp"
 #include "../until_interrupted.hpp"

@@ -8,6 +8,7 @@
 
 #include "../call_lookup.hpp"
 #include "../call_tree.hpp"
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../output.hpp"
 #include "wire/text.hpp"

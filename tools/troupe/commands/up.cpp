@@ -1,6 +1,7 @@
 // `troupe up` starts a local cluster from a cluster file.
 #include <memory>
 
+#include "../command_line.hpp"
 #include "../local_clusters.hpp"
 
 namespace troupe::command {

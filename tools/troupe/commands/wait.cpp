@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../eventually.hpp"
 #include "../output.hpp"

@@ -19,9 +19,12 @@ target_include_directories(troupe_scenario_reader PUBLIC "${PROJECT_SOURCE_DIR}/
 target_link_libraries(troupe_scenario_reader PUBLIC troupe_base tomlplusplus::tomlplusplus)
 troupe_set_warnings(troupe_scenario_reader)
 
+if(NOT TARGET troupe_reflection)
+  return()
+endif()
 # The thresholds and parameter templates of `troupe bench` and `troupe chaos`.
 add_library(troupe_traffic STATIC thresholds.cpp params_template.cpp)
 # Included as "load/thresholds.hpp".
 target_include_directories(troupe_traffic PUBLIC "${PROJECT_SOURCE_DIR}/tools/troupe")
-target_link_libraries(troupe_traffic PUBLIC troupe_load)
+target_link_libraries(troupe_traffic PUBLIC troupe_load troupe_reflection)
 troupe_set_warnings(troupe_traffic)

@@ -3,6 +3,7 @@ add_library(local_cluster STATIC
   cluster_file.cpp
   cluster_state.cpp
   free_ports.cpp
+  gateway_node.cpp
   local_cluster.cpp
   process.cpp
   readiness.cpp

@@ -16,6 +16,7 @@
 #include "node/config/toml.hpp"
 #include "node/config/toml_parser.hpp"
 #include "node/config/traffic_policy_file.hpp"
+#include "process.hpp"
 #include "router/calls/options.hpp"
 #include "server/authorization/authorization_policy.hpp"
 
@@ -408,30 +409,14 @@ class reader {
   }
 
   result<fs::path> find_program(const std::string& name) const {
-    std::vector<fs::path> candidates;
-    const fs::path program(name);
-    if (program.is_absolute()) {
-      candidates = {program};
-    } else {
-      candidates.push_back(fs::absolute(file_).parent_path() / program);
-      std::error_code ignored;
-      const auto self = fs::read_symlink("/proc/self/exe", ignored);
-      if (!ignored) candidates.push_back(self.parent_path() / program);
-      const char* path = std::getenv("PATH");
-      std::istringstream directories(path != nullptr ? path : "");
-      for (std::string directory; std::getline(directories, directory, ':');)
-        if (!directory.empty()) candidates.push_back(fs::path(directory) / program);
-    }
-    for (const auto& candidate : candidates) {
-      std::error_code ignored;
-      if (fs::is_regular_file(candidate, ignored) && ::access(candidate.c_str(), X_OK) == 0)
-        return fs::absolute(candidate).lexically_normal();
-    }
-    if (program.is_absolute())
+    const auto directory = fs::absolute(file_).lexically_normal().parent_path();
+    if (auto program = local::find_program(name, directory)) return *std::move(program);
+    if (fs::path(name).is_absolute())
       return error{code::not_found, "cannot find the program " + name + "; build it, or correct the path"};
-    return error{code::not_found, "cannot find the program '" + name + "' in " +
-                                      candidates[0].lexically_normal().parent_path().string() + ", in " +
-                                      (candidates.size() > 1 ? candidates[1].parent_path().string() : "") +
+    std::error_code ignored;
+    return error{code::not_found, "cannot find the program '" + name + "' in " + directory.string() +
+                                      ", in " +
+                                      fs::read_symlink("/proc/self/exe", ignored).parent_path().string() +
                                       " or on the PATH; build it, or specify its absolute path"};
   }
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <cstring>
 #include <fstream>
 #include <sstream>
@@ -139,6 +140,22 @@ std::optional<pipe_ends> make_pipe() {
 }
 
 }  // namespace
+
+std::optional<std::filesystem::path> find_program(const std::filesystem::path& name,
+                                                  const std::filesystem::path& first_directory) {
+  namespace fs = std::filesystem;
+  std::error_code ignored;
+  std::vector directories{first_directory, fs::read_symlink("/proc/self/exe", ignored).parent_path()};
+  const char* const path = std::getenv("PATH");
+  std::istringstream entries(path != nullptr ? path : "");
+  for (std::string entry; std::getline(entries, entry, ':');) directories.emplace_back(entry);
+  std::erase(directories, fs::path());
+  for (const auto& directory : directories)
+    if (const auto file = directory / name;
+        fs::is_regular_file(file, ignored) && ::access(file.c_str(), X_OK) == 0)
+      return fs::absolute(file).lexically_normal();
+  return std::nullopt;
+}
 
 std::string replace_all(std::string text, std::string_view pattern, const std::string& replacement) {
   for (auto pos = text.find(pattern); pos != std::string::npos;

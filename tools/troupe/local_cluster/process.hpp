@@ -45,6 +45,11 @@ struct process_spec {
   local::lifetime lifetime = local::lifetime::independent;
 };
 
+/// Returns the absolute path of an executable in the directory of the running program, or else on the PATH.
+/// `first_directory`, if not empty, is searched before them.
+std::optional<std::filesystem::path> find_program(const std::filesystem::path& name,
+                                                  const std::filesystem::path& first_directory = {});
+
 /// Expands a placeholder, such as "{name}", in an argument.
 std::string replace_all(std::string text, std::string_view pattern, const std::string& replacement);
 /// Returns `environment` with entries that clear the variables from which a node reads its keys and

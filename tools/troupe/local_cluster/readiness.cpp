@@ -9,8 +9,6 @@
 
 #include <troupe/admin.troupe.hpp>
 
-#include "secrets.hpp"
-
 namespace troupe::local {
 
 namespace {
@@ -75,7 +73,7 @@ std::string join_names(const std::vector<std::string>& names, const std::set<std
 }  // namespace
 
 result<node> observe(const std::string& cluster, const std::vector<std::string>& addresses,
-                     const observer_credentials& credentials, const std::string& http) {
+                     const observer_credentials& credentials) {
   if (addresses.empty())
     return error{code::unavailable, "no node of cluster " + cluster + " is running; see troupe ps"};
   try {
@@ -87,24 +85,15 @@ result<node> observe(const std::string& cluster, const std::vector<std::string>&
                                                  .certificate_authority = credentials.certificate_authority,
                                                  .served_by = credentials.served_by},
                                        .pool_threads = 1,
-                                       .log = {.level = "off"},
-                                       .gateway = {.listen = http,
-                                                   .tokens = credentials.tokens,
-                                                   .allow_anonymous = true,
-                                                   .expose = {"*"},
-                                                   .error_detail = error_detail_level::full,
-                                                   .admin_principals = {"*"}}});
+                                       .log = {.level = "off"}});
   } catch (const start_error& failure) {
     return error{failure.code(), failure.what()};
   }
 }
 
-result<node> observe(const local_cluster& cluster, const std::string& http) {
+result<node> observe(const local_cluster& cluster) {
   return observe(cluster.name(), cluster.addresses(),
-                 {.keyring = cluster.keyring(),
-                  .certificate = cluster.certificate(),
-                  .tokens = tokens_in(cluster.directory())},
-                 http);
+                 {.keyring = cluster.keyring(), .certificate = cluster.certificate()});
 }
 
 result<local_cluster> start_ready(const cluster_file& file, const std::filesystem::path& directory) {

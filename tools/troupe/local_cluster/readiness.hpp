@@ -14,10 +14,10 @@
 
 namespace troupe::local {
 
-/// Connects to the cluster as an observer, a client that tracks the members without becoming one. If `http`
-/// is not empty, the observer serves the HTTP gateway, which hides nothing, at that address. Fails with
+/// Connects to the cluster as an observer, a client that tracks the members without becoming one.
+/// Fails with
 /// `unavailable` if no node is running, or with an error of `troupe::connect`.
-result<node> observe(const local_cluster& cluster, const std::string& http = {});
+result<node> observe(const local_cluster& cluster);
 /// The credential files with which `observe` connects to a cluster. A path is empty if the cluster does not
 /// use that credential.
 struct observer_credentials {
@@ -25,13 +25,11 @@ struct observer_credentials {
   /// The private key file and the CA file. Each is needed only if the `certificate` file does not include it.
   std::string certificate_key{}, certificate_authority{};
   std::vector<std::string> served_by = {};  // Restricts which nodes may serve a service.
-  /// The file of access tokens for the HTTP gateway that the connecting client can serve.
-  std::string tokens = {};
 };
 /// Connects to a cluster as an observer (a client that tracks the members without becoming one) through
 /// `addresses`, which may belong to any of its nodes. `cluster` is the cluster's name, and may be empty.
 result<node> observe(const std::string& cluster, const std::vector<std::string>& addresses,
-                     const observer_credentials& credentials, const std::string& http = {});
+                     const observer_credentials& credentials);
 
 /// Waits until the named nodes, or all nodes if `names` is empty, are ready to serve. Polls one running
 /// member until its membership list shows their current processes as alive and ready. Then waits up to two

@@ -97,7 +97,7 @@ export const refresh = onDemand(async ({isCurrent}) => {
   ]);
   if (!isCurrent()) return;
   renderFacts(actor, node);
-  const remainder = json.length > maxStateChars ? "\n… Run troupe inspect for the rest." : "";
+  const remainder = json.length > maxStateChars ? "\n… Run troupe actor inspect for the rest." : "";
   setText(byId("actor-state"), json.slice(0, maxStateChars) + remainder);
   showPending(items);
 });

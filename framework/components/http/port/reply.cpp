@@ -1,17 +1,8 @@
 #include "http/port/reply.hpp"
 
-#include <algorithm>
-#include <cctype>
+#include "base/error_body.hpp"
 
 namespace troupe::http {
-
-std::string connect_code_name(code error_code) {
-  if (error_code == code::cancelled) return "canceled";
-  auto name = to_string(code_from_wire(static_cast<std::uint16_t>(error_code)));
-  std::transform(name.begin(), name.end(), name.begin(),
-                 [](unsigned char character) { return static_cast<char>(std::tolower(character)); });
-  return name;
-}
 
 unsigned http_status_of(code error_code) {
   switch (error_code) {
@@ -45,12 +36,6 @@ unsigned http_status_of(code error_code) {
       break;
   }
   return 500;
-}
-
-json_object error_body(const error& reason) {
-  json_object body;
-  body.add("code", connect_code_name(reason.code)).add("message", reason.message);
-  return body;
 }
 
 reply error_reply(const error& reason) { return {http_status_of(reason.code), error_body(reason).text()}; }

@@ -8,8 +8,6 @@
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
-#include "base/json_writer.hpp"
-
 namespace troupe::http {
 
 struct reply {
@@ -19,13 +17,10 @@ struct reply {
   duration retry_after{0};                        // if positive, it is sent in the Retry-After header
 };
 
-/// Returns the Connect name of an error code, such as "deadline_exceeded".
-std::string connect_code_name(code error_code);
 /// Returns the HTTP status for an error code, between 400 and 599.
 unsigned http_status_of(code error_code);
 
-/// Returns an object such as {"code": "not_found", "message": "..."}.
-json_object error_body(const error& reason);
+/// Returns a response whose body is an object such as {"code": "not_found", "message": "..."}.
 reply error_reply(const error& reason);
 
 }  // namespace troupe::http

@@ -63,7 +63,7 @@ class database {
   virtual result<std::vector<row>> scan(const scan_range& range) = 0;
   virtual result<entry_page> scan_due(const due_query& query) = 0;
 
-  // The `troupe store` commands use the remaining functions.
+  // The `troupe actor store` commands use the remaining functions.
 
   /// Returns one page of all entries, ordered by service, key and name. `after` is the last entry of the
   /// previous page, or empty for the first page. `limit` is at least 1.

@@ -95,8 +95,8 @@ class member_table {
   std::vector<node_id> reported_by(node_id reporter) const;
 
   /// Returns the round-trip time and last contact time of `node`, or null if this node has never heard from
-  /// it. The entries (about 70 bytes each) are kept for all members, because `troupe rtt` shows them and
-  /// because the next probe of a peer needs its round-trip time.
+  /// it. The entries (about 70 bytes each) are kept for all members, because `troupe members --rtt` shows
+  /// them and because the next probe of a peer needs its round-trip time.
   const contact* find_contact(node_id node) const;
   contact& get_or_add_contact(node_id node) { return contacts_[node]; }
   void forget_contact(node_id node) { contacts_.erase(node); }

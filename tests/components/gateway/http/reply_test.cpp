@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include "base/error_body.hpp"
+
 using namespace troupe;
 
 TEST_CASE("each error code maps to its Connect protocol name and HTTP status") {
@@ -24,7 +26,7 @@ TEST_CASE("each error code maps to its Connect protocol name and HTTP status") {
         code_mapping{code::unavailable, "unavailable", 503},
         code_mapping{code::unauthenticated, "unauthenticated", 401},
         code_mapping{static_cast<code>(999), "unknown", 500}}) {
-    CHECK(http::connect_code_name(expected.code) == expected.name);
+    CHECK(connect_code_name(expected.code) == expected.name);
     CHECK(http::http_status_of(expected.code) == expected.status);
   }
 }

@@ -1,11 +1,13 @@
-// `troupe actors` shows how the virtual actors of a service are distributed over its replicas, and lists the
-// busiest and the largest actors.
+// `troupe actor stats` shows how the virtual actors of a service are distributed over its replicas, and lists
+// the busiest and the largest actors.
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "../actor_commands.hpp"
 #include "../admin_json.hpp"
 #include "../cluster_status.hpp"
+#include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../fan_out.hpp"
 #include "../output.hpp"
@@ -137,11 +139,12 @@ void show_actors(const common_options& common, const actors_options& options) {
 
 }  // namespace
 
-void add_actors_command(command_line& cli) {
+void add_actor_stats_command(command_line& cli) {
   const auto options = std::make_shared<actors_options>();
-  auto* command = cli.add_command(
-      "actors", "Show virtual actor counts per node, and the busiest and largest actors",
-      "  troupe actors bank.Account\n", [&common = cli.common, options] { show_actors(common, *options); });
+  auto* command =
+      cli.add_command("stats", "Show virtual actor counts per node, and the busiest and largest actors",
+                      "  troupe actor stats bank.Account\n",
+                      [&common = cli.common, options] { show_actors(common, *options); });
   command->add_option("SERVICE", options->service, "name of a virtual actor service")->required();
   command->add_option("--limit", options->limit, "number of busiest and largest actors to list")
       ->check(CLI::Range(1, 255))

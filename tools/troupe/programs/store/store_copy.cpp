@@ -105,7 +105,7 @@ database_ptr connect_target(const std::string& location, const copy_options& opt
 void report_damage(std::uint64_t count, const copy_options& options) {
   if (count == 0) return;
   const auto problem = "the source has " + std::to_string(count) +
-                       " damaged rows or entries, which 'troupe store check' lists";
+                       " damaged rows or entries, which 'troupe actor store check' lists";
   if (!options.force)
     throw command_error(exit_failed, problem + "; nothing was copied, pass --force to copy them too");
   std::fprintf(stderr, "troupe: warning: %s\n", problem.c_str());

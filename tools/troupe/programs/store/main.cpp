@@ -1,17 +1,17 @@
-// `troupe store` checks, dumps, backs up, restores or copies a virtual actor store. It reads the database
-// directly and does not need a running cluster.
+// troupe-store, the program behind `troupe actor store`. It reads the database directly and does not need a
+// running cluster.
 #include <algorithm>
+#include <functional>
 #include <map>
-#include <memory>
 #include <nlohmann/json.hpp>
 
 #include <kj/encoding.h>
 
 #include <troupe/store.hpp>
 
-#include "../output.hpp"
-#include "../store_copy.hpp"
 #include "base/format_bytes.hpp"
+#include "output.hpp"
+#include "store_copy.hpp"
 #include "virtual_actors/actor_record.hpp"
 #include "virtual_actors/durable_message.hpp"
 #include "virtual_actors/records.hpp"
@@ -26,8 +26,6 @@ namespace {
 using json = nlohmann::ordered_json;
 using virtual_actors::actor_record;
 using virtual_actors::entry_kind;
-
-constexpr const char* store_argument_help = "path to an SQLite database, or postgresql://HOST/DATABASE";
 
 /// Visits all rows and then all entries of one snapshot.
 void visit_store(const std::string& location, const std::function<void(const storage::row&)>& visit_row,
@@ -194,64 +192,18 @@ void dump_entry(const storage::entry& entry) {
   std::puts(format_json(line, layout::one_line).c_str());
 }
 
-void add_copy_commands(command_line& cli) {
-  struct copy_args {
-    std::string from, to;
-    copy_options options;
-  };
-  const auto args = std::make_shared<copy_args>();
-  const auto report = [&common = cli.common](const copy_totals& totals) {
-    print_outcome(
-        common,
-        "copied " + std::to_string(totals.rows) + " rows and " + std::to_string(totals.entries) +
-            " entries, " + format_bytes(totals.bytes),
-        json::object({{"rows", totals.rows}, {"entries", totals.entries}, {"bytes", totals.bytes}}));
-  };
-  auto* backup =
-      cli.add_command("backup", "Write a consistent snapshot to a file, even while nodes are running",
-                      "  troupe store backup postgresql://db/bank bank.backup\n",
-                      [args, report] { report(back_up_store(args->from, args->to)); });
-  backup->add_option("STORE", args->from, store_argument_help)->required();
-  backup->add_option("FILE", args->to, "the backup file, which must not exist")->required();
-  auto* restore =
-      cli.add_command("restore", "Replace the contents of a store with a backup",
-                      "  troupe store restore bank.backup postgresql://db/bank --overwrite\n",
-                      [args, report] { report(restore_store(args->from, args->to, args->options)); });
-  restore->add_option("FILE", args->from, "the backup file")->required();
-  restore->add_option("STORE", args->to, store_argument_help)->required();
-  auto* copy = cli.add_command("copy", "Copy all actors to another store",
-                               "  troupe store copy bank.db postgresql://db/bank\n",
-                               [args, report] { report(copy_store(args->from, args->to, args->options)); });
-  copy->add_option("FROM", args->from, store_argument_help)->required();
-  copy->add_option("TO", args->to, store_argument_help)->required();
-  for (auto* command : {restore, copy}) {
-    command->add_flag("--overwrite", args->options.overwrite, "delete the actors that the target contains");
-    command->add_flag("--force", args->options.force,
-                      "write the target even if running nodes are using it, or the source has damaged rows");
-  }
-}
+void dump_store(const std::string& location) { visit_store(location, dump_row, dump_entry); }
 
 }  // namespace
 
-void add_store_command(command_line& cli) {
-  const auto location = std::make_shared<std::string>();
-  auto* store =
-      cli.app.add_subcommand("store", "Check, dump, back up, restore or copy a virtual actor store");
-  store->require_subcommand(1);
-  store->footer("Examples:\n  troupe store check bank.db\n  troupe store dump postgresql://db/bank\n");
-  command_line store_cli{*store, cli.common, cli.action};
-  for (auto* command :
-       {store_cli.add_command("check",
-                              "Verify every row and entry, count them per service, and report damaged ones",
-                              "  troupe store check bank.db\n",
-                              [&common = cli.common, location] { check_store(common, *location); }),
-        store_cli.add_command(
-            "dump", "Print each actor, reminder, message and item as a line of JSON",
-            "  troupe store dump bank.db | jq -r 'select(.key == \"ann\").state // empty' | base64 -d |\n"
-            "    capnp convert flat:json bank.capnp AccountState\n",
-            [location] { visit_store(*location, dump_row, dump_entry); })})
-    command->add_option("STORE", *location, store_argument_help)->required();
-  add_copy_commands(store_cli);
-}
-
 }  // namespace troupe::command
+
+int main(int argc, char** argv) {
+  using namespace troupe::command;
+  return run_separate_program(argc, argv,
+                              {.check_store = check_store,
+                               .dump_store = dump_store,
+                               .back_up_store = back_up_store,
+                               .restore_store = restore_store,
+                               .copy_store = copy_store});
+}

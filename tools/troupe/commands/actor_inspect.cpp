@@ -1,7 +1,7 @@
-// `troupe inspect` prints the last saved state of a virtual actor.
+// `troupe actor inspect` prints the last saved state of a virtual actor.
 #include <cstdio>
 
-#include "../actor_args.hpp"
+#include "../actor_commands.hpp"
 #include "../connection.hpp"
 #include "../output.hpp"
 #include "wire/text.hpp"
@@ -21,8 +21,9 @@ void show_actor_state(const common_options& common, const actor_args& args) {
 
 }  // namespace
 
-void add_inspect_command(command_line& cli) {
-  add_actor_command(cli, "inspect", "Print the saved state of a virtual actor as JSON", show_actor_state);
+void add_actor_inspect_command(command_line& cli) {
+  add_single_actor_command(cli, "inspect", "Print the saved state of a virtual actor as JSON",
+                           show_actor_state);
 }
 
 }  // namespace troupe::command

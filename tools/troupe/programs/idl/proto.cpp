@@ -1,5 +1,4 @@
-#include "idl_proto.hpp"
-
+// `troupe idl proto` writes the .proto files with which gRPC clients call services through a gateway.
 #include <cstdio>
 #include <deque>
 #include <filesystem>
@@ -10,6 +9,7 @@
 
 #include <troupe/reflection/interface_view.hpp>
 
+#include "commands.hpp"
 #include "gateway/exposed_service.hpp"
 #include "gateway/protobuf/published_files.hpp"
 #include "gateway/protobuf/service_mapping.hpp"
@@ -19,13 +19,6 @@
 namespace troupe::command {
 
 namespace {
-
-struct proto_options {
-  std::vector<std::string> files;
-  std::vector<std::string> import_dirs;
-  std::string output_dir = ".";
-  std::vector<std::string> expose = {"*"};
-};
 
 struct generated_proto {
   std::string service;
@@ -49,7 +42,7 @@ void add_imported_protos(const std::vector<const protobuf::service_mapping*>& se
 }
 
 /// Returns the files for the services that have an exposed method, by file name.
-std::map<std::string, generated_proto> generate_protos(const proto_options& options) {
+std::map<std::string, generated_proto> generate_protos(const idl_proto_options& options) {
   auto release =
       value_or_throw(idl_check::read_release({options.files.begin(), options.files.end()},
                                              {{options.import_dirs.begin(), options.import_dirs.end()}}),
@@ -93,7 +86,9 @@ void write_proto(const std::filesystem::path& path, const std::string& text) {
                         "cannot write " + path.string() + "; choose another directory with --out");
 }
 
-void write_protos(const common_options& common, const proto_options& options) {
+}  // namespace
+
+void write_protos(const common_options& common, const idl_proto_options& options) {
   using nlohmann::ordered_json;
   const auto protos = generate_protos(options);
   if (protos.empty())
@@ -115,30 +110,6 @@ void write_protos(const common_options& common, const proto_options& options) {
         ordered_json::object({{"service", proto.service}, {"path", path.string()}, {"unmapped", unmapped}}));
   }
   if (common.format == format::json) print_json(ordered_json::object({{"files", files}}));
-}
-
-}  // namespace
-
-void add_idl_proto_command(command_line& idl_cli) {
-  const auto options = std::make_shared<proto_options>();
-  auto* command =
-      idl_cli.add_command("proto", "Write a .proto file for each service, for gRPC clients",
-                          "  troupe idl proto cart.capnp --out proto\n"
-                          "  troupe idl proto *.capnp --expose 'shop.Cart.*'\n",
-                          [&common = idl_cli.common, options] { write_protos(common, *options); });
-  command->add_option("FILE", options->files, "schema files")->required();
-  command
-      ->add_option("--out", options->output_dir, "directory for the .proto files (default: the current one)")
-      ->type_name("DIR");
-  command->add_option("-I,--import-path", options->import_dirs, "directory to search for absolute imports")
-      ->type_name("DIR")
-      ->allow_extra_args(false);
-  command
-      ->add_option("--expose", options->expose,
-                   "methods to include if they have no $Troupe.expose, as in gateway.expose (default: all)")
-      ->type_name("PATTERN")
-      ->delimiter(',')
-      ->allow_extra_args(false);
 }
 
 }  // namespace troupe::command

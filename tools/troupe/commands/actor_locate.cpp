@@ -1,7 +1,7 @@
-// `troupe locate` shows which node owns a virtual actor, and a summary of the actor's saved state.
+// `troupe actor locate` shows which node owns a virtual actor, and a summary of the actor's saved state.
 #include <nlohmann/json.hpp>
 
-#include "../actor_args.hpp"
+#include "../actor_commands.hpp"
 #include "../admin_json.hpp"
 #include "../connection.hpp"
 #include "../fan_out.hpp"
@@ -51,9 +51,9 @@ void locate_actor(const common_options& common, const actor_args& args) {
 
 }  // namespace
 
-void add_locate_command(command_line& cli) {
-  add_actor_command(cli, "locate", "Show which node owns a virtual actor and when it was last saved",
-                    locate_actor);
+void add_actor_locate_command(command_line& cli) {
+  add_single_actor_command(cli, "locate", "Show which node owns a virtual actor and when it was last saved",
+                           locate_actor);
 }
 
 }  // namespace troupe::command
