@@ -18,7 +18,7 @@ troupe_optimize_fully(troupe_admission troupe_api troupe_balancing troupe_net tr
   troupe_server troupe_wire)
 # These modules are not on the hot path of a call.
 troupe_optimize_lightly(troupe_node_admin troupe_node_admin_cluster_view troupe_node_config troupe_membership troupe_membership_codec troupe_membership_encryption
-  troupe_membership_swim troupe_node troupe_base_os troupe_net_security troupe_node_logging troupe_virtual_actors_storage)
+  troupe_membership_swim troupe_node troupe_base_os troupe_net_security troupe_node_logging)
 
 # The modules share a precompiled header. A compiler accepts it only with the same definitions and optimization level.
 if(CMAKE_UNITY_BUILD)
@@ -66,9 +66,15 @@ function(troupe_add_builtin_service target schema)
   troupe_add_generated_sources(${target} ${schema}_stubs ${outputs})
 endfunction()
 troupe_add_builtin_service(troupe_node_admin admin troupe.hpp troupe.cpp)
-troupe_add_builtin_service(troupe_virtual_actors job troupe.hpp troupe.cpp capnp.h capnp.c++)
-troupe_add_builtin_service(troupe_virtual_actors topics troupe.hpp troupe.cpp capnp.h capnp.c++)
-set(public_stubs admin.troupe.hpp topics.troupe.hpp topics.capnp.h)
+# The stub of troupe.ActorAdmin is in the core, so that a tool can manage virtual actors without hosting them.
+troupe_add_builtin_service(troupe_node_admin actor_admin troupe.hpp troupe.cpp)
+set(public_stubs admin.troupe.hpp actor_admin.troupe.hpp)
+if(TARGET troupe_virtual_actors_hosting)
+  troupe_add_builtin_service(troupe_virtual_actors_hosting job troupe.hpp troupe.cpp capnp.h capnp.c++)
+  troupe_add_builtin_service(troupe_virtual_actors topics troupe.hpp troupe.cpp capnp.h capnp.c++)
+  list(APPEND public_stubs topics.troupe.hpp topics.capnp.h)
+  troupe_optimize_lightly(troupe_virtual_actors_hosting troupe_virtual_actors_storage)
+endif()
 list(TRANSFORM public_stubs PREPEND "${generated_root}/troupe/")
 troupe_install(FILES ${public_stubs} DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
 
@@ -98,6 +104,9 @@ if(TARGET troupe_monitoring)
   troupe_optimize_lightly(troupe_monitoring)
 endif()
 
+troupe_add_component(reflection MODULES reflection)
+troupe_add_component(virtual_actors
+  MODULES virtual_actors_hosting virtual_actors virtual_actors_sharding virtual_actors_storage)
 troupe_add_component(http MODULES http_port http http_codec)
 troupe_add_component(monitoring MODULES monitoring)
 troupe_add_component(gateway MODULES gateway gateway_protobuf)

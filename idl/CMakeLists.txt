@@ -1,7 +1,7 @@
 # troupe_idl: the Cap'n Proto C++ code generated from idl/troupe. Include it as, for example, <troupe/call.capnp.h>.
 # To add a schema, add its name to one of these lists. Only the public ones are installed. The schemas with value
 # types, job and topics, are compiled in framework/CMakeLists.txt.
-set(public_schemas annotations admin)
+set(public_schemas annotations admin actor_admin)
 set(schemas ${public_schemas} call gossip stored)
 
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)

@@ -5,6 +5,7 @@
 #include <string>
 
 #include <troupe/troupe.hpp>
+#include <troupe/virtual_actors.hpp>
 
 #include "bank.troupe.hpp"
 

@@ -2,6 +2,7 @@
 #include <string>
 
 #include <troupe/troupe.hpp>
+#include <troupe/virtual_actors.hpp>
 
 #include "account.hpp"
 
@@ -14,6 +15,6 @@ int main(int argc, char** argv) {
     const auto store = troupe::open_store(store_location);
     // Leases prevent stale reads from a previous owner.
     const troupe::service_config config{.actors = {.consistency = troupe::consistency::lease}};
-    node.host_virtual<account>(config, store);
+    troupe::host_virtual<account>(node, config, store);
   });
 }

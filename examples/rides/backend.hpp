@@ -5,6 +5,7 @@
 #include <memory>
 
 #include <troupe/troupe.hpp>
+#include <troupe/virtual_actors.hpp>
 
 #include "city.hpp"
 #include "dispatch.hpp"
@@ -15,10 +16,10 @@ namespace rides {
 
 inline void host_backend(troupe::node& node, const std::shared_ptr<troupe::storage::store>& store) {
   node.host<dispatch_service>({.interceptors = {std::make_shared<access_log>()}}, node.client<Ride>());
-  node.host_virtual<ride_actor>(store);
+  troupe::host_virtual<ride_actor>(node, store);
   node.host<pricing_service>();
-  node.host_virtual<city_actor>(store);
-  node.host_singleton_job("reprice", store, std::chrono::minutes(1), reprice_cities);
+  troupe::host_virtual<city_actor>(node, store);
+  troupe::host_singleton_job(node, "reprice", store, std::chrono::minutes(1), reprice_cities);
 }
 
 }  // namespace rides

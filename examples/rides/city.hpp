@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <troupe/troupe.hpp>
+#include <troupe/virtual_actors.hpp>
 
 #include "rides.troupe.hpp"
 

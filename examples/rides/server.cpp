@@ -2,6 +2,7 @@
 #include <string>
 
 #include <troupe/troupe.hpp>
+#include <troupe/virtual_actors.hpp>
 
 #include "backend.hpp"
 

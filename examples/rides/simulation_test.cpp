@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/testing/simulation.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 
 #include "backend.hpp"
 
@@ -22,7 +22,7 @@ troupe::end_user make_driver(const std::string& name) {
 /// Runs `test` against three nodes, once for each of `seeds` random seeds.
 void simulate_backend(std::uint64_t seeds, void (*test)(simulation&, const troupe::client<Dispatch>&)) {
   const auto result = troupe::testing::simulate(seeds, [&](simulation& sim) {
-    sim.add("backend", 3, [store = sim.store](troupe::node& node) { host_backend(node, store); });
+    sim.add("backend", 3, [store = store_of(sim)](troupe::node& node) { host_backend(node, store); });
     test(sim, sim.client<Dispatch>());
   });
   CHECK_MESSAGE(result, result);

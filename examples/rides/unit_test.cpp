@@ -1,7 +1,7 @@
 // Tests Pricing on its own, in a test cluster with a fake City. `as_user` takes the place of the gateway.
 #include <doctest/doctest.h>
 
-#include <troupe/testing/cluster.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 
 #include "pricing.hpp"
 

@@ -1,6 +1,6 @@
 @0xe58c2b7a41d96f03;
 # Publish and subscribe. Each topic is a virtual actor with a log of its retained messages. Nodes host the
-# service with `node::host_topics`. See framework/docs/guides/topics.md.
+# service with `troupe::host_topics`. See framework/docs/guides/topics.md.
 
 using Cxx = import "/capnp/c++.capnp";
 using Troupe = import "/troupe/annotations.capnp";

@@ -16,7 +16,7 @@
 #include <doctest/doctest.h>
 #include <sqlite3.h>
 
-#include <troupe/testing/simulation.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 #include <troupe/troupe.hpp>
 
 #include "account.troupe.hpp"
@@ -50,7 +50,7 @@ class account_actor final : public AccountService {
     state_.edit().topic_position = topic_position;
     set_reminder("interest", {.delay = 2min}, interest);
     send_message(ctx.client<Account>().deposit("bob", gift), 2min);
-    send_message(ctx.topic<Payment>("payments").publish(gift));
+    send_message(troupe::topic<Payment>(ctx, "payments").publish(gift));
     co_return;
   }
   troupe::task<ReadResults> read(troupe::context&, std::string) override {
@@ -121,15 +121,17 @@ class blocking_store final : public storage::store {
 void simulate_on(const std::string& location, void (*scenario)(simulation&)) {
   const auto store = std::make_shared<blocking_store>(location);
   const auto run = simulation::run_once({}, [&](simulation& sim) {
-    sim.store = store;
+    store_of(sim) = store;
     scenario(sim);
   });
   REQUIRE_MESSAGE(!run.failure, run.failure.value_or(""), "\n", run.log);
 }
 
 troupe::client<Account> start_nodes(simulation& sim, const std::string& group) {
-  sim.add(group + "-topics", 1, [store = sim.store](troupe::node& node) { node.host_topics(store); });
-  sim.add(group, 1, [store = sim.store](troupe::node& node) { node.host_virtual<account_actor>(store); });
+  sim.add(group + "-topics", 1,
+          [store = store_of(sim)](troupe::node& node) { troupe::host_topics(node, store); });
+  sim.add(group, 1,
+          [store = store_of(sim)](troupe::node& node) { troupe::host_virtual<account_actor>(node, store); });
   return sim.client<Account>();
 }
 
@@ -142,7 +144,7 @@ void leave_work_pending(simulation& sim) {
   CHECK(deposit_salary(accounts) == 500);
   CHECK(accounts.deposit("ann", refund).wait().value() == 530);
   // A subscription consists of the topic's log and a position, which the subscriber saves.
-  const auto topic = sim.topic<Payment>("payments");
+  const troupe::topic<Payment> topic(sim, "payments");
   const auto position = topic.publish(salary).wait().value();
   CHECK(topic.publish(refund).wait());
   sim.kill(0);  // The topic's next message stays in its inbox.
@@ -165,7 +167,7 @@ void resume_work(simulation& sim) {
   CHECK(ann.by_payer == payments{salary, interest, refund});
   CHECK(accounts.read("bob").wait().value().history == payments{gift});
 
-  const auto topic = sim.topic<Payment>("payments");
+  const troupe::topic<Payment> topic(sim, "payments");
   CHECK(topic.publish(interest).wait());
   auto subscription = topic.subscribe({.after = ann.state.topic_position}).wait();
   for (const auto& payment : {refund, gift, interest})

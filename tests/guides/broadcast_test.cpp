@@ -8,7 +8,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/testing/simulation.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 #include <troupe/troupe.hpp>
 
 #include "broadcast.troupe.hpp"

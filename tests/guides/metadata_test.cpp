@@ -6,7 +6,7 @@
 #include <doctest/doctest.h>
 
 #include <troupe/interceptor.hpp>
-#include <troupe/testing/simulation.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 
 #include "metadata_services.hpp"
 

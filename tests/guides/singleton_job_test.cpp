@@ -9,7 +9,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/testing/simulation.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 #include <troupe/troupe.hpp>
 
 #include "singleton_job.troupe.hpp"
@@ -25,7 +25,7 @@ void host_job(troupe::node& node, const std::shared_ptr<troupe::storage::store>&
     const auto reply = co_await billing.sendInvoices(ctx, token);
     if (!reply) ctx.fail(reply.error());  // throws, so the run is retried
   };
-  node.host_singleton_job("invoices", store, 30s, send_invoices, {.first_delay = 0s});
+  troupe::host_singleton_job(node, "invoices", store, 30s, send_invoices, {.first_delay = 0s});
 }
 
 /// What the billing service has seen.
@@ -59,7 +59,7 @@ history& start_cluster(simulation& sim, troupe::duration work_time) {
   auto& runs = sim.make_fixture<history>();
   runs.work_time = work_time;
   sim.host<billing_service>(1, &runs);
-  sim.add("worker", 3, [store = sim.store](troupe::node& node) { host_job(node, store); });
+  sim.add("worker", 3, [store = store_of(sim)](troupe::node& node) { host_job(node, store); });
   sim.check(sim.eventually([&] { return !runs.started.empty(); }), "the job starts");
   return runs;
 }
@@ -122,8 +122,8 @@ TEST_CASE("singleton job: a run that throws or hangs is logged and retried") {
       if (++attempts == 1) throw std::runtime_error("disk full");
       if (attempts == 2) co_await std::suspend_always();
     };
-    sim.add("worker", 2, [work, store = sim.store](troupe::node& node) {
-      node.host_singleton_job("cleanup", store, 1min, work, {.timeout = 5s});
+    sim.add("worker", 2, [work, store = store_of(sim)](troupe::node& node) {
+      troupe::host_singleton_job(node, "cleanup", store, 1min, work, {.timeout = 5s});
     });
     sim.wait(55s);
     sim.check(attempts == 0, "the first run is one period away");
@@ -143,8 +143,8 @@ TEST_CASE("singleton job: a run that throws restart_service is retried with the 
       ++attempts;
       throw troupe::restart_service("lost the database");
     };
-    sim.add("worker", 1, [work, store = sim.store](troupe::node& node) {
-      node.host_singleton_job("cleanup", store, 1h, work, {.first_delay = 0s});
+    sim.add("worker", 1, [work, store = store_of(sim)](troupe::node& node) {
+      troupe::host_singleton_job(node, "cleanup", store, 1h, work, {.first_delay = 0s});
     });
     sim.wait(20s);
     sim.check(attempts > 2 && attempts < 12, "the retries slow down");
@@ -158,8 +158,8 @@ TEST_CASE("singleton job: a restart keeps the schedule, and a new period replace
   const auto result = troupe::testing::simulate(1, [](simulation& sim) {
     auto& runs = sim.make_fixture<int>(0);
     auto& period = sim.make_fixture<troupe::duration>(1min);
-    sim.add("worker", 1, [&runs, &period, store = sim.store](troupe::node& node) {
-      node.host_singleton_job("cleanup", store, period, [&runs](troupe::context&) -> troupe::task<> {
+    sim.add("worker", 1, [&runs, &period, store = store_of(sim)](troupe::node& node) {
+      troupe::host_singleton_job(node, "cleanup", store, period, [&runs](troupe::context&) -> troupe::task<> {
         ++runs;
         co_return;
       });

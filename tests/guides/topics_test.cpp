@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/testing/simulation.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 #include <troupe/troupe.hpp>
 
 #include "alerts.troupe.hpp"
@@ -17,18 +17,18 @@ class sensor_actor final : public SensorService {
   explicit sensor_actor(const troupe::actor_key&) {}
 
   troupe::task<> record(troupe::context& ctx, std::string sensor, std::int32_t celsius) override {
-    send_message(ctx.topic<Alert>("plant-7").publish({.sensor = sensor, .celsius = celsius}));
+    send_message(troupe::topic<Alert>(ctx, "plant-7").publish({.sensor = sensor, .celsius = celsius}));
     co_return;
   }
 };
 
 TEST_CASE("topics: a subscriber receives the structs that a client and an actor publish") {
   const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
-    sim.add("host", 1, [store = sim.store](troupe::node& node) { node.host_topics(store); });
+    sim.add("host", 1, [store = store_of(sim)](troupe::node& node) { troupe::host_topics(node, store); });
     const auto sensors = sim.host<sensor_actor>();
     auto& node = sim[0];
 
-    const auto alerts = node.topic<Alert>("plant-7");
+    const troupe::topic<Alert> alerts(node, "plant-7");
     const auto published = alerts.publish({.sensor = "boiler", .celsius = 140}).wait();
 
     auto subscription = alerts.subscribe({.from_oldest = true}).wait();
@@ -38,7 +38,7 @@ TEST_CASE("topics: a subscriber receives the structs that a client and an actor 
 
     CHECK(sensors.record("pump", 95).wait());
     CHECK(subscription.next().wait()->value == Alert{.sensor = "pump", .celsius = 95});
-    CHECK(node.topic<std::string>("plant-7").publish("hot").wait().error().code ==
+    CHECK(troupe::topic<std::string>(node, "plant-7").publish("hot").wait().error().code ==
           troupe::code::failed_precondition);
   });
   INFO(result);

@@ -7,7 +7,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/testing/simulation.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 #include <troupe/troupe.hpp>
 
 #include "virtual_actors.troupe.hpp"
@@ -126,9 +126,9 @@ void run_simulation(std::uint64_t seeds, const simulation::test& test) {
 TEST_CASE("virtual actors: every acknowledged call and message takes effect once under random faults") {
   run_simulation(10, [](simulation& sim) {
     auto* const charges = &sim.make_fixture<int>(0);
-    sim.add("node", 3, [store = sim.store, charges](troupe::node& node) {
-      node.host_virtual<counter>(store);
-      node.host_virtual<order>(store, charges);
+    sim.add("node", 3, [store = store_of(sim), charges](troupe::node& node) {
+      troupe::host_virtual<counter>(node, store);
+      troupe::host_virtual<order>(node, store, charges);
     });
     const auto counters = sim.client<Counter>();
     const auto orders = sim.client<Order>();
@@ -171,8 +171,8 @@ TEST_CASE("virtual actors: a service passes its caller's idempotency key on") {
 
 TEST_CASE("virtual actors: an idempotency key joins separate calls for a limited time") {
   run_simulation(1, [](simulation& sim) {
-    sim.add("node", 2, [store = sim.store](troupe::node& node) {
-      node.host_virtual<counter>({.actors = {.idempotency_window = 1min}}, store);
+    sim.add("node", 2, [store = store_of(sim)](troupe::node& node) {
+      troupe::host_virtual<counter>(node, {.actors = {.idempotency_window = 1min}}, store);
     });
     const auto counters = sim.client<Counter>();
     const auto add_with_key = [&](std::int64_t amount) {

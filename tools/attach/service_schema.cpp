@@ -105,7 +105,16 @@ service_schema::service_schema(reflection::interface_view imported,
                  .methods = descriptors_,
                  .policy = view_.policy(),
                  .unimplemented_methods = {is_removed_.get(), descriptors_.size()},
-                 .loaded = &view_};
+                 .loaded = this};
+}
+
+loaded_interface::cost_function service_schema::cost_function_of(const method_descriptor& described) const {
+  const auto* const view = view_.find(described.interface_id, described.ordinal);
+  if (view == nullptr || view->cost.empty()) return {};
+  return [view](capnp::AnyPointer::Reader params) {
+    return reflection::cost_amount(*view, params.getAs<capnp::DynamicStruct>(view->params)) /
+           view->typical_cost;
+  };
 }
 
 bool service_schema::equals(const service_schema& other) const {

@@ -34,7 +34,7 @@ result<idl::proto_set> read_protos(const options& config);
 std::vector<std::string> selected_services(const idl::proto_set& protos, const options& config);
 
 /// One version of a service's schema. Immutable.
-class service_schema {
+class service_schema final : private loaded_interface {
  public:
   struct method {
     const protobuf::method_mapping* mapping = nullptr;  // null if the method was removed
@@ -58,6 +58,9 @@ class service_schema {
   bool equals(const service_schema& other) const;
 
  private:
+  capnp::InterfaceSchema schema() const override { return view_.schema(); }
+  cost_function cost_function_of(const method_descriptor& described) const override;
+
   reflection::interface_view view_;
   std::shared_ptr<const protobuf::service_mapping> mapping_;
   std::vector<method> methods_;

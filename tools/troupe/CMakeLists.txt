@@ -62,7 +62,7 @@ add_library(troupe_cli STATIC
 target_include_directories(troupe_cli PUBLIC "${PROJECT_SOURCE_DIR}/tools/troupe" "${PROJECT_SOURCE_DIR}/tools/codegen")
 target_compile_definitions(troupe_cli PUBLIC TROUPE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(troupe_cli
-  PUBLIC local_cluster troupe_reflection troupe_virtual_actors CLI11::CLI11 nlohmann_json::nlohmann_json)
+  PUBLIC local_cluster troupe_static_reflection CLI11::CLI11 nlohmann_json::nlohmann_json)
 troupe_set_warnings(troupe_cli)
 troupe_optimize_lightly(troupe_cli)
 

@@ -21,7 +21,7 @@ void canary_load::add_read_only_methods() {
   std::set<std::string> services;
   for (const auto& member : cluster_.live_members())
     for (const auto& service : member.registration.services)
-      if (service.name != admin_service_name) services.insert(service.name);
+      if (!is_admin_service(service.name)) services.insert(service.name);
   for (const auto& service : services)
     for (const auto& method : interfaces_.emplace_back(cluster_.describe(service)).methods()) {
       if (method.info.traits.idempotency != rpc::idempotency::read_only || method.result_item_type ||
@@ -54,7 +54,7 @@ result<troupe::call<capnp::AnyPointer>> canary_load::make_call(prepared_call& pr
   random_source random(number);
   auto params = prepared.params.draw(random);
   if (!params) return params.error();
-  auto pending = cluster_.observer().dynamic_client().start(*prepared.method, *params);
+  auto pending = reflection::dynamic_client(cluster_.observer()).start(*prepared.method, *params);
   caller_.apply_to(pending);
   return pending;
 }

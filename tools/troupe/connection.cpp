@@ -152,6 +152,16 @@ std::vector<membership::member> connection::members_serving(const std::string& s
                                           format_alternatives(service, service_names));
 }
 
+std::vector<membership::member> connection::actor_hosts(const std::string& service) const {
+  auto hosts = members_serving(service);
+  std::erase_if(hosts, [](const membership::member& host) {
+    return std::ranges::count(host.registration.services, actor_admin_service_name,
+                              &membership::service_entry::name) == 0;
+  });
+  if (hosts.empty()) throw command_error(exit_not_found, service + " is not a virtual actor service");
+  return hosts;
+}
+
 connection::target connection::resolve_target(const std::string& name) const {
   const auto dot = name.rfind('.');
   if (!is_served(name) && dot != std::string::npos && is_served(name.substr(0, dot)))

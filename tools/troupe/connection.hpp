@@ -8,10 +8,12 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/actor_admin.troupe.hpp>
 #include <troupe/admin.troupe.hpp>
 #include <troupe/node.hpp>
 #include <troupe/reflection/interface_view.hpp>
 
+#include "base/admin_services.hpp"
 #include "command.hpp"
 #include "membership/swim/member.hpp"
 
@@ -19,9 +21,6 @@ namespace troupe::command {
 
 /// How long a command waits for each node's response when it queries the admin service of many nodes.
 inline constexpr duration admin_call_timeout = std::chrono::milliseconds(700);
-
-/// The admin service, which runs on every node and is omitted from most listings.
-inline constexpr std::string_view admin_service_name = "troupe.Admin";
 
 class connection {
  public:
@@ -57,6 +56,9 @@ class connection {
   /// listing the available services, if there are none.
   std::vector<membership::member> members_serving(const std::string& service) const;
 
+  /// Like `members_serving`, but only the members to which `actor_admin` can send calls.
+  std::vector<membership::member> actor_hosts(const std::string& service) const;
+
   /// A service, or one of its methods.
   struct target {
     std::string service;
@@ -71,6 +73,7 @@ class connection {
   reflection::interface_view describe(const std::string& service) const;
 
   troupe::client<admin::Admin> admin() const { return observer_->client<admin::Admin>(); }
+  troupe::client<admin::ActorAdmin> actor_admin() const { return observer_->client<admin::ActorAdmin>(); }
 
  private:
   bool has_exited(const std::string& name) const;
@@ -86,10 +89,11 @@ class connection {
 };
 
 /// Returns the CLI's exit code for a failed call. A NOT_FOUND error maps to `exit_not_found` only if Troupe
-/// itself (the router or the admin service) produced it. An application's NOT_FOUND may mean anything, so it
+/// itself (the router or an admin service) produced it. An application's NOT_FOUND may mean anything, so it
 /// maps to `exit_failed`, like all other errors.
 inline exit_code exit_code_of(const call_error& failure) {
-  const bool is_from_framework = failure.attempts.empty() || failure.target.starts_with(admin_service_name);
+  const bool is_from_framework =
+      failure.attempts.empty() || is_admin_service(failure.target.substr(0, failure.target.rfind('.')));
   return failure.code == code::not_found && is_from_framework ? exit_not_found : exit_failed;
 }
 

@@ -35,6 +35,7 @@ using service_lister = std::function<void(std::function<void(std::vector<std::st
 struct named_node {
   std::string name;
   node_id id;
+  bool has_actor_admin = false;  // it hosts troupe.ActorAdmin
 };
 /// Reports the live members of the cluster.
 using member_lister = std::function<void(std::function<void(std::vector<named_node>)> on_done)>;

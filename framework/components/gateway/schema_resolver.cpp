@@ -6,14 +6,14 @@
 #include <string_view>
 #include <utility>
 
+#include "base/admin_services.hpp"
+
 namespace troupe {
 
 namespace {
 
 constexpr duration describe_timeout = std::chrono::seconds(1);
 constexpr std::size_t max_replicas_queried = 3;
-
-std::string_view admin_service_name() { return admin::AdminService::descriptor().service; }
 
 error no_replica_error(const std::string& service, const std::vector<membership::member>& members) {
   for (const auto& member : members)
@@ -39,12 +39,12 @@ std::vector<node_id> serving_nodes(const std::vector<membership::member>& member
 }  // namespace
 
 void schema_resolver::start(membership::gossip_actor& gossip) {
-  // The admin service is not exposed as an ordinary service, because it is meant for callers that hold the
+  // An admin service is not exposed as an ordinary service, because it is meant for callers that hold the
   // cluster key or a certificate.
-  if (service_ == admin_service_name())
+  if (is_admin_service(service_))
     return on_done_(error{code::permission_denied,
-                          "troupe.Admin cannot be called directly through the gateway; use the troupe "
-                          "command or the /api endpoints"});
+                          service_ + " cannot be called directly through the gateway; use the troupe "
+                                     "command or the /api endpoints"});
   gossip.inspect([self = shared_from_this()](const membership::gossip_actor::report& report) {
     self->choose_replicas(report.members);
     if (!report.joined)

@@ -4,6 +4,7 @@
 // The gateway sends calls through its node like any other client, so load balancing, retries and deadlines
 // work the same way. It fetches service schemas from the replicas at run time, and needs no generated code.
 // See framework/docs/guides/http-gateway.md.
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <stdexcept>
@@ -12,6 +13,7 @@
 
 #include "actors/actor_runtime.hpp"
 #include "actors/clock.hpp"
+#include "base/admin_services.hpp"
 #include "gateway/call_port.hpp"
 #include "gateway/schema_resolver.hpp"
 #include "monitoring/readiness.hpp"
@@ -24,8 +26,13 @@ namespace {
 
 std::vector<named_node> live_nodes_of(const std::vector<membership::member>& members) {
   std::vector<named_node> live_nodes;
-  for (const auto& member : members)
-    if (member.state == membership::state::alive) live_nodes.push_back({member.name, member.id.node});
+  for (const auto& member : members) {
+    if (member.state != membership::state::alive) continue;
+    const auto& services = member.registration.services;
+    const auto actor_admin =
+        std::ranges::find(services, actor_admin_service_name, &membership::service_entry::name);
+    live_nodes.push_back({member.name, member.id.node, actor_admin != services.end()});
+  }
   return live_nodes;
 }
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include <troupe/admin.troupe.hpp>
+#include "base/admin_services.hpp"
 
 namespace troupe {
 
@@ -12,7 +12,7 @@ std::vector<std::string> live_service_names(const std::vector<membership::member
   for (const auto& member : members)
     if (member.state == membership::state::alive)
       for (const auto& entry : member.registration.services)
-        if (entry.name != admin::AdminService::descriptor().service) names.insert(entry.name);
+        if (!is_admin_service(entry.name)) names.insert(entry.name);
   return {names.begin(), names.end()};
 }
 

@@ -5,7 +5,6 @@
 #include <span>
 #include <utility>
 
-#include <troupe/admin.troupe.hpp>
 #include <troupe/endpoint.hpp>
 #include <troupe/trace_context.hpp>
 
@@ -13,6 +12,7 @@
 #include "actors/clock.hpp"
 #include "actors/gather.hpp"
 #include "api/tracer.hpp"
+#include "base/admin_services.hpp"
 #include "base/key_value_list.hpp"
 #include "router/calls/attempt_format.hpp"
 
@@ -168,17 +168,16 @@ telemetry::span_batch make_batch(const managed_node& node, const telemetry::span
   const auto advance = [&batch](std::uint64_t& position, std::uint64_t sequence) {
     batch.dropped_count += sequence - std::exchange(position, sequence) - 1;
   };
-  const auto admin_name = admin::AdminService::descriptor().service;
   for (std::size_t loop = 0; loop < calls.size(); ++loop) {
     for (const auto& call : take_share(calls, loop, batch.has_more)) {
       advance(batch.next_position.calls[loop], call.sequence);
-      if (call.service != admin_name && call.trace &&
+      if (!is_admin_service(call.service) && call.trace &&
           call.record_reason != router::recent_call::reason::tapped)
         add_call(batch.spans, call, node.shared->self, clock);
     }
     for (const auto& request : take_share(requests, loop, batch.has_more)) {
       advance(batch.next_position.requests[loop], request.sequence);
-      if (request.service != admin_name)
+      if (!is_admin_service(request.service))
         add_request(batch.spans, request, node.interface_of(request.service), clock);
     }
   }

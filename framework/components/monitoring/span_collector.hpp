@@ -3,7 +3,7 @@
 // A call with one attempt becomes a client span. A call with several attempts becomes an internal span with
 // one client span for each attempt. An attempt's attributes record how its replica was picked and what the
 // router did next. An executed request becomes a server span whose parent is the attempt. Calls to
-// `troupe.Admin` are not exported.
+// the admin services are not exported.
 #pragma once
 
 #include <functional>

@@ -1,10 +1,13 @@
 #include <troupe/reflection/dynamic_client.hpp>
 #include <troupe/reflection/interface_view.hpp>
 
+#include "node/node_access.hpp"
 #include "router/incoming_stream.hpp"
 #include "router/outgoing_call.hpp"
 
 namespace troupe::reflection {
+
+dynamic_client::dynamic_client(const node& caller) : channel_(node_access(caller).channel()) {}
 
 dynamic_client dynamic_client::on_behalf_of(std::string principal) const {
   TROUPE_INVARIANT(!principal.empty());

@@ -54,8 +54,7 @@ class cluster::operation {
 // Each process uses its own loopback subnet, so that no other process can take a node's port while the node
 // is down.
 cluster::cluster(std::uint64_t seed)
-    : store(open_store("memory")),
-      random(seed),
+    : random(seed),
       subnet(fmt::format("127.{}.{}.", 1 + ::getpid() / 256 % 254, ::getpid() % 256)),
       log_(std::make_shared<test_log>()) {
   options.allow_faults = true;

@@ -10,7 +10,7 @@
 #include "base/os/crash_handler.hpp"
 #include "base/os/fatal.hpp"
 #include "testing/simulated_kernel.hpp"
-#include "testing/simulated_store.hpp"
+#include "testing/store_connection.hpp"
 #include "testing/test_log.hpp"
 
 namespace troupe::testing {
@@ -55,8 +55,8 @@ simulation::simulation(simulated_kernel& kernel, const run_plan& plan)
     : cluster(plan.seed),
       kernel_(kernel),
       plan_(plan),
-      simulated_store_(std::make_shared<simulated_store>(kernel.scheduler(), store)) {
-  store = simulated_store_;
+      store_connection_(std::make_shared<store_connection>(kernel.scheduler())) {
+  store_link = std::bind_front(&store_connection::run, store_connection_);
   subnet = "127.0.0.";
   if (plan.is_traced) kernel_.scheduler().trace = &record_.trace;
   kernel_.scheduler().after_turn = [this] { check_invariants(); };
@@ -115,7 +115,7 @@ void simulation::impair_whole_store(const store_fault& injected) {
 
 void simulation::set_store_fault(std::optional<std::size_t> target, std::size_t layer,
                                  const store_fault& injected) {
-  simulated_store_->set_fault(target ? name(*target) : "", layer, injected);
+  store_connection_->set_fault(target ? name(*target) : "", layer, injected);
   const auto effect = injected == store_fault{} ? "store fault removed"
                       : injected.is_down
                           ? "store unreachable"
@@ -220,7 +220,7 @@ void simulation::schedule_next_fault(const std::shared_ptr<const fault_options>&
                                               : config->nodes[random_index(config->nodes.size(), rng)];
     if (plan_.faults && !plan_.faults->contains(number)) return;
     auto kinds = config->kinds;
-    if (!simulated_store_->is_used())
+    if (!store_connection_->is_used())
       std::erase_if(kinds, [](fault kind) { return kind >= fault::store_lost_reply; });
     if (kinds.empty() || !is_up(victim) || !victims_.insert(victim).second) return;
     const auto fault_duration =

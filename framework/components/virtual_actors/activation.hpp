@@ -21,7 +21,6 @@
 #include "virtual_actors/due_entries.hpp"
 #include "virtual_actors/inbox.hpp"
 #include "virtual_actors/timer_set.hpp"
-#include "virtual_actors/wait_list.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -165,7 +164,7 @@ class activation final : public activation_interface, private actor_storage::lis
     bool is_delivery_queued = false;      // a durable message is first among the `waiters`
     std::uint32_t interleaved_calls = 0;  // includes open streams
     std::uint32_t unsent_responses = 0;   // of finished turns; they wait for a commit or for the lease
-    wait_list waiters;
+    detail::permit_pool waiters{0};
     std::list<activation*>::iterator lru_position;
     time_point last_used{};
     time_point lru_updated{};  // the value of `last_used` when `lru_position` last changed

@@ -204,27 +204,29 @@ task<bool> activation_manager::wait_for_turn(const activation_ptr& actor, const 
   if (request.call_context != nullptr) reject_call_cycle(*actor, *request.call_context);
   auto& queue = actor->scheduling.waiters;
   const auto overload_error = [&](const char* detail) {
-    return framework_error(code::resource_exhausted, std::to_string(queue.size()) +
+    return framework_error(code::resource_exhausted, std::to_string(queue.waiter_count()) +
                                                          " other calls are queued for " + actor->name() +
                                                          detail + "; this attempt was rejected");
   };
   if (const auto turn_elapsed = now - actor->scheduling.turn_started; turn_elapsed >= stuck_turn_threshold)
     runtime_.log_error("calls are queued for actor '" + actor->key().text +
                        "', whose current handler or hook started " + format_duration(turn_elapsed) + " ago");
-  if (request.is_awaited && !request.ignores_queue_limit && queue.size() >= runtime_.options.max_queued_calls)
+  if (request.is_awaited && !request.ignores_queue_limit &&
+      queue.waiter_count() >= runtime_.options.max_queued_calls)
     throw overload_error(" (hosting.actors.max_queued_calls)");
   if (request.is_delivery) {
     actor->scheduling.is_delivery_queued = true;
     actor->notify_update();
   }
-  co_await queue.wait(request.is_delivery ? wait_list::position::first : wait_list::position::last);
+  co_await detail::wakeup_awaiter(queue,
+                                  request.is_delivery ? detail::queue_end::front : detail::queue_end::back);
   if (request.is_delivery) actor->scheduling.is_delivery_queued = false;
   // A commit may have failed after this call was given the turn. Nothing else would then remove the actor.
   if (actor->end_reason()) co_return table_.remove(actor), false;
   // Reject a call that would probably miss its deadline. Otherwise every call in a long queue would run, and
   // finish just too late.
   const auto time_needed =
-      request.mean_duration != nullptr && queue.size() > 0 ? 2 * *request.mean_duration : 0s;
+      request.mean_duration != nullptr && queue.waiter_count() > 0 ? 2 * *request.mean_duration : 0s;
   if (!request.is_awaited || request.is_awaited(runtime_.now() + (request.is_delivery ? 0s : time_needed)))
     co_return true;
   release(actor);
@@ -350,7 +352,7 @@ task<> activation_manager::fire_timer(actor_key key, sharding::shard shard) {
 task<> activation_manager::run_due_work(activation& actor, time_point queued_at) {
   const auto slice_end = runtime_.now() + (runtime_.now() - queued_at);
   const auto may_continue = [&] {
-    return runtime_.now() < slice_end && actor.scheduling.waiters.size() > 0 && !actor.end_reason() &&
+    return runtime_.now() < slice_end && actor.scheduling.waiters.waiter_count() > 0 && !actor.end_reason() &&
            !actor.has_unusable_object() && ownership_.phase_of(actor.shard()) == sharding::phase::open;
   };
   time_point alarm;
@@ -384,7 +386,7 @@ task<bool> activation_manager::lend_to_delivery(activation& actor, time_point de
   }
   if (actor.end_reason()) co_return false;
   actor.scheduling.waiters.wake_one();
-  co_await actor.scheduling.waiters.wait(wait_list::position::first);
+  co_await detail::wakeup_awaiter(actor.scheduling.waiters, detail::queue_end::front);
   actor.scheduling.turn_started = runtime_.now();
   co_return true;
 }

@@ -124,7 +124,7 @@ task<result<actor_location>> locate(activation_manager& manager, const interface
                            .turn_elapsed = actor && actor->scheduling.is_busy
                                                ? manager.runtime().now() - actor->scheduling.turn_started
                                                : 0s,
-                           .queued_calls = actor ? actor->scheduling.waiters.size() : 0,
+                           .queued_calls = actor ? actor->scheduling.waiters.waiter_count() : 0,
                            .version = stored_row->version,
                            .bytes = stored_row->bytes.size(),
                            .record = std::make_shared<actor_record>(std::move(examined.record)),

@@ -30,7 +30,7 @@ struct actor_page {
 task<result<actor_page>> list_actors(const runtime_context& runtime, const interface_descriptor& interface,
                                      std::string cursor);
 
-/// A reminder, or a message that its receiver has not applied yet. See `PendingItem` in admin.capnp.
+/// A reminder, or a message that its receiver has not applied yet. See `PendingItem` in actor_admin.capnp.
 struct pending_item {
   std::string key;
   std::string reminder;
@@ -68,7 +68,7 @@ struct operator_command {
   time_point deadline = never;  // the command does not start after this time
 };
 
-/// Runs `command` as a turn of the actor. `Admin` in idl/troupe/admin.capnp documents effects and errors.
+/// Runs `command` as a turn of the actor. idl/troupe/actor_admin.capnp documents effects and errors.
 task<result<void>> run_operator_command(activation_manager& manager, const interface_descriptor& interface,
                                         operator_command command);
 

@@ -29,7 +29,7 @@ inline constexpr const char* store_unavailable_message = "the actor store is una
 class receiver_directory;
 struct attempt_context;
 
-/// Tells the owner of an actor that the store has a new entry for it. See `Wakeup` in admin.capnp.
+/// Tells the owner of an actor that the store has a new entry for it. See `Wakeup` in actor_admin.capnp.
 struct wakeup {
   std::string key;
   sharding::shard shard = 0;

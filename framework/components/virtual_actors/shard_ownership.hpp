@@ -14,9 +14,10 @@
 #include <string>
 #include <vector>
 
+#include <troupe/synchronization.hpp>
+
 #include "virtual_actors/ownership_snapshot.hpp"
 #include "virtual_actors/runtime_context.hpp"
-#include "virtual_actors/wait_list.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -62,7 +63,7 @@ class shard_ownership {
     return status_of(shard, now, origin) == sharding::shard_status::serving;
   }
   /// Returns an awaitable that completes at the next `tick` or `update`.
-  auto wait_for_update() { return waiters_.wait(); }
+  auto wait_for_update() { return detail::wakeup_awaiter(waiters_); }
   /// Waits until this instance serves `shard`, and then returns nullopt. Instead returns where to retry the
   /// call (a `redirection`) if another replica owns the shard, if the store is failing, or if the wait
   /// exceeds about 100 ms.
@@ -105,7 +106,7 @@ class shard_ownership {
   std::set<node_id> reported_owners_;   // since the last `update`
   bool has_requested_refresh_ = false;  // since the last `update`
   bool awaits_reset_ = false;           // the coordinator has yet to act on a rollback that was found here
-  wait_list waiters_;
+  detail::permit_pool waiters_{0};
 };
 
 }  // namespace troupe::virtual_actors

@@ -1,4 +1,4 @@
-// The built-in virtual actor behind `node::host_topics`. See framework/docs/guides/topics.md.
+// The built-in virtual actor behind `host_topics`. See framework/docs/guides/topics.md.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +20,7 @@ const interface_descriptor& topic_interface();
 /// Fails with `invalid_argument` if an option is out of range.
 result<actor_class> make_topic_class(const topic_options& options);
 
-/// The state of an active topic, for `Admin.topics`.
+/// The state of an active topic, for `ActorAdmin.topics`.
 struct topic_report {
   static constexpr std::size_t max_subscribers = 20;
   struct subscriber {

@@ -8,6 +8,7 @@
 
 #include "actors/clock.hpp"
 #include "api/interceptor_chain.hpp"
+#include "base/admin_services.hpp"
 #include "router/incoming_stream.hpp"
 
 namespace troupe {
@@ -210,13 +211,12 @@ void client_interceptors::chain::on_cancelled() {
 
 // --- All calls -----------------------------------------------------------------------------------------
 
-client_interceptors::client_interceptors(const interceptor_options& options, std::string_view admin_service,
-                                         router::channel_impl& channel,
+client_interceptors::client_interceptors(const interceptor_options& options, router::channel_impl& channel,
                                          std::weak_ptr<runtime::run_queue> queue, background_tasks& tasks,
                                          std::shared_ptr<spdlog::logger> log)
     : channel_(channel), queue_(std::move(queue)), tasks_(tasks), error_log_(std::move(log), "calls") {
   for (const auto& interceptor : options.client) default_list_.push_back(interceptor.get());
-  lists_by_service_.emplace(admin_service, list());
+  for (const auto service : admin_service_names) lists_by_service_.emplace(service, list());
   for (const auto& [service, additions] : options.client_by_service) {
     auto& combined = lists_by_service_.try_emplace(service, default_list_).first->second;
     for (const auto& interceptor : additions) combined.push_back(interceptor.get());

@@ -26,10 +26,10 @@ namespace troupe {
 class client_interceptors final : public router::call_interception {
  public:
   /// `queue` and `tasks` belong to an actor on the event loop that runs nothing else. The interceptors in
-  /// `options` must outlive that actor. Calls to `admin_service` skip the interceptors for all services.
-  client_interceptors(const interceptor_options& options, std::string_view admin_service,
-                      router::channel_impl& channel, std::weak_ptr<runtime::run_queue> queue,
-                      background_tasks& tasks, std::shared_ptr<spdlog::logger> log);
+  /// `options` must outlive that actor. Calls to the admin services skip the interceptors for all services.
+  client_interceptors(const interceptor_options& options, router::channel_impl& channel,
+                      std::weak_ptr<runtime::run_queue> queue, background_tasks& tasks,
+                      std::shared_ptr<spdlog::logger> log);
 
   bool intercept(const router::call_ptr& call) override;
   void on_cancelled(const router::call_ptr& call) override;

@@ -8,6 +8,10 @@
 
 namespace troupe::detail {
 
+permit_pool::~permit_pool() {
+  for (const auto& queued : waiters_) queued->is_queued = false;
+}
+
 bool permit_pool::try_acquire() {
   if (unlimited_) return true;
   if (available_ == 0) return false;
@@ -24,7 +28,17 @@ void permit_pool::release() {
 
 void permit_pool::set_unlimited(bool unlimited) {
   unlimited_ = unlimited;
-  while (unlimited_ && !waiters_.empty()) wake_first();
+  if (unlimited_) wake_all();
+}
+
+bool permit_pool::wake_one() {
+  if (waiters_.empty()) return false;
+  wake_first();
+  return true;
+}
+
+void permit_pool::wake_all() {
+  while (wake_one()) continue;
 }
 
 permit_pool::waiter& permit_pool::wake_first() {
@@ -51,7 +65,8 @@ void permit_awaiter::await_suspend(awaiting_coroutine coroutine) {
   const auto& queue = runtime::run_queue::require_current("an async_event or async_channel");
   waiter_ = std::make_shared<permit_pool::waiter>();
   waiter_->actor = queue.get();
-  position_ = pool_->waiters_.insert(pool_->waiters_.end(), waiter_);
+  auto& waiters = pool_->waiters_;
+  position_ = waiters.insert(entry_ == queue_end::front ? waiters.begin() : waiters.end(), waiter_);
   suspend_interruptibly(waiter_, coroutine);
 }
 

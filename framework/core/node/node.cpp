@@ -1,11 +1,9 @@
 #include <chrono>
-#include <cstdio>
 #include <optional>
 #include <tuple>
 #include <utility>
 
 #include <troupe/node.hpp>
-#include <troupe/reflection/dynamic_client.hpp>
 
 #include "actors/clock.hpp"
 #include "base/os/thread.hpp"
@@ -13,32 +11,12 @@
 #include "node/node_access.hpp"
 #include "node/node_impl.hpp"
 #include "node/unknown_services.hpp"
-#include "virtual_actors/singleton_job.hpp"
-#include "virtual_actors/topic_actor.hpp"
 
 namespace troupe {
 
 namespace {
 
 constexpr duration join_timeout = std::chrono::seconds(5);
-/// Returns true if this thread is running an actor, so that blocking on another actor could deadlock.
-bool is_on_actor_thread(const node_impl& impl) {
-  return impl.port->is_on_event_loop() || runtime::run_queue::current() != nullptr;
-}
-
-/// Returns an error if this thread cannot make a blocking call to the node's actors now.
-std::optional<error> blocking_call_error(const node_impl& impl) {
-  if (!impl.port->is_in_this_process())
-    return error{code::failed_precondition,
-                 "this node belongs to the parent process, so a forked child cannot use it; create a node "
-                 "after fork()"};
-  if (impl.stopped()) return error{code::unavailable, "this node has stopped"};
-  if (is_on_actor_thread(impl))
-    return error{code::failed_precondition,
-                 "this function waits for the node's own threads, so it cannot be called from a handler or "
-                 "the event loop; call it from another thread"};
-  return std::nullopt;
-}
 
 member_info member_info_of(const membership::member& member) {
   member_info info{.id = member.id,
@@ -56,13 +34,6 @@ member_info member_info_of(const membership::member& member) {
 constexpr auto join_poll_interval = std::chrono::milliseconds(1);
 
 }  // namespace
-
-std::shared_ptr<storage::store> open_store(std::string_view location) {
-  auto opened = storage::open_when_available(
-      location, [](const std::string& message) { std::fprintf(stderr, "troupe: %s\n", message.c_str()); });
-  if (!opened) throw start_error(opened.error());
-  return *opened;
-}
 
 node::node(node_options options) {
   try {
@@ -110,46 +81,13 @@ node connect(const std::string& address, node_options options) {
 
 void node::host_service(const interface_descriptor& interface, const service_config& config,
                         std::function<std::unique_ptr<service>()> factory, detail::overridden_hooks hooks) {
-  if (const auto problem = blocking_call_error(*impl_)) throw start_error(*problem);
+  if (const auto problem = impl_->blocking_call_error()) throw start_error(*problem);
   const auto make_instance = [factory = std::move(factory)](std::size_t) { return factory(); };
   if (const auto hosted = impl_->host(interface, config, make_instance, hooks); !hosted)
     throw start_error(hosted.error());
 }
 
-void node::host_actors(const interface_descriptor& interface, const service_config& config,
-                       std::shared_ptr<storage::store> store, actor_class actors) {
-  if (const auto problem = blocking_call_error(*impl_)) throw start_error(*problem);
-  if (const auto hosted = impl_->actors.host(*impl_, interface, config, std::move(store), std::move(actors));
-      !hosted)
-    throw start_error(hosted.error());
-}
-
-void node::host_singleton_job(const std::string& name, const std::shared_ptr<storage::store>& store,
-                              duration period, job_function work, const job_options& options) {
-  if (period < 1ms)
-    throw start_error(
-        {code::invalid_argument,
-         "the period of job '" + name + "' must be at least 1ms, but is " + format_duration(period)});
-  auto job = virtual_actors::make_job_service(name, period, std::move(work), options);
-  host_actors(job.interface, job.config, store, std::move(job.actors));
-}
-
-void node::host_singleton_job(const std::string& name, const std::shared_ptr<storage::store>& store,
-                              duration period, task_function work, const job_options& options) {
-  const auto without_token = [work = std::move(work)](context& ctx, std::uint64_t) { return work(ctx); };
-  host_singleton_job(name, store, period, without_token, options);
-}
-
-void node::host_topics(const std::shared_ptr<storage::store>& store, const topic_options& options,
-                       const service_config& config) {
-  auto topic_class = virtual_actors::make_topic_class(options);
-  if (!topic_class) throw start_error(topic_class.error());
-  host_actors(virtual_actors::topic_interface(), config, store, std::move(*topic_class));
-}
-
 std::shared_ptr<router::channel> node::channel() const { return impl_->port; }
-
-reflection::dynamic_client node::dynamic_client() const { return reflection::dynamic_client(channel()); }
 
 caf::actor_system& node::system() { return impl_->share_system(); }
 
@@ -160,7 +98,7 @@ void node::mark_ready() {
 }
 
 std::vector<member_info> node::members() const {
-  if (const auto problem = blocking_call_error(*impl_)) {
+  if (const auto problem = impl_->blocking_call_error()) {
     if (problem->code == code::unavailable) return {};
     throw start_error(*problem);
   }
@@ -170,7 +108,7 @@ std::vector<member_info> node::members() const {
 }
 
 bool node::joined() const {
-  if (const auto problem = blocking_call_error(*impl_)) {
+  if (const auto problem = impl_->blocking_call_error()) {
     if (problem->code == code::unavailable) return false;
     throw start_error(*problem);
   }
@@ -181,21 +119,21 @@ bool node::joined() const {
 
 result<void> node::set_policy(std::string_view service, balancing::policy_kind kind,
                               std::vector<weight_setting> weights) {
-  if (const auto problem = blocking_call_error(*impl_)) return *problem;
+  if (const auto problem = impl_->blocking_call_error()) return *problem;
   return ask_actor<result<void>>([&](auto respond) {
     impl_->router().set_options(std::string(service), {kind, std::move(weights)}, std::move(respond));
   });
 }
 
 result<void> node::set_policy(std::string_view service, const balancing::policy_factory& make_policy) {
-  if (const auto problem = blocking_call_error(*impl_)) return *problem;
+  if (const auto problem = impl_->blocking_call_error()) return *problem;
   return ask_actor<result<void>>([&](auto respond) {
     impl_->router().set_policy(std::string(service), make_policy, std::move(respond));
   });
 }
 
 result<balancing::explanation> node::explain(std::string_view service) const {
-  if (const auto problem = blocking_call_error(*impl_)) return *problem;
+  if (const auto problem = impl_->blocking_call_error()) return *problem;
   auto view = ask_actor<result<router::router_actor::service_view>>([&](auto respond) {
     impl_->router().explain(std::string(service), std::nullopt, std::nullopt, "", std::move(respond));
   });
@@ -227,7 +165,7 @@ const std::vector<std::string>& node::arguments() const {
 }
 
 std::size_t node::stop() {
-  if (is_on_actor_thread(*impl_) || runtime::actor_system::is_on_pool_thread())
+  if (impl_->is_on_actor_thread() || runtime::actor_system::is_on_pool_thread())
     throw framework_error(code::failed_precondition,
                           "stop() waits for the node's own threads, so it cannot be called from a handler, "
                           "the event loop or the worker pool; call it from another thread");

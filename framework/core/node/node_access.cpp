@@ -67,6 +67,13 @@ std::string node_access::shutdown_reason() const {
   return impl_.stop_reason;
 }
 
+void node_access::extend(const std::function<result<void>(node_impl&)>& add) const {
+  if (const auto problem = impl_.blocking_call_error()) throw start_error(*problem);
+  const std::lock_guard lock(impl_.hosting_mutex);
+  if (has_stopped()) throw start_error({code::unavailable, "the node is stopping"});
+  if (const auto added = add(impl_); !added) throw start_error(added.error());
+}
+
 result<void> node_access::host(const interface_descriptor& interface, const service_config& config,
                                const std::function<std::unique_ptr<service>()>& factory) const {
   const std::lock_guard lock(impl_.hosting_mutex);

@@ -1,4 +1,5 @@
-// Gives Troupe's own tools and tests access to a node's internals. Do not use it from inside an actor.
+// Gives Troupe's own components, tools and tests access to a node's internals. Do not use it from inside an
+// actor.
 #pragma once
 
 #include <functional>
@@ -48,6 +49,10 @@ class node_access {
   managed_node& managed() const;
   /// Returns why the node was asked to shut down, or an empty string if it was not.
   std::string shutdown_reason() const;
+
+  /// Calls `add`, which may add extensions and host services, and delays the shutdown until it returns.
+  /// Throws `start_error` if `add` fails, or if `node::host` could not be called now.
+  void extend(const std::function<result<void>(node_impl&)>& add) const;
 
   // These two functions host schemas that were loaded at run time. They may be called while the node stops,
   // and then fail with `unavailable`. An interface must stay valid as long as the node, even if it is

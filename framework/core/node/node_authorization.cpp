@@ -5,6 +5,7 @@
 
 #include <troupe/node.hpp>
 
+#include "base/admin_services.hpp"
 #include "base/did_you_mean.hpp"
 
 namespace troupe {
@@ -67,9 +68,9 @@ result<security::authorizer> node_authorization::authorizer_for(const std::strin
     methods.push_back({method.interface_id, method.ordinal, method.name, method.allow,
                        method.traits.criticality_or_normal(), method.traits.is_long_poll,
                        method.is_streaming});
-    // Ignore the built-in annotations of troupe.Admin when deciding whether to warn. Every node hosts that
-    // service, so otherwise every node without a certificate would warn that its rules are not enforced.
-    const auto annotations = service == security::admin_service_name ? std::string_view() : method.allow;
+    // Ignore the built-in annotations of the admin services when deciding whether to warn.
+    // Otherwise every node without a certificate would warn that its rules are not enforced.
+    const auto annotations = is_admin_service(service) ? std::string_view() : method.allow;
     const auto full_name = service + "." + std::string(method.name);
     const auto policy = policy_->policy_for(full_name, annotations);
     for (const auto& rule : policy_->overrides_of(full_name))
@@ -117,7 +118,7 @@ access_explanation node_authorization::explain(std::string_view principal, const
   const auto described = described_user(principal);
   if (user == nullptr && described) user = &*described;
   if (user != nullptr) {
-    if (service == security::admin_service_name) return {false, std::string(security::no_admin_for_users)};
+    if (is_admin_service(service)) return {false, std::string(security::no_admin_for_users)};
     return {policy.allows(principal, user), policy.explain(principal, user)};
   }
   const bool allows_uncertified = policy.allows(security::uncertified_caller);

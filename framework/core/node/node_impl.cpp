@@ -12,11 +12,10 @@
 
 #include <unistd.h>
 
-#include <troupe/reflection/interface_view.hpp>
-
 #include "actors/clock.hpp"
 #include "api/client_interceptors.hpp"
 #include "api/coroutine_host.hpp"
+#include "base/admin_services.hpp"
 #include "base/name_validation.hpp"
 #include "membership/swim/member.hpp"
 #include "net/os_interface.hpp"
@@ -133,16 +132,9 @@ std::optional<net::listening_socket> listen_if_set(const std::string& option, co
 
 std::vector<server::request_format> request_formats_of(const interface_descriptor& interface) {
   std::vector<server::request_format> formats;
-  for (const auto& method : interface.methods) {
-    formats.push_back({method.cost, method.layout});
-    const auto* const view =
-        interface.loaded != nullptr ? interface.loaded->find(method.interface_id, method.ordinal) : nullptr;
-    if (view == nullptr || view->cost.empty()) continue;
-    formats.back().cost = [view](capnp::AnyPointer::Reader params) {
-      return reflection::cost_amount(*view, params.getAs<capnp::DynamicStruct>(view->params)) /
-             view->typical_cost;
-    };
-  }
+  for (const auto& method : interface.methods)
+    formats.push_back({interface.loaded != nullptr ? interface.loaded->cost_function_of(method) : method.cost,
+                       method.layout});
   return formats;
 }
 
@@ -471,6 +463,30 @@ void node_impl::mark_ready() {
   gossip().set_mode(membership::mode::ready);
 }
 
+bool node_impl::is_on_actor_thread() const {
+  return port->is_on_event_loop() || runtime::run_queue::current() != nullptr;
+}
+
+std::optional<error> node_impl::blocking_call_error() const {
+  if (!port->is_in_this_process())
+    return error{code::failed_precondition,
+                 "this node belongs to the parent process, so a forked child cannot use it; create a node "
+                 "after fork()"};
+  if (stopped()) return error{code::unavailable, "this node has stopped"};
+  if (is_on_actor_thread())
+    return error{code::failed_precondition,
+                 "this function waits for the node's own threads, so it cannot be called from a handler or "
+                 "the event loop; call it from another thread"};
+  return std::nullopt;
+}
+
+std::vector<node_extension*> node_impl::extensions() const {
+  std::vector<node_extension*> listed;
+  const std::lock_guard lock(extensions_mutex_);
+  for (const auto& extension : extensions_) listed.push_back(extension.get());
+  return listed;
+}
+
 caf::actor_system& node_impl::share_system() {
   if (!runtime_) throw start_error({code::unavailable, "this node has stopped"});
   if (!runtime_->has_threads())
@@ -491,9 +507,8 @@ void node_impl::start_client_interceptors() {
     const auto queue = runtime_->make_run_queue(&loop);
     const auto& runner = interceptor_runners_.emplace_back(
         runtime_->spawn<task_runner>(loop, queue, port, handler_log_, telemetry));
-    hooks.push_back(std::make_unique<client_interceptors>(options.interceptors,
-                                                          admin::AdminService::descriptor().service, *port,
-                                                          queue, runner->tasks(), shared->log));
+    hooks.push_back(std::make_unique<client_interceptors>(options.interceptors, *port, queue, runner->tasks(),
+                                                          shared->log));
   }
   port->set_interception(std::move(hooks));
 }
@@ -503,8 +518,7 @@ result<std::vector<std::shared_ptr<server_interceptor>>> node_impl::interceptors
   const auto& own = config.interceptors;
   if (std::find(own.begin(), own.end(), nullptr) != own.end())
     return error{code::invalid_argument, service + ": service_config::interceptors contains a null pointer"};
-  const bool is_admin = service == admin::AdminService::descriptor().service;
-  auto combined = is_admin ? options.interceptors.admin : options.interceptors.server;
+  auto combined = is_admin_service(service) ? options.interceptors.admin : options.interceptors.server;
   combined.insert(combined.end(), own.begin(), own.end());
   return combined;
 }
@@ -555,11 +569,6 @@ std::size_t node_impl::drain_and_leave() {
   const auto drain_time = has_hooks_ ? options.drain_timeout * 3 / 4 : options.drain_timeout;
   const auto deadline = runtime::now() + drain_time;
   for (const auto& extension : extensions_) extension->drain(time_until(deadline));
-  const auto handoff_timeout = std::max(deadline - runtime::now(), duration::zero()) / 2;
-  if (!actors.hand_off_all(handoff_timeout))
-    shared->log->warn(
-        "handoff of virtual actors did not finish within {}; check for slow handlers or a slow store",
-        format_duration(handoff_timeout));
   const auto unfinished = ask_actor<std::size_t>([&](auto on_drained) {
     server().drain("the node is shutting down", deadline - runtime::now(), std::move(on_drained));
   });
@@ -570,7 +579,6 @@ std::size_t node_impl::drain_and_leave() {
   if (outbound_gateway_) outbound_gateway_->drain(time_until(deadline));
   wind_down_services(stop_deadline);
   for (const auto& extension : extensions_) extension->before_leaving();
-  actors.wait_for_late_redirects();
   wait_for_actor([this](auto on_done) { gossip().leave(std::move(on_done)); });
   // The extensions stop last, so that health checks, metrics and trace export work throughout the drain.
   for (const auto& extension : extensions_ | std::views::reverse) extension->stop(time_until(stop_deadline));

@@ -25,7 +25,6 @@
 #include "node/task_runner.hpp"
 #include "node/tls_contexts.hpp"
 #include "node/traffic_policy_loader.hpp"
-#include "node/virtual_actor_registry.hpp"
 #include "router/router_group.hpp"
 #include "server/server_group.hpp"
 
@@ -50,9 +49,14 @@ class node_impl final : public managed_node {
   /// stopped.
   template <class Extension>
   Extension& add_extension(std::unique_ptr<Extension> extension) {
+    const std::lock_guard lock(extensions_mutex_);
     return static_cast<Extension&>(*extensions_.emplace_back(std::move(extension)));
   }
   void mark_ready();
+  /// Returns true if this thread is running an actor, so that blocking on another actor could deadlock.
+  bool is_on_actor_thread() const;
+  /// Returns an error if this thread cannot make a blocking call to the node's actors now.
+  std::optional<error> blocking_call_error() const;
   /// Makes a virtual actor service not ready for `reason`, or ready if `reason` is empty. Thread-safe.
   void set_store_problem(const std::string& service, const std::string& reason);
   /// Implements `node::system`.
@@ -69,10 +73,7 @@ class node_impl final : public managed_node {
   membership::gossip_actor& gossip() override { return *gossip_; }
 
   const interface_descriptor* interface_of(std::string_view service) const override;
-  std::shared_ptr<virtual_actors::instance_group> find_virtual_actors(
-      std::string_view service) const override {
-    return actors.find(service);
-  }
+  std::vector<node_extension*> extensions() const override;
   access_explanation explain_access(std::string_view principal, const end_user* user,
                                     const std::string& service,
                                     const method_descriptor& method) const override {
@@ -84,7 +85,6 @@ class node_impl final : public managed_node {
   time_point started() const override { return started_; }
 
   std::optional<endpoint> gateway_address, metrics_address;  // constant once the node has started
-  virtual_actor_registry actors;
   std::vector<std::string> arguments;
   mutable std::atomic<bool> arguments_read{false};  // the program has called `node::arguments`
   std::atomic<bool> membership_denied{false};       // the cluster rejected this node, so it must stop
@@ -95,7 +95,7 @@ class node_impl final : public managed_node {
   std::mutex hosting_mutex;  // while a thread holds it, the shutdown does not begin
 
  private:
-  /// Drains requests, hands off virtual actors and leaves the cluster. Returns the number of requests that
+  /// Drains the extensions and the requests, and leaves the cluster. Returns the number of requests that
   /// were still in flight when the drain timed out.
   std::size_t drain_and_leave();
   /// Ends the services' background work and runs their `on_stop` hooks. Blocks until about `deadline` at
@@ -132,6 +132,7 @@ class node_impl final : public managed_node {
   std::unique_ptr<tls_contexts> tls_;
   std::unique_ptr<certificate_watch> certificate_watch_;  // null if the node has no certificate
   std::unique_ptr<runtime::actor_runtime> runtime_;
+  mutable std::mutex extensions_mutex_;
   std::vector<std::unique_ptr<node_extension>> extensions_;  // does not change once `stopped_` is set
   std::unique_ptr<node_extension> outbound_gateway_;         // drains after the services, which use it
   std::shared_ptr<spdlog::logger> handler_log_;  // writes to the node's log and to the per-call log buffer

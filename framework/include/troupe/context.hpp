@@ -44,8 +44,6 @@ class cancellation_scope;
 class handler_host;
 template <class Interface>
 class client;
-template <class T>
-class topic;
 
 namespace detail {
 struct context_access;
@@ -149,12 +147,6 @@ class context {
   template <class Interface>
   troupe::client<Interface> client() const {
     return troupe::client<Interface>(channel_);
-  }
-
-  /// Returns the topic `name`, whose messages have the type `T`. Include <troupe/topic.hpp> to use it.
-  template <class T>
-  troupe::topic<T> topic(std::string name) const {
-    return {channel_, std::move(name)};
   }
 
   /// Returns a logger that tags each line with this call's id. To find the lines, use `troupe logs --call` or

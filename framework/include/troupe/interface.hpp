@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -16,10 +17,6 @@
 #include <troupe/method_traits.hpp>
 
 namespace troupe {
-
-namespace reflection {
-class interface_view;
-}
 
 using rpc::criticality;
 using rpc::hedging;
@@ -54,6 +51,20 @@ struct method_descriptor {
   std::string_view layout;
 };
 
+/// For internal use. The parts of an `interface_descriptor` that cannot be plain functions if the schema was
+/// loaded at run time.
+class loaded_interface {
+ public:
+  using cost_function = std::function<double(capnp::AnyPointer::Reader params)>;
+
+  virtual capnp::InterfaceSchema schema() const = 0;
+  /// Replaces `method.cost`. Returns an empty function if the method has no `$Troupe.cost` parameter.
+  virtual cost_function cost_function_of(const method_descriptor& method) const = 0;
+
+ protected:
+  ~loaded_interface() = default;
+};
+
 /// Describes an interface that has a `$Troupe.service` annotation. Descriptors have static storage duration.
 struct interface_descriptor {
   std::uint64_t id = 0;
@@ -67,7 +78,7 @@ struct interface_descriptor {
   std::span<const bool> unimplemented_methods;
   /// For internal use. Set if the schema was loaded at run time, and then replaces `schema` and the `cost` of
   /// each method. Such a descriptor lives as long as the node that hosts it.
-  const reflection::interface_view* loaded = nullptr;
+  const loaded_interface* loaded = nullptr;
 
   /// Returns the method with the given ids, or null if there is none.
   const method_descriptor* find(std::uint64_t interface_id, std::uint16_t ordinal) const {

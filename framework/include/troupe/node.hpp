@@ -13,13 +13,13 @@
 //   auto reply = node.client<shop::Cart>().get("ann").wait();
 #pragma once
 
-#include <concepts>
 #include <functional>
 #include <memory>
 #include <stdexcept>
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -31,10 +31,6 @@
 #include <troupe/options/node_options.hpp>
 #include <troupe/options/service_config.hpp>
 #include <troupe/service.hpp>
-#include <troupe/store.hpp>
-#include <troupe/timer.hpp>
-#include <troupe/topic_options.hpp>
-#include <troupe/virtual_actor.hpp>
 
 namespace caf {
 class actor_system;
@@ -43,9 +39,7 @@ class actor_system;
 namespace troupe {
 
 class node_impl;
-namespace reflection {
-class dynamic_client;
-}
+class virtual_actor;
 
 /// Thrown if a node or a service cannot be started. `what()` says what failed and what to do.
 class start_error : public std::runtime_error {
@@ -57,15 +51,9 @@ class start_error : public std::runtime_error {
   troupe::code code_;
 };
 
-/// Opens a state store for `node::host_virtual`. `location` is a SQLite file ("bank.db"), a PostgreSQL URL
-/// ("postgresql://db/bank") or "memory". Link `troupe::sqlite` or `troupe::postgres` to use a database.
-/// `storage::open` lists the parameters that can follow. If the database is unavailable, this function waits
-/// for up to `startup_timeout` (60 s) and prints the reason to stderr. Throws `start_error` on failure.
-std::shared_ptr<storage::store> open_store(std::string_view location);
-
 /// A running node, which owns its threads, sockets and hosted services.
 ///
-/// `host`, `host_virtual`, `members`, `joined`, `set_policy` and `explain` block. If called
+/// `host`, `members`, `joined`, `set_policy` and `explain` block. If called
 /// from a handler or on the event loop, they fail with FAILED_PRECONDITION, which is returned as an error or
 /// thrown as a `start_error`. Do not call any member function while `stop` is running; stubs remain safe to
 /// use.
@@ -92,7 +80,8 @@ class node {
   /// not wait for `service::on_start`.
   template <class Service, class... Arguments>
   void host(const service_config& config, Arguments... arguments) {
-    static_assert(!std::is_base_of_v<virtual_actor, Service>, "use host_virtual() to host a virtual actor");
+    static_assert(!std::is_base_of_v<virtual_actor, Service>,
+                  "host a virtual actor with troupe::host_virtual() from <troupe/virtual_actors.hpp>");
     auto factory = [packed = std::make_tuple(std::move(arguments)...)] {
       return std::apply(
           [](const auto&... argument) -> std::unique_ptr<service> {
@@ -108,43 +97,6 @@ class node {
     host<Service>(service_config{});
   }
 
-  /// Hosts a virtual actor service, whose interface is annotated with `$Troupe.virtualActor`. Serving starts
-  /// after `mark_ready`. Each key is owned by one node, which constructs an `Actor` on the first call for
-  /// that key. The constructor receives the `actor_key`, then a `troupe::state` if the class declares `using
-  /// State = ...;`, then `arguments`.
-  ///
-  /// All replicas must use the same store. Several services may share a store, but different clusters must
-  /// not. Throws `start_error` as `host` does.
-  template <class Actor, class... Arguments>
-  void host_virtual(const service_config& config, const std::shared_ptr<storage::store>& store,
-                    Arguments... arguments) {
-    host_actors(Actor::descriptor(), config, store, actor_class::of<Actor>(std::move(arguments)...));
-  }
-  /// Uses the default `service_config`.
-  template <class Actor, std::convertible_to<std::shared_ptr<storage::store>> Store, class... Arguments>
-  void host_virtual(const Store& store, Arguments... arguments) {
-    host_virtual<Actor>(service_config{}, store, std::move(arguments)...);
-  }
-
-  /// Runs `work` once per `period`, on one of the nodes that call this function with the same `name` and
-  /// `store`. The job runs at least once per period: a run that throws, times out or loses its node is
-  /// repeated, and can overlap with its repetition if the node was only paused or partitioned. The job is the
-  /// virtual actor `name` of the service "troupe.job.NAME". See framework/docs/guides/singleton-job.md.
-  ///
-  /// Throws `start_error` as `host_virtual` does, or if `period` is below 1 ms.
-  void host_singleton_job(const std::string& name, const std::shared_ptr<storage::store>& store,
-                          duration period, job_function work, const job_options& options = {});
-  /// An overload for a job that needs no fencing token.
-  void host_singleton_job(const std::string& name, const std::shared_ptr<storage::store>& store,
-                          duration period, task_function work, const job_options& options = {});
-
-  /// Hosts the publish/subscribe service "troupe.Topic", whose topics are virtual actors in `store`. Use them
-  /// through `topic`. See framework/docs/guides/topics.md.
-  ///
-  /// Throws `start_error` as `host_virtual` does, or if an option is out of range.
-  void host_topics(const std::shared_ptr<storage::store>& store, const topic_options& options = {},
-                   const service_config& config = {});
-
   /// Returns a stub for `Interface`. Stubs are cheap to copy. After the node has stopped, their calls fail
   /// with UNAVAILABLE.
   template <class Interface>
@@ -157,14 +109,6 @@ class node {
   troupe::client<Interface> client(std::string service) const {
     return troupe::client<Interface>(channel(), std::move(service));
   }
-  /// Returns the topic `name`, whose messages have the type `T`. Some node must call `host_topics`.
-  template <class T>
-  troupe::topic<T> topic(std::string name) const {
-    return {channel(), std::move(name)};
-  }
-  /// Returns a client that makes calls without generated code. Include
-  /// <troupe/reflection/dynamic_client.hpp>.
-  reflection::dynamic_client dynamic_client() const;
 
   /// Returns the node's CAF actor system, in which you can spawn your own actors; see troupe/caf.hpp. They
   /// share the worker pool with the services. Throws `start_error` in a simulation, or if it is first called
@@ -246,8 +190,6 @@ class node {
 
   void host_service(const interface_descriptor& interface, const service_config& config,
                     std::function<std::unique_ptr<service>()> factory, detail::overridden_hooks hooks = {});
-  void host_actors(const interface_descriptor& interface, const service_config& config,
-                   std::shared_ptr<storage::store> store, actor_class actors);
   detail::channel_ptr channel() const;
 
   std::unique_ptr<node_impl> impl_;

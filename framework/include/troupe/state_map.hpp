@@ -4,9 +4,9 @@
 //   room(const troupe::actor_key&, troupe::state<State> state) : members_(state, "members") {}
 //   troupe::state_map<std::string, Member> members_;
 //
-//   members_.put("ann", {.is_admin = true});
+//   members_.put("ann", {.is_active = true});
 //   const auto member = co_await members_.get("bob");
-//   if (member && member->is_admin) ...
+//   if (member && member->is_active) ...
 //
 // See framework/docs/guides/collections.md.
 #pragma once

@@ -77,10 +77,13 @@ class async_mutex {
 namespace detail {
 
 /// A counter of permits with a FIFO queue of waiting coroutines. It is the basis of `async_event` and
-/// `async_channel`. Only one actor may use a pool.
+/// `async_channel`, and the queue of a virtual actor. Only one actor may use a pool. It allocates only for a
+/// waiter.
 class permit_pool {
  public:
   explicit permit_pool(std::size_t permits) : available_(permits) {}
+  permit_pool(const permit_pool&) = delete;
+  ~permit_pool();
 
   /// Takes a permit if one is available, or returns true without taking one if the pool is unlimited.
   bool try_acquire();
@@ -90,6 +93,11 @@ class permit_pool {
   /// While a pool is unlimited, nothing waits for it. Making it unlimited wakes all waiters.
   void set_unlimited(bool unlimited);
   bool is_unlimited() const { return unlimited_; }
+
+  /// Wakes the first waiter without handing it a permit. Returns false if there is none.
+  bool wake_one();
+  void wake_all();
+  std::size_t waiter_count() const { return waiters_.size(); }
 
  private:
   friend class permit_awaiter;
@@ -109,11 +117,14 @@ class permit_pool {
   waiter_list waiters_;
 };
 
+enum class queue_end : bool { front, back };
+
 /// Takes a permit from a pool, and waits for one if necessary. If the wait is interrupted or abandoned, a
 /// permit that was already handed to it passes to the next waiter.
 class [[nodiscard("nothing waits until you co_await this")]] permit_awaiter {
  public:
-  explicit permit_awaiter(std::shared_ptr<permit_pool> pool) : pool_(std::move(pool)) {}
+  explicit permit_awaiter(std::shared_ptr<permit_pool> pool, queue_end entry = queue_end::back)
+      : pool_(std::move(pool)), entry_(entry) {}
   permit_awaiter(permit_awaiter &&) noexcept = default;
   ~permit_awaiter();
 
@@ -125,8 +136,17 @@ class [[nodiscard("nothing waits until you co_await this")]] permit_awaiter {
   std::shared_ptr<permit_pool> pool_;
 
  private:
+  queue_end entry_;
   std::shared_ptr<permit_pool::waiter> waiter_;  // null unless the coroutine has suspended
   permit_pool::waiter_list::iterator position_;
+};
+
+/// Waits in a pool without permits until `wake_one` or `wake_all`. It does not own the pool, and cancellation
+/// does not interrupt it.
+struct wakeup_awaiter : permit_awaiter {
+  explicit wakeup_awaiter(permit_pool& pool, queue_end entry = queue_end::back)
+      : permit_awaiter({std::shared_ptr<void>(), &pool}, entry) {}
+  void await_suspend(std::coroutine_handle<> coroutine) { permit_awaiter::await_suspend(coroutine); }
 };
 
 }  // namespace detail

@@ -1,12 +1,13 @@
 // Publish and subscribe. A topic is a durable, ordered log of messages of one type.
 //
-//   co_await ctx.topic<Alert>("plant-7").publish(ctx, alert);      // in a handler
-//   send_message(ctx.topic<Alert>("plant-7").publish(alert));      // atomically with a virtual actor's state
+//   const troupe::topic<Alert> plant(ctx, "plant-7");
+//   co_await plant.publish(ctx, alert);  // in a handler
+//   send_message(plant.publish(alert));  // atomically with a virtual actor's state
 //
-//   auto alerts = node.topic<Alert>("plant-7").subscribe().wait();
+//   auto alerts = troupe::topic<Alert>(node, "plant-7").subscribe().wait();
 //   while (const auto message = alerts.next().wait()) show(message->value);
 //
-// Some node must call `node::host_topics`. See framework/docs/guides/topics.md.
+// Some node must call `host_topics`. See framework/docs/guides/topics.md.
 #pragma once
 
 #include <chrono>
@@ -109,7 +110,7 @@ class [[nodiscard]] subscription : private stream_response<void, topics::Message
   std::uint64_t position_;
 };
 
-/// A stub for one topic, from `context::topic` or `node::topic`. `T` is a generated struct, or `std::string`.
+/// A stub for one topic. `T` is a generated struct, or `std::string`.
 /// It is cheap to copy and thread-safe. The overloads with a context pass on its deadline, user and trace.
 template <class T>
 class topic {
@@ -119,8 +120,9 @@ class topic {
   static_assert(detail::check_storable<T>());
 
  public:
-  /// For internal use.
-  topic(detail::channel_ptr channel, std::string name) : stub_(std::move(channel)), name_(std::move(name)) {}
+  /// `caller` makes the calls. It is a `node`, a `context` or a `testing::cluster`.
+  topic(auto& caller, std::string name)
+      : stub_(caller.template client<topics::Topic>()), name_(std::move(name)) {}
 
   /// Returns an unsent call that appends `value`, and whose result is the message's position. The call fails
   /// with INVALID_ARGUMENT if the message is too large, and with FAILED_PRECONDITION if the topic has

@@ -1,4 +1,4 @@
-// Options for `node::host_topics`. See topic.hpp and framework/docs/guides/topics.md.
+// Options for `host_topics`. See topic.hpp and framework/docs/guides/topics.md.
 #pragma once
 
 #include <cstdint>

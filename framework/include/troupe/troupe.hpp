@@ -4,8 +4,8 @@
 //
 // Start with node.hpp to run a node, service.hpp to implement a service, and client.hpp to call one.
 //
-// Include these separately if you use them, because they are slow to compile: interceptor.hpp, caf.hpp, and
-// the headers in reflection/ and testing/.
+// Include interceptor.hpp separately if you use it, because it is slow to compile. The optional libraries
+// have their own headers: virtual_actors.hpp, caf.hpp, and those in reflection/ and testing/.
 //
 // The headers in this directory and the generated code are public; from 1.0 on, they change incompatibly only
 // with a major version. The headers in detail/ exist because templates need them, and may change in any
@@ -48,16 +48,6 @@
 // Custom metrics and spans.
 #include <troupe/metrics.hpp>
 #include <troupe/trace_span.hpp>
-
-// Virtual actors: keys, persistent state, reminders and stores.
-#include <troupe/actor_key.hpp>
-#include <troupe/schedule.hpp>
-#include <troupe/state.hpp>
-#include <troupe/state_log.hpp>
-#include <troupe/state_map.hpp>
-#include <troupe/store.hpp>
-#include <troupe/topic.hpp>
-#include <troupe/virtual_actor.hpp>
 
 // Load balancing: custom policies and explanations of their decisions.
 #include <troupe/balancing/explanation.hpp>

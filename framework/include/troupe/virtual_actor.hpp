@@ -1,16 +1,7 @@
-// Virtual actors, as in Orleans. A service annotated with `$Troupe.virtualActor` has one object per key,
-// which is activated on some node by its first call and deactivated when it is idle.
+// The base class of a virtual actor. Applications include virtual_actors.hpp instead.
 //
-//   class account final : public bank::AccountService {
-//    public:
-//     using State = bank::AccountState;
-//     account(const troupe::actor_key&, troupe::state<State> state) : state_(state) {}
-//     ...
-//   };
-//
-//   node.host_virtual<account>(troupe::open_store("bank.db"));
-//
-// See framework/docs/guides/virtual-actors.md.
+// The generated code of a virtual actor interface includes this header, also in a program that only calls the
+// actor. Everything here must therefore be usable without linking `troupe::virtual_actors`.
 #pragma once
 
 #include <cstddef>
@@ -126,7 +117,7 @@ class virtual_actor : public service {
   activation_context* activation_ = nullptr;
 };
 
-/// A type-erased factory for one class of virtual actors. Used by `node::host_virtual`.
+/// A type-erased factory for one class of virtual actors. Used by `host_virtual`.
 struct actor_class {
   std::function<std::unique_ptr<virtual_actor>(const actor_key&, activation_context&)> make;
   std::optional<capnp::StructSchema> state;
@@ -136,7 +127,7 @@ struct actor_class {
   /// interface's key must have the type `Text`.
   std::optional<actor_key> resident_key = std::nullopt;
 
-  /// Creates the factory for `Actor`. See `node::host_virtual` for the constructor's signature.
+  /// Creates the factory for `Actor`. See `host_virtual` for the constructor's signature.
   template <class Actor, class... Arguments>
   static actor_class of(Arguments... arguments) {
     static_assert(std::is_base_of_v<virtual_actor, Actor>,

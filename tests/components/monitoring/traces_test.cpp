@@ -13,6 +13,8 @@
 #include <doctest/doctest.h>
 #include <spdlog/sinks/ostream_sink.h>
 
+#include <troupe/virtual_actors.hpp>
+
 #include "collector.hpp"
 #include "core/api/lab.hpp"
 #include "metadata.troupe.hpp"
@@ -113,7 +115,7 @@ TEST_CASE_FIXTURE(tracing_fixture, "a call that waits for a store does not expor
   const std::string file = directory.path() / "a.db";
   const auto deleted_store = open_store(file);
   std::filesystem::remove(file);
-  server->host_virtual<loans>({}, deleted_store);
+  host_virtual<loans>(*server, {}, deleted_store);
   CHECK(!server->client<guides::metadata::Loans>().borrow("ann").timeout(3s).wait());
   server.reset();
   std::set<std::string> ids;

@@ -19,5 +19,20 @@ troupe_add_test(reflection
     schema_validation_test.cpp
     standard_forms_test.cpp
     stream_position_test.cpp
-  LINKS troupe_test_schemas troupe_static_troupe troupe_test_random_schema CapnProto::capnp-json
+  LINKS troupe_test_schemas troupe_static_reflection troupe_test_random_schema CapnProto::capnp-json
   SECONDS 120)
+
+# Compiles and runs the value types of random schemas. It uses the compiler options of the core's tests of value types.
+set(options "${PROJECT_BINARY_DIR}/tests/core/wire/values/compiler_options.txt")
+troupe_add_test(values_random
+  SOURCES values/older_schema.cpp values/random_schema_test.cpp
+  LINKS troupe_test_random_schema troupe_static_reflection
+  SECONDS 120)
+add_dependencies(troupe_test_values_random capnpc-troupe)
+set(libraries troupe_wire_values troupe_base CapnProto::capnp CapnProto::kj fmt::fmt)
+list(TRANSFORM libraries REPLACE ".+" "'$<TARGET_FILE:\\0>'")
+list(JOIN libraries " " libraries)
+target_compile_definitions(troupe_test_values_random PRIVATE
+  "GENERATE_COMMAND=\"'${CAPNP_EXECUTABLE}' compile -I '${PROJECT_SOURCE_DIR}/idl' '-o$<TARGET_FILE:capnpc-troupe>'\""
+  "COMPILE_COMMAND=\"'${CMAKE_CXX_COMPILER}' '@${options}' ${CMAKE_CXX_FLAGS}\""
+  "LINK_ARGUMENTS=\"${libraries}\"")

@@ -6,16 +6,12 @@ troupe_skip_optimization(troupe_tested_shop)
 
 troupe_add_test(testing
   SOURCES
-    actor_turns_test.cpp
     bottleneck_test.cpp
     cluster_test.cpp
-    handoff_test.cpp
     lifecycle_test.cpp
     membership_test.cpp
-    ownership_test.cpp
     planted_bugs_test.cpp
     simulation_test.cpp
-    store_health_test.cpp
   LINKS troupe_tested_shop troupe_static_testing
   SECONDS 300)
 troupe_add_idl(troupe_test_testing bottleneck.capnp lifecycle.capnp)

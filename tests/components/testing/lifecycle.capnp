@@ -7,7 +7,3 @@ $Cxx.namespace("lifecycle");
 interface Worker $Troupe.service("life.Worker") $Troupe.timeout("20s") {
   work @0 (millis :UInt32) -> ();
 }
-
-interface Keyed $Troupe.service("life.Keyed") $Troupe.virtualActor {
-  touch @0 (key :Text $Troupe.affinityKey) -> ();
-}

@@ -1,4 +1,4 @@
-// Tests start and stop hooks, timers, the readiness flag and the hooks of virtual actors, in virtual time.
+// Tests start and stop hooks, timers and the readiness flag, in virtual time.
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -10,59 +10,10 @@
 #include <troupe/testing/simulation.hpp>
 #include <troupe/troupe.hpp>
 
-#include "lifecycle.troupe.hpp"
+#include "components/testing/lifecycle_fixture.hpp"
 #include "node/node_access.hpp"
 
 namespace lifecycle {
-
-using namespace std::chrono_literals;
-using troupe::context;
-using troupe::task;
-using troupe::testing::simulation;
-
-task<> do_nothing(context&) { co_return; }
-task<> hang(context&) { co_await std::suspend_always(); }
-
-/// The behavior of a `scripted_worker`, and what it has done.
-struct script {
-  troupe::task_function on_start = do_nothing, on_stop = do_nothing, on_request = do_nothing;
-  int starts = 0, requests = 0;
-  std::vector<std::string> events;
-  troupe::timer_handle timer;
-};
-
-class plain_worker : public WorkerService {
- public:
-  explicit plain_worker(script* plan) : plan_(*plan) {}
-
-  task<> work(context& ctx, std::uint32_t millis) override {
-    ++plan_.requests;
-    co_await ctx.sleep(std::chrono::milliseconds(millis));
-    co_await plan_.on_request(ctx);
-  }
-
- protected:
-  script& plan_;
-};
-
-class scripted_worker final : public plain_worker {
- public:
-  using plain_worker::plain_worker;
-
- private:
-  task<> on_start(context& ctx) override { return ++plan_.starts, plan_.on_start(ctx); }
-  task<> on_stop(context& ctx) override { return plan_.on_stop(ctx); }
-};
-
-void check_simulation(const simulation::test& test) {
-  const auto result = troupe::testing::simulate(2, test);
-  INFO(result);
-  CHECK(result);
-}
-
-bool logged(const simulation& sim, const std::string& text) {
-  return sim.log().find(text) != std::string::npos;
-}
 
 /// Returns what the node `observer` reports about the unready services of all members.
 std::string unready_services(simulation& sim, std::size_t observer) {
@@ -299,94 +250,6 @@ TEST_CASE("requests go only to the instances that have started and are ready") {
     sim.check(plan.starts == 3 && plan.requests == 2, "the two started instances served one request each");
     sim.wait(30s);
     sim.check(worker.work(0).wait() && plan.requests == 3, "the slow instance serves once it has started");
-  });
-}
-
-// --- Virtual actors ------------------------------------------------------------------------------------
-
-class scripted_actor final : public KeyedService {
- public:
-  scripted_actor(const troupe::actor_key& key, script* plan) : key_(key.text), plan_(*plan) {}
-
-  task<> on_activate(context& ctx) override {
-    ctx.log().info("activating {}", key_);
-    if (key_ == "timer") set_timer("hang", {.delay = 1s});
-    if (key_ == "activation") co_await hang(ctx);
-  }
-  task<> on_timer(context& ctx, const std::string&) override { return hang(ctx); }
-  task<> touch(context& ctx, std::string) override { return plan_.on_request(ctx); }
-
- private:
-  std::string key_;
-  script& plan_;
-};
-
-TEST_CASE("a hook of a virtual actor that hangs is logged and ended, and delays only its own key") {
-  check_simulation([](simulation& sim) {
-    auto& plan = sim.make_fixture<script>();
-    sim.add("node", 1, [&](troupe::node& node) {
-      node.host_virtual<scripted_actor>({.actors = {.turn_timeout = 5s}}, sim.store, &plan);
-    });
-    const auto actors = sim.client<Keyed>();
-    sim.check(actors.touch("timer").wait() && logged(sim, "activating timer"), "a hook can log");
-    sim.wait(2s);
-    sim.check(actors.touch("other").timeout(100ms).wait(), "another key is served");
-    sim.check(actors.touch("timer").timeout(10s).wait(), "the key is served after the time limit");
-    sim.check(logged(sim, "on_timer() did not finish within 5"), "the timer is logged");
-    sim.check(!actors.touch("activation").timeout(10s).wait(), "the activation fails");
-    sim.check(logged(sim, "on_activate() did not finish within 5"), "the activation is logged");
-  });
-}
-
-TEST_CASE("a virtual actor can spawn a task with a context, but cannot use the timers or flag of a service") {
-  check_simulation([](simulation& sim) {
-    auto& plan = sim.make_fixture<script>();
-    const auto actors = sim.host<scripted_actor>(1, &plan);
-    const auto error_of = [&](troupe::task_function handler) {
-      plan.on_request = std::move(handler);
-      const auto reply = actors.touch("key").wait();
-      return reply ? troupe::code::ok : reply.error().code;
-    };
-    const auto refused = troupe::code::failed_precondition;
-    sim.check(error_of([](context& ctx) { return ctx.every(1s, hang), hang(ctx); }) == refused, "no timer");
-    sim.check(error_of([](context& ctx) { return ctx.set_ready(false), hang(ctx); }) == refused, "no flag");
-    const auto greet = [](context& own) { return own.log().info("spawned"), do_nothing(own); };
-    sim.check(
-        error_of([greet](context& ctx) { return ctx.spawn(greet), do_nothing(ctx); }) == troupe::code::ok,
-        "spawn is allowed");
-    sim.check(sim.eventually([&] { return logged(sim, "spawned"); }), "the task runs");
-  });
-}
-
-TEST_CASE("on_start can call services and virtual actors that its own node hosts later") {
-  check_simulation([](simulation& sim) {
-    auto &plan = sim.make_fixture<script>(), &later = sim.make_fixture<script>();
-    sim.add("node", 1, [&](troupe::node& node) {
-      plan.on_start = [worker = node.client<Worker>("later"),
-                       actors = node.client<Keyed>()](context& ctx) -> task<> {
-        const auto worked = co_await worker.work(ctx, 0);
-        const auto touched = co_await actors.touch(ctx, "key");
-        if (!worked || !touched) throw std::runtime_error("a call failed");
-      };
-      node.host<scripted_worker>({}, &plan);
-      node.host<scripted_worker>({.name = "later"}, &later);
-      node.host_virtual<scripted_actor>(sim.store, &later);
-    });
-    sim.check(sim.client<Worker>().work(0).wait() && plan.starts == 1, "the first start succeeds");
-  });
-}
-
-TEST_CASE("the admin service can describe and inspect a singleton job") {
-  check_simulation([](simulation& sim) {
-    sim.add("node", 1, [store = sim.store](troupe::node& node) {
-      node.host_singleton_job("sweep", store, 1min, do_nothing, {.first_delay = 0s});
-    });
-    sim.wait(5s);
-    const auto admin = sim.client<troupe::admin::Admin>();
-    sim.check(admin.describe("troupe.job.sweep").wait(), "it has a schema");
-    const auto reply = admin.inspect("troupe.job.sweep", "sweep").wait();
-    sim.check(std::string(reply.value().getJson().cStr()).find("lastSuccessMicros") != std::string::npos,
-              "it has run");
   });
 }
 

@@ -8,7 +8,6 @@
 
 #include "actors/clock.hpp"
 #include "components/testing/shop_fixture.hpp"
-#include "components/virtual_actors/cell.hpp"
 
 using namespace troupe;
 using namespace troupe::test;
@@ -96,29 +95,6 @@ TEST_CASE("a test that would wait forever fails") {
     sim.run(1, [](std::size_t) -> task<> { co_await std::suspend_always(); });
   });
   CHECK(found.run.failure.value_or("").find("did not finish within") != std::string::npos);
-}
-
-TEST_CASE("no save of a virtual actor is lost under random faults") {
-  CHECK(testing::simulate(5, [](testing::simulation& sim) {
-    const auto cells = sim.host<cell>(4, testing::node_name);
-    sim.start_faults();
-    sim.run(4, [&](std::size_t user) -> task<> {
-      std::uint64_t last = 0;
-      std::set<std::uint64_t> unconfirmed;
-      for (std::uint64_t value = 1; value <= 60; ++value) {
-        co_await troupe::sleep(sim.random.below(500) * 1ms);
-        const auto reply = co_await cells.swap(static_cast<std::int64_t>(user), value);
-        if (!reply) {
-          unconfirmed.insert(value);
-          continue;
-        }
-        sim.check(*reply == last || unconfirmed.erase(*reply) == 1, "a swap returns the last saved value");
-        last = value;
-      }
-    });
-    sim.stop_faults();
-    sim.check(sim.eventually([&] { return cells.get(0).wait(); }), "actors respond after the faults stop");
-  }));
 }
 
 TEST_CASE("a caller that reaches both sides of a partition loses no calls when they suspect each other") {

@@ -13,4 +13,4 @@ troupe_add_test(virtual_actors
     world_fixture.cpp
   LINKS troupe_test_schemas troupe_static_sqlite troupe_static_postgres
   OPTIMIZED SECONDS 480)
-troupe_add_idl(troupe_test_virtual_actors journal.capnp)
+troupe_add_idl(troupe_test_virtual_actors cell.capnp journal.capnp)

@@ -7,10 +7,11 @@
 
 #include <doctest/doctest.h>
 
+#include <troupe/actor_admin.troupe.hpp>
 #include <troupe/actor_key.hpp>
-#include <troupe/admin.troupe.hpp>
 #include <troupe/interceptor.hpp>
 #include <troupe/troupe.hpp>
+#include <troupe/virtual_actors.hpp>
 
 #include "actors/run_queue.hpp"
 #include "cell.hpp"
@@ -29,7 +30,7 @@ struct host_fixture {
     node_options options{.name = "n" + std::to_string(++started), .log = {.level = "error"}};
     if (!nodes.empty()) options.join = {to_string(nodes.back().address())};
     auto& new_node = nodes.emplace_back(options);
-    new_node.host_virtual<cell>(config, open_store(store_location), new_node.name());
+    host_virtual<cell>(new_node, config, open_store(store_location), new_node.name());
     new_node.mark_ready();
     return new_node;
   }
@@ -135,7 +136,7 @@ TEST_CASE("a reminder survives a restart of the whole cluster") {
   host_fixture cluster;
   REQUIRE(cluster.add_node().client<cells::Cell>().setLater(5, 42, 300).wait());
   cluster.nodes.clear();
-  const auto admin = cluster.add_node().client<admin::Admin>();
+  const auto admin = cluster.add_node().client<admin::ActorAdmin>();
   CHECK(eventually([&] {
     const auto reply = admin.inspect("test.Cell", "5").wait();
     return reply && std::string(reply->getJson()).find("42") != std::string::npos;
@@ -156,7 +157,7 @@ TEST_CASE("actors with consistency::none do not need a shared store") {
 TEST_CASE("the admin service locates an actor without activating it and lists the busiest actors") {
   host_fixture cluster;
   const auto cell_client = cluster.add_node().client<cells::Cell>();
-  const auto admin = cluster.nodes.back().client<admin::Admin>();
+  const auto admin = cluster.nodes.back().client<admin::ActorAdmin>();
   for (const int key : {3, -7, -7}) REQUIRE(cell_client.set(key, 1).wait());
   const auto used = admin.locate("test.Cell", "-7").wait(), unused = admin.locate("test.Cell", "8").wait();
   CHECK(used.value().getActor().getOwner() == "n1");
@@ -173,10 +174,10 @@ TEST_CASE("the admin service locates an actor without activating it and lists th
 
 TEST_CASE("four instances run actors on four threads and the admin service reaches all of them") {
   node server({.log = {.level = "error"}});
-  server.host_virtual<thread_cell>({.runs_on = placement::thread, .instances = 4}, open_store("memory"));
+  host_virtual<thread_cell>(server, {.runs_on = placement::thread, .instances = 4}, open_store("memory"));
   server.mark_ready();
   const auto cell_client = server.client<cells::Cell>();
-  const auto admin = server.client<admin::Admin>();
+  const auto admin = server.client<admin::ActorAdmin>();
   CHECK(count_owners(cell_client) == 4);
   REQUIRE(cell_client.set(7, 1).wait());
   const auto all = admin.actors("test.Cell", 100).wait(), top = admin.actors("test.Cell", 1).wait();
@@ -204,7 +205,7 @@ TEST_CASE("all actors keep their state when one of four instances crashes") {
   std::int64_t crashing_key = 100;
   while (sharding::shard_of(affinity_of(crashing_key)) % 4 != instance) ++crashing_key;
   for (int key = 0; key < 20; ++key) REQUIRE(cell_client.set(key, 1).wait());
-  const auto admin = cluster.nodes.back().client<admin::Admin>();
+  const auto admin = cluster.nodes.back().client<admin::ActorAdmin>();
   REQUIRE(cell_client.get(crashing_key).wait());
   REQUIRE(!cell_client.get(crashing_key).metadata("crash", "yes").wait());
   for (int key = 0; key < 20; ++key) CHECK(cell_client.swap(key, 2).wait().value() == 1);
@@ -214,8 +215,8 @@ TEST_CASE("all actors keep their state when one of four instances crashes") {
 
 TEST_CASE("hosting virtual actors fails without a store or with one instance per event loop") {
   node server({.log = {.level = "error"}});
-  CHECK_THROWS_AS(server.host_virtual<cell>(nullptr, server.name()), start_error);
+  CHECK_THROWS_AS(host_virtual<cell>(server, nullptr, server.name()), start_error);
   CHECK_THROWS_AS(
-      server.host_virtual<cell>({.runs_on = placement::per_loop}, open_store("memory"), server.name()),
+      host_virtual<cell>(server, {.runs_on = placement::per_loop}, open_store("memory"), server.name()),
       start_error);
 }

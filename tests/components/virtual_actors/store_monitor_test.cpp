@@ -1,5 +1,5 @@
 // Tests the detection of two clusters on one store, in virtual time.
-// tests/components/testing/store_health_test.cpp tests outages and restores on whole nodes.
+// tests/components/virtual_actors/simulated/store_health_test.cpp tests outages and restores on whole nodes.
 #include <algorithm>
 #include <string>
 

@@ -159,11 +159,12 @@ bool is_broken(const encoded_call& caller, const encoded_call& replica, const no
   const auto& method = *caller.method;
   if (!method.result_item_type) {
     const auto reply =
-        with_script(observer.dynamic_client().start(method, caller.params), replica.intent).wait();
+        with_script(reflection::dynamic_client(observer).start(method, caller.params), replica.intent).wait();
     return !reply || !reads_as(*reply, method.results, caller.intent.response);
   }
   auto reply =
-      with_script(observer.dynamic_client().start_stream(method, caller.params), replica.intent).wait();
+      with_script(reflection::dynamic_client(observer).start_stream(method, caller.params), replica.intent)
+          .wait();
   if (!reply) return true;
   const auto item = reply.next().wait();
   return !item || !reads_as(*item, *method.result_item_type, caller.intent.response);
@@ -175,7 +176,7 @@ struct call_behavior {
   call_behavior(const encoded_call& caller, const node& observer)
       : key(affinity_key(*caller.method, caller.params)) {
     const auto call = [&] {
-      return observer.dynamic_client().start(*caller.method, caller.params).metadata("lose", "it");
+      return reflection::dynamic_client(observer).start(*caller.method, caller.params).metadata("lose", "it");
     };
     retries = call().timeout(20s).wait().error().code == code::aborted;
     timeout = call().wait().error().timeout;
@@ -301,7 +302,7 @@ class background_calls {
                    const std::string& params = "{}")
       : call_(interface, {method, params, "{}"}) {
     REQUIRE(call_.can_send);
-    const auto call = [this, dynamic = observer.dynamic_client()] {
+    const auto call = [this, dynamic = reflection::dynamic_client(observer)] {
       return dynamic.start(*call_.method, call_.params).timeout(20s);
     };
     REQUIRE(eventually([&] { return bool(call().wait()); }));  // Wait until a replica is known.

@@ -3,6 +3,7 @@
 #include <string>
 
 #include <troupe/troupe.hpp>
+#include <troupe/virtual_actors.hpp>
 
 #include "library.troupe.hpp"
 
@@ -51,7 +52,7 @@ int main(int argc, char** argv) {
     const auto store = troupe::open_store("library.db");
     node.host<desk>({.max_in_flight = 8});
     node.host<shelf>();
-    node.host_virtual<book>(store);
-    node.host_topics(store, {.max_bytes = 4u << 20});
+    troupe::host_virtual<book>(node, store);
+    troupe::host_topics(node, store, {.max_bytes = 4u << 20});
   });
 }

@@ -1,5 +1,6 @@
 #include "emit.hpp"
 
+#include <algorithm>
 #include <cctype>
 #include <string_view>
 
@@ -67,6 +68,8 @@ std::string emit_includes(const schema_file& file) {
   for (const auto& imported : file.imports) text += emit_import(file, imported);
   text += "#define " + include_marker(file.id) + "\n\n";
   if (!file.interfaces.empty()) text += "#include <troupe/detail/api/generated.hpp>\n";
+  if (std::ranges::any_of(file.interfaces, [](const auto& service) { return service.is_virtual(); }))
+    text += "#include <troupe/virtual_actor.hpp>\n";
   if (!file.values.types.empty() || !file.values.constants.empty())
     text += "#include <troupe/detail/values/printer.hpp>\n";
   if (has_incomplete_members(file.values)) text += "#include <troupe/detail/values/recursion.hpp>\n";

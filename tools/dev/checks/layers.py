@@ -2,6 +2,7 @@
 
 - A module includes only the modules and libraries in its row, and only earlier modules, so there is no cycle.
 - The directories directly under framework/core and framework/components have no cycle either.
+- A module in framework/core depends on no component.
 - A pure (sans-IO) module uses no clock, sleep, thread, socket or random device. Comments and literals do not count.
 - A row lists only dependencies that its module really uses.
 - Each public header belongs to exactly one module.
@@ -166,6 +167,18 @@ def check_sources(tree, modules, findings):
         check_source(path, tree.read(path), modules[name], modules, findings)
 
 
+def check_core_boundary(tree, modules, findings):
+    def directories(root):
+        return {path.split("/")[2] for path in tree.sources() if path.startswith(f"framework/{root}/")}
+
+    core, components = directories("core"), directories("components")
+    for row in modules.values():
+        for dependency in row.dependencies:
+            if row.name.split("/")[0] in core and dependency.split("/")[0] in components:
+                findings.add(TABLE, row.line, f"{row.name} is part of the core, so it may not use the component "
+                                              f"{dependency}; let the component add a node_extension instead")
+
+
 def check_unused(tree, modules, findings):
     for row in modules.values():
         for header in row.headers:
@@ -199,6 +212,7 @@ def main():
     modules = read_table(options.table or os.path.join(tree.root, TABLE))
     findings = source_tree.findings("layers")
     check_sources(tree, modules, findings)
+    check_core_boundary(tree, modules, findings)
     if not options.table:
         check_unused(tree, modules, findings)
         check_document(tree, modules, findings)

@@ -22,8 +22,8 @@ INTERNAL_NAMESPACES = "admission|gateway|http|membership|monitoring|net|retry|ro
 INTERNAL_NAME = re.compile(rf"\b({INTERNAL_NAMESPACES})::\w+|namespace (troupe::)?({INTERNAL_NAMESPACES})\b")
 APPLICATIONS = re.compile(r"^(examples|tests/end_to_end/package/outside)/")
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)')
-GENERATED = re.compile(r"troupe/(admin|annotations|topics)\.(troupe\.hpp|capnp\.h)$")
-ENTRY_POINTS = re.compile(r"troupe/(troupe|clock|caf|interceptor|reflection/\w+|testing/\w+)\.hpp$")
+GENERATED = re.compile(r"troupe/(admin|actor_admin|annotations|topics)\.(troupe\.hpp|capnp\.h)$")
+ENTRY_POINTS = re.compile(r"troupe/(troupe|clock|caf|interceptor|virtual_actors|reflection/\w+|testing/\w+)\.hpp$")
 CAF_HEADERS = ("troupe/caf.hpp", "troupe/detail/caf_adapter.hpp")
 PRIVATE_LIBRARIES = re.compile(r"caf/|openssl/|kj/(async|compat/)|capnp/(capability|rpc|ez-rpc)")
 

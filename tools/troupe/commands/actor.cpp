@@ -33,7 +33,7 @@ struct actor_command_options {
 template <class MakeCall>
 json read_pages(const connection& cluster, const actor_command_options& options, const char* field,
                 MakeCall make_call) {
-  const auto replica = cluster.members_serving(options.service).front().id.node;  // any can read the store
+  const auto replica = cluster.actor_hosts(options.service).front().id.node;  // any can read the store
   json elements = json::array();
   std::string cursor;
   do {
@@ -54,7 +54,7 @@ json read_pages(const connection& cluster, const actor_command_options& options,
 void list_actor_keys(const common_options& common, const actor_command_options& options) {
   const connection cluster(common);
   const json actors = read_pages(cluster, options, "actors", [&](capnp::Data::Reader cursor) {
-    return cluster.admin().listActors(options.service, cursor);
+    return cluster.actor_admin().listActors(options.service, cursor);
   });
   if (common.format == format::json) return print_json(actors);
   table output({{"KEY"}, {"SIZE", align::right}, {"LAST SAVE", align::right}, {"DAMAGE"}});
@@ -70,8 +70,8 @@ void list_actor_keys(const common_options& common, const actor_command_options& 
 void list_pending_items(const common_options& common, const actor_command_options& options) {
   const connection cluster(common);
   const json items = read_pages(cluster, options, "items", [&](capnp::Data::Reader cursor) {
-    return cluster.admin().listPending(options.service, options.key, !options.has_key, options.dead_only,
-                                       cursor);
+    return cluster.actor_admin().listPending(options.service, options.key, !options.has_key,
+                                             options.dead_only, cursor);
   });
   if (common.format == format::json) return print_json(items);
   table output({{"KEY"}, {"ITEM"}, {"NEXT ATTEMPT"}, {"ATTEMPTS", align::right}, {"LAST ERROR"}});
@@ -94,13 +94,13 @@ void call_actor_owner(const common_options& common, const actor_command_options&
                       const std::string& outcome, MakeCall make_call) {
   const connection cluster(common);
   const auto location =
-      response_or_throw(first_success(cluster.members_serving(options.service), [&](const auto& replica) {
-        return cluster.admin().locate(options.service, options.key).to_node(replica.id.node);
+      response_or_throw(first_success(cluster.actor_hosts(options.service), [&](const auto& replica) {
+        return cluster.actor_admin().locate(options.service, options.key).to_node(replica.id.node);
       }));
   const auto owner = wire::text_of(location->getActor().getOwner());
   const auto name = options.service + " '" + options.key + "'";
   if (owner.empty()) throw command_error(exit_failed, name + " has no owner yet; try again in a few seconds");
-  (void)response_or_throw(make_call(cluster.admin()).to_node(cluster.require_node(owner)).wait());
+  (void)response_or_throw(make_call(cluster.actor_admin()).to_node(cluster.require_node(owner)).wait());
   print_outcome(common, name + ": " + outcome,
                 json::object({{"service", options.service}, {"key", options.key}, {"owner", owner}}));
 }
@@ -135,7 +135,7 @@ void add_actor_change_commands(command_line& cli, const std::shared_ptr<actor_co
     command->add_option("KEY", options->key, "actor key, as for troupe actor locate")->required();
     return command;
   };
-  using admin_stub = const client<admin::Admin>&;
+  using admin_stub = const client<admin::ActorAdmin>&;
   auto* retry =
       add("retry", "Retry a reminder or message now", " --message 1798365600000000", "retry scheduled",
           [options](admin_stub stub) {

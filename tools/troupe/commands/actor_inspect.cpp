@@ -13,9 +13,9 @@ namespace {
 void show_actor_state(const common_options& common, const actor_args& args) {
   const connection cluster(common);
   // Any replica can read the state from the store.
-  const auto replica = cluster.members_serving(args.service).front().id.node;
+  const auto replica = cluster.actor_hosts(args.service).front().id.node;
   const auto reply =
-      response_or_throw(cluster.admin().inspect(args.service, args.key).to_node(replica).wait());
+      response_or_throw(cluster.actor_admin().inspect(args.service, args.key).to_node(replica).wait());
   std::puts(escape_json_control_characters(wire::view_of(reply->getJson())).c_str());
 }
 

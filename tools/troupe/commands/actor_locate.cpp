@@ -15,9 +15,9 @@ namespace {
 
 void locate_actor(const common_options& common, const actor_args& args) {
   const connection cluster(common);
-  const auto replicas = cluster.members_serving(args.service);
+  const auto replicas = cluster.actor_hosts(args.service);
   const auto query = [&](const membership::member& replica) {
-    return cluster.admin().locate(args.service, args.key).to_node(replica.id.node);
+    return cluster.actor_admin().locate(args.service, args.key).to_node(replica.id.node);
   };
   auto reply = response_or_throw(first_success(replicas, query));
   // Any replica knows which node owns the actor, but only that owner knows whether the actor is active (in

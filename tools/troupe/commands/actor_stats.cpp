@@ -85,7 +85,7 @@ json count_actors(const connection& cluster, const actors_options& options) {
     }
   }
   const auto actor_responses = fan_out(hosts, [&](const auto& replica) {
-    return cluster.admin()
+    return cluster.actor_admin()
         .actors(options.service, static_cast<std::uint8_t>(options.limit))
         .to_node(replica.id.node);
   });

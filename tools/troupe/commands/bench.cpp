@@ -57,8 +57,8 @@ void run_bench(const common_options& common, const bench_options& options) {
       value_or_throw(traffic::params_template::parse(method, params_input, read_file_contents), exit_usage);
 
   random_source random(options.seed);
-  const auto make_call = [&,
-                          client = cluster.observer().dynamic_client()](std::uint64_t) -> result<any_call> {
+  const auto make_call =
+      [&, client = reflection::dynamic_client(cluster.observer())](std::uint64_t) -> result<any_call> {
     const auto call_params = params.draw(random);
     if (!call_params) return call_params.error();
     return client.start(method, *call_params);

@@ -173,14 +173,14 @@ void run_call(const common_options& common, const call_options& options) {
     if (options.all)
       throw command_error(exit_usage, options.method + " is a streaming method; use --node instead of --all");
     return call_streaming_method(
-        cluster.observer().dynamic_client(), method, params.asReader(), [&](auto request) {
+        reflection::dynamic_client(cluster.observer()), method, params.asReader(), [&](auto request) {
           return options.node.empty()
                      ? apply_options(std::move(request))
                      : apply_options(std::move(request)).to_node(cluster.require_node(options.node));
         });
   }
   const auto make_call = [&] {
-    return apply_options(cluster.observer().dynamic_client().start(method, params.asReader()));
+    return apply_options(reflection::dynamic_client(cluster.observer()).start(method, params.asReader()));
   };
   if (options.all) {
     const auto replicas = cluster.members_serving(interface.service());

@@ -91,7 +91,7 @@ void list_recent_calls(const common_options& common, const calls_options& option
 
 bool matches_filter(const calls_options& options, const connection::target& target,
                     admin::RecentCall::Reader call) {
-  return (!target.service.empty() || text_of(call.getService()) != admin_service_name) &&
+  return (!target.service.empty() || !is_admin_service(text_of(call.getService()))) &&
          (target.method.empty() || text_of(call.getMethod()) == target.method) &&
          (!options.failed_only || text_of(call.getCode()) != "OK") &&
          call.getElapsedMicros() >= static_cast<std::uint64_t>(to_micros(options.min_duration));

@@ -32,7 +32,7 @@ call_graph build_call_graph(const traffic_sample& sample) {
   call_graph graph;
   for (const auto& [replica, counters] : sample.replicas)
     for (const auto& [caller, counts] : counters.callers)
-      if (replica.first != admin_service_name && counts.calls.total() > 0)
+      if (!is_admin_service(replica.first) && counts.calls.total() > 0)
         add(graph[{caller, replica.first}], counts);
   return graph;
 }

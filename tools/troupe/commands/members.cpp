@@ -56,7 +56,7 @@ void print_members(admin::Admin::MembersResults::Reader reply) {
   for (const auto member : sorted) {
     std::vector<std::string> services;
     for (const auto service : member.getServices())
-      if (text_of(service) != admin_service_name) services.push_back(text_of(service));
+      if (!is_admin_service(text_of(service))) services.push_back(text_of(service));
     const auto state = text_of(member.getState());
     std::vector<cell> row(
         {text_of(member.getName()),

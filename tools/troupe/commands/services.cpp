@@ -23,7 +23,7 @@ void list_services(const common_options& common, builtin_services builtins) {
   for (const auto& member : cluster.live_members()) {
     version_by_node[member.name] = member.registration.version_label;
     for (const auto& service : member.registration.services)
-      if (builtins == builtin_services::shown || service.name != admin_service_name)
+      if (builtins == builtin_services::shown || !is_admin_service(service.name))
         nodes_by_service[service.name].push_back(member.name);
   }
   json services_json = json::array();
@@ -53,7 +53,7 @@ void add_services_command(command_line& cli) {
                   [&common = cli.common, show_all] {
                     list_services(common, *show_all ? builtin_services::shown : builtin_services::hidden);
                   })
-      ->add_flag("--all", *show_all, "include the built-in service troupe.Admin");
+      ->add_flag("--all", *show_all, "include the built-in admin services");
 }
 
 }  // namespace troupe::command

@@ -48,7 +48,7 @@ std::vector<top_row> compute_top_rows(const traffic_sample& sample, const std::s
   std::map<std::pair<std::string, std::string>, double> rates;
   for (const auto& [replica, counters] : sample.replicas) {
     const auto& [service, node] = replica;
-    if (only_service.empty() ? service == admin_service_name : service != only_service) continue;
+    if (only_service.empty() ? is_admin_service(service) : service != only_service) continue;
     for (const auto& [method, calls] : counters.methods) {
       if (calls.total() <= 0) continue;
       rows.push_back({service, method, node, calls, calls.total() / sample.seconds});

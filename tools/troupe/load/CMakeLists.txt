@@ -26,5 +26,5 @@ endif()
 add_library(troupe_traffic STATIC thresholds.cpp params_template.cpp)
 # Included as "load/thresholds.hpp".
 target_include_directories(troupe_traffic PUBLIC "${PROJECT_SOURCE_DIR}/tools/troupe")
-target_link_libraries(troupe_traffic PUBLIC troupe_load troupe_reflection)
+target_link_libraries(troupe_traffic PUBLIC troupe_load troupe_static_reflection)
 troupe_set_warnings(troupe_traffic)

@@ -5,7 +5,7 @@
 #include <functional>
 #include <utility>
 
-#include "server/authorization/authorization_policy.hpp"
+#include "base/admin_services.hpp"
 
 namespace troupe::dashboard {
 
@@ -75,7 +75,7 @@ double typical_latency(const replica_counters& counters) {
 std::vector<std::string> node_history::services() const {
   std::vector<std::string> names;
   for (const auto& service : member.registration.services)
-    if (service.name != security::admin_service_name) names.push_back(service.name);
+    if (!is_admin_service(service.name)) names.push_back(service.name);
   return names;
 }
 

@@ -1,6 +1,6 @@
-// The client for the gateway's admin API. /api/METHOD calls a method of troupe.Admin on the gateway's own node. The
-// query parameter `node` selects another node by name, or all nodes with "*". /api/dashboard/VIEW returns the data that
-// the gateway has collected; see core/views.hpp.
+// The client for the gateway's admin API. /api/METHOD calls a method of an admin service on the gateway's own node.
+// The query parameter `node` selects another node by name, or all nodes with "*". /api/dashboard/VIEW returns the data
+// that the gateway has collected; see core/views.hpp.
 
 const requestTimeoutMs = 15000;
 const viewTimeoutMs = 5000; // The gateway serves a view from its memory.

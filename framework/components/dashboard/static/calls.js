@@ -5,7 +5,7 @@ import {byId, linkTo, setOptions, setTextOrHide} from "./dom.js";
 import {describeFailures, formatDuration, formatTime} from "./format.js";
 import {createTable, numberColumn} from "./table.js";
 
-const adminService = "troupe.Admin";
+const adminServices = ["troupe.Admin", "troupe.ActorAdmin"];
 const callsPerLoad = 2000; // The number of records to fetch, split among all nodes.
 
 const kindSelect = byId("calls-kind");
@@ -67,7 +67,7 @@ const loadCalls = onDemand(async ({summary, isCurrent}) => {
   const {responses, failures} = await queryAll("calls", message);
   if (!isCurrent()) return;
   calls = callsOf(responses)
-    .filter(call => service || call.service !== adminService)
+    .filter(call => service || !adminServices.includes(call.service))
     .sort((a, b) => b.endedAt - a.endedAt);
   render();
   setTextOrHide(byId("calls-missing"), describeFailures(failures));
@@ -87,7 +87,7 @@ export function open([kind, service = ""]) {
 }
 
 export async function refresh(update) {
-  const services = [...update.summary.services.map(({name}) => name), adminService];
+  const services = [...update.summary.services.map(({name}) => name), ...adminServices];
   setOptions(serviceSelect, [["", "All"], ...services.map(name => [name, name])]);
   serviceSelect.value = selection.service;
   await loadCalls(update);

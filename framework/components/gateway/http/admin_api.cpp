@@ -9,10 +9,12 @@
 
 #include <capnp/message.h>
 
+#include <troupe/actor_admin.capnp.h>
 #include <troupe/admin.capnp.h>
 #include <troupe/combinators.hpp>
 #include <troupe/principal.hpp>
 
+#include "base/admin_services.hpp"
 #include "base/glob.hpp"
 #include "base/json_writer.hpp"
 #include "gateway/cancellable_call.hpp"
@@ -28,12 +30,18 @@ namespace {
 constexpr duration fan_out_timeout = std::chrono::seconds(1);
 constexpr std::string_view dashboard_view_prefix = "/api/dashboard/";
 
-// The `troupe.Admin` methods that are available over HTTP. They are listed explicitly, so that a new method
+// The admin methods that are available over HTTP. They are listed explicitly, so that a new method
 // is not exposed by accident.
 constexpr std::array<std::string_view, 17> read_only_methods = {
     "node",  "members", "services", "status", "explain", "connections", "calls",  "explainCall",    "events",
     "trace", "watch",   "actors",   "locate", "inspect", "listPending", "topics", "trafficPolicies"};
 constexpr std::array<std::string_view, 3> command_methods = {"drain", "applyTrafficPolicies", "fault"};
+
+template <class Interface>
+interface_ptr load_interface(std::string_view service) {
+  return std::make_shared<reflection::interface_view>(
+      reflection::interface_view::load(std::string(service), capnp::Schema::from<Interface>()).value());
+}
 
 error unknown_endpoint_error(const std::string& name, std::span<const std::string_view> allowed_methods) {
   std::string names;
@@ -42,13 +50,22 @@ error unknown_endpoint_error(const std::string& name, std::span<const std::strin
           "unknown endpoint /api/" + name + "; the endpoints for this HTTP method are " + names};
 }
 
+/// Fails with `not_found` if `member` lacks the service of `method`. A call would wait for it until the
+/// timeout.
+result<void> check_serves(const named_node& member, const reflection::method_view& method) {
+  if (member.has_actor_admin || method.info.service != actor_admin_service_name) return {};
+  return error{code::not_found, "node " + member.name + " hosts no virtual actors; select another node"};
+}
+
 /// Calls one node, and returns its entry in the response to a request for all nodes.
 task<std::string> query_member(http::client_request& request, const call_spec& spec,
                                capnp::DynamicStruct::Reader params, const named_node& member) {
+  const auto name = json_string(member.name) + ": ";
+  if (const auto served = check_serves(member, spec.codec->method()); !served)
+    co_return name + R"({"error": )" + error_reply(served.error()).body + "}";
   cancellable_call sending(
       spec.cluster_client.start(spec.codec->method(), params).to_node(member.id).timeout(fan_out_timeout));
   const auto outcome = co_await sending;
-  const auto name = json_string(member.name) + ": ";
   if (!outcome) co_return name + R"({"error": )" + error_reply(outcome.error(), std::nullopt).body + "}";
   auto encoding = request.convert(outcome.message_bytes(), [codec = spec.codec, outcome] {
     return codec->encode_results(*outcome, max_encoded_bytes);
@@ -94,8 +111,8 @@ admin_api::admin_api(const options& config, const node_interface& node, dashboar
       node_(node),
       draining_(draining),
       dashboard_(dashboard),
-      admin_interface_(std::make_shared<reflection::interface_view>(
-          reflection::interface_view::load("troupe.Admin", capnp::Schema::from<admin::Admin>()).value())) {}
+      admin_interface_(load_interface<admin::Admin>(admin_service_name)),
+      actor_admin_interface_(load_interface<admin::ActorAdmin>(actor_admin_service_name)) {}
 
 const reflection::method_view& admin_api::find_method(const http::client_request& request,
                                                       std::string_view path,
@@ -115,7 +132,11 @@ const reflection::method_view& admin_api::find_method(const http::client_request
   const std::string name(path.substr(std::string_view("/api/").size()));
   if (std::ranges::find(allowed_methods, name) == allowed_methods.end())
     throw request_failure(unknown_endpoint_error(name, allowed_methods));
-  return *admin_interface_->find(name);
+  return *interface_with(name)->find(name);
+}
+
+const interface_ptr& admin_api::interface_with(const std::string& method) const {
+  return admin_interface_->find(method) != nullptr ? admin_interface_ : actor_admin_interface_;
 }
 
 task<> admin_api::serve_dashboard_view(http::client_request& request, std::string view) {
@@ -147,15 +168,18 @@ task<> admin_api::serve(http::client_request& request, call_protocol& protocol, 
     if (parameter.first == "node") target = parameter.second;
     if (parameter.first == "message") message = parameter.second;
   }
-  call_spec spec{.codec = make_json_codec(admin_interface_, method, accepted_stream_format(request)),
-                 .cluster_client = node_.cluster_client.on_behalf_of(principal),
-                 .errors = error_filter::none(),
-                 .stream_slot = http::slot::watch,
-                 .params = std::make_shared<const std::string>(std::move(message))};
+  call_spec spec{
+      .codec = make_json_codec(interface_with(method.info.name), method, accepted_stream_format(request)),
+      .cluster_client = node_.cluster_client.on_behalf_of(principal),
+      .errors = error_filter::none(),
+      .stream_slot = http::slot::watch,
+      .params = std::make_shared<const std::string>(std::move(message))};
   const auto listing = http::await_callback<std::vector<named_node>>(node_.list_members);
   const auto members = co_await listing;
   if (target == "*" && !method.result_item_type) co_return co_await query_all_members(request, spec, members);
-  spec.node = value_or_fail(resolve_target(target, members));
+  const auto member = value_or_fail(resolve_target(target, members));
+  succeed_or_fail(check_serves(member, method));
+  spec.node = member.id;
   proxied_call admin_call(request, protocol, std::move(spec), config_, draining_);
   co_await admin_call.run();
   if (dashboard_ != nullptr && method.info.name == "drain" && request.outcome().status == 200 &&
@@ -163,13 +187,13 @@ task<> admin_api::serve(http::client_request& request, call_protocol& protocol, 
     dashboard_->record_drain(target);
 }
 
-result<node_id> admin_api::resolve_target(const std::string& name,
-                                          const std::vector<named_node>& members) const {
+result<named_node> admin_api::resolve_target(const std::string& name,
+                                             const std::vector<named_node>& members) const {
   const auto found = std::ranges::find(members, name.empty() ? node_.name : name, &named_node::name);
-  if (found != members.end()) return found->id;
+  if (found != members.end()) return *found;
   if (!name.empty()) return error{code::not_found, "no live node is named '" + name + "'; see /api/members"};
   if (members.empty()) return error{code::unavailable, "this gateway knows of no live member of its cluster"};
-  return members.front().id;  // the gateway's own node is not a member, so use any member
+  return members.front();  // the gateway's own node is not a member, so use any member
 }
 
 }  // namespace troupe::gateway

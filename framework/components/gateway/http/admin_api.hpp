@@ -1,5 +1,5 @@
-// The HTTP admin API, which exposes methods of `troupe.Admin` as JSON under /api. Read-only methods use GET.
-// Commands use POST and require credentials.
+// The HTTP admin API, which exposes methods of `troupe.Admin` and `troupe.ActorAdmin` as JSON under /api.
+// Read-only methods use GET. Commands use POST and require credentials.
 //
 //   GET  /api/members                                    queries the gateway's own node
 //   GET  /api/services?node=cart-1                       queries the named node
@@ -46,15 +46,16 @@ class admin_api {
   task<> serve_dashboard_view(http::client_request& request, std::string view);
   const reflection::method_view& find_method(const http::client_request& request, std::string_view path,
                                              const std::string& principal) const;
-  /// Returns the ID of the node named `name`, or of the gateway's own node if `name` is empty. Errors:
+  const interface_ptr& interface_with(const std::string& method) const;
+  /// Returns the node named `name`, or the gateway's own node if `name` is empty. Errors:
   /// `not_found` if no live node has that name; `unavailable` if the cluster has no live member.
-  result<node_id> resolve_target(const std::string& name, const std::vector<named_node>& members) const;
+  result<named_node> resolve_target(const std::string& name, const std::vector<named_node>& members) const;
 
   const options& config_;
   const node_interface& node_;
   const async_event& draining_;
   dashboard_backend* const dashboard_;
-  interface_ptr admin_interface_;
+  interface_ptr admin_interface_, actor_admin_interface_;
 };
 
 }  // namespace troupe::gateway

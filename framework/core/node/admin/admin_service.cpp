@@ -9,23 +9,16 @@
 
 #include <unistd.h>
 
-#include <troupe/offload.hpp>
-#include <troupe/reflection/json.hpp>
-
 #include "actors/clock.hpp"
 #include "api/callback_awaiter.hpp"
+#include "base/admin_services.hpp"
 #include "base/escape.hpp"
 #include "base/glob.hpp"
 #include "base/os/resource_limits.hpp"
 #include "base/os/resource_usage.hpp"
 #include "net/network_fault_injector.hpp"
 #include "node/admin/serialization.hpp"
-#include "node/admin/wakeups.hpp"
 #include "node/config/traffic_policy_file.hpp"
-#include "server/incoming_request.hpp"
-#include "virtual_actors/activation_stats.hpp"
-#include "virtual_actors/operator_commands.hpp"
-#include "virtual_actors/topic_actor.hpp"
 #include "wire/schema_nodes.hpp"
 #include "wire/text.hpp"
 
@@ -64,121 +57,13 @@ void write_certificates(admin::NodeStatus::Builder status, const certificate_tab
   }
 }
 
-using virtual_actors::activation_manager;
-using virtual_actors::instance_group;
-using virtual_actors::operator_command;
-
-template <class Result, class Callback>
-task<> deliver_result(task<Result> pending, Callback on_result) {
-  on_result(co_await std::move(pending));
-}
-
-/// Throws `application_error` if this node does not host `service` as virtual actors.
-std::shared_ptr<instance_group> require_group(managed_node& node, capnp::Text::Reader service) {
-  if (auto group = node.find_virtual_actors(wire::view_of(service))) return group;
-  throw application_error(
-      code::not_found,
-      "node " + node.shared->name + " hosts no virtual actors of service " + wire::text_of(service));
-}
-
-/// Returns the instance of `service` that runs the actor `key`. Throws `application_error` if either is
-/// invalid.
-std::size_t instance_of_key(managed_node& node, capnp::Text::Reader service, capnp::Text::Reader key) {
-  const auto group = require_group(node, service);
-  const auto parsed =
-      virtual_actors::parse_actor_key(*node.interface_of(wire::view_of(service)), wire::text_of(key));
-  if (!parsed) throw application_error(parsed.error().code, parsed.error().message);
-  return group->instance_of(parsed->second);
-}
-
-/// Runs `query` on the `activation_manager` of one instance of `service`, and returns the result. Throws
-/// `application_error` if this node does not host `service` as virtual actors, or if the instance is down.
-template <class Result>
-task<Result> query_instance(managed_node& node, capnp::Text::Reader service, std::size_t instance,
-                            const std::function<task<Result>(activation_manager&)>& query) {
-  const auto group = require_group(node, service);
-  auto answer = co_await await_callback<std::optional<Result>>([&](auto on_result) {
-    const bool is_running = group->post(instance, [query, on_result](activation_manager& manager) {
-      manager.start_background_task(deliver_result(query(manager), on_result));
-    });
-    if (!is_running) on_result(std::nullopt);
-  });
-  if (answer) co_return std::move(*answer);
-  throw application_error(code::unavailable, "instance " + std::to_string(instance) + " of service " +
-                                                 wire::text_of(service) +
-                                                 " is starting or restarting; try again");
-}
-
-/// Finds the actor with the given key. Throws `application_error` if the lookup fails.
-task<virtual_actors::actor_location> locate_actor(managed_node& node, capnp::Text::Reader service,
-                                                  capnp::Text::Reader key) {
-  const std::function query = [interface = node.interface_of(wire::view_of(service)),
-                               key = wire::text_of(key)](activation_manager& manager) {
-    return locate(manager, *interface, key);
-  };
-  const auto instance = instance_of_key(node, service, key);
-  auto location = co_await query_instance(node, service, instance, query);
-  if (!location) throw application_error(location.error().code, location.error().message);
-  co_return std::move(*location);
-}
-
-/// Runs `list`, which reads a page from the store. Throws `application_error` if that fails.
-template <class Page, class Query>
-task<Page> read_page(managed_node& node, capnp::Text::Reader service,
-                     task<result<Page>> (*list)(const virtual_actors::runtime_context&,
-                                                const interface_descriptor&, Query),
-                     const Query& selection) {
-  const std::function query = [interface = node.interface_of(wire::view_of(service)), list,
-                               selection](activation_manager& manager) {
-    return list(manager.runtime(), *interface, selection);
-  };
-  auto page = co_await query_instance(node, service, instance_group::coordinator_instance, query);
-  if (!page) throw application_error(page.error().code, page.error().message);
-  co_return std::move(*page);
-}
-
-/// Runs `action` on the actor that `params` name.
-template <class Params>
-task<result<void>> command_actor(managed_node& node, context& ctx, Params params,
-                                 operator_command::kind action) {
-  operator_command command{.action = action, .key_text = wire::text_of(params.getKey())};
-  command.deadline = ctx.deadline();
-  if constexpr (requires { params.getReminder(); }) {
-    command.message = params.getMessage();
-    command.reminder = wire::text_of(params.getReminder());
-  }
-  const std::function query = [interface = node.interface_of(wire::view_of(params.getService())),
-                               command](activation_manager& manager) {
-    return run_operator_command(manager, *interface, command);
-  };
-  const auto instance = instance_of_key(node, params.getService(), params.getKey());
-  co_return co_await query_instance(node, params.getService(), instance, query);
-}
-
-/// Names the actor of a command, for the audit log.
-std::string describe_target(const auto& params) {
-  return escape_control_characters(wire::text_of(params.getService()) + " '" +
-                                   wire::text_of(params.getKey()) + "'");
-}
-
-void write_actors(capnp::List<admin::LiveActor>::Builder list,
-                  const std::vector<virtual_actors::activation_stats::entry>& entries) {
+void write_actions(admin::NodeStatus::Builder status, const std::vector<operator_action>& actions) {
+  auto list = status.initActions(static_cast<capnp::uint>(actions.size()));
   for (capnp::uint i = 0; i < list.size(); ++i) {
-    wire::fill(list[i].initKey(wire::size_of(entries[i].key)), entries[i].key);
-    list[i].setCalls(entries[i].calls);
-    list[i].setBytes(entries[i].bytes);
-  }
-}
-
-void write_topic(admin::TopicInfo::Builder builder, const virtual_actors::topic_report& topic) {
-  wire::fill(builder.initName(wire::size_of(topic.name)), topic.name);
-  builder.setMessages(topic.messages);
-  builder.setSubscriberCount(static_cast<std::uint32_t>(topic.subscriber_count));
-  auto list = builder.initSubscribers(static_cast<capnp::uint>(topic.subscribers.size()));
-  for (capnp::uint i = 0; i < list.size(); ++i) {
-    list[i].setName(topic.subscribers[i].name);
-    list[i].setLagMessages(topic.subscribers[i].lag.messages);
-    list[i].setLagMicros(topic.subscribers[i].lag.micros);
+    list[i].setNumber(actions[i].number);
+    list[i].setAgoMicros(to_micros(runtime::now() - actions[i].time));
+    list[i].setService(actions[i].service);
+    list[i].setDescription(actions[i].description);
   }
 }
 
@@ -187,19 +72,6 @@ capnp::InterfaceSchema schema_of(const interface_descriptor& interface) {
 }
 
 }  // namespace
-
-void admin_service::audit(context& ctx, std::string_view method, const std::string& target) const {
-  const auto& address = detail::context_access::request(ctx).caller_address();
-  const auto* const peer_identity = ctx.peer_identity();
-  // Use a copy of the logger, so that a log level above info does not suppress audit lines.
-  const auto log = node_.shared->log->clone(node_.shared->log->name());
-  if (log->level() != spdlog::level::off) log->set_level(spdlog::level::info);
-  log->info("audit: {} called troupe.Admin.{}{}{} from {}",
-            peer_identity != nullptr ? to_string(*peer_identity) : ctx.caller(), method,
-            target.empty() ? "" : " for " + target,
-            ctx.forwarded_by().empty() ? "" : " through gateway " + ctx.forwarded_by(),
-            address != endpoint{} ? to_string(address) : "this node");
-}
 
 task<> admin_service::node(context&, NodeParams::Reader, NodeResults::Builder results) {
   auto builder = results.initNode();
@@ -374,7 +246,7 @@ task<> admin_service::join(context& ctx, JoinParams::Reader params, JoinResults:
     if (const auto parts = split_host_port(seeds.back()); !parts) co_return ctx.fail(parts.error());
   }
   node_.gossip().join(std::move(seeds));
-  record_action("", "added seed nodes");
+  node_.actions.record("", "added seed nodes");
 }
 
 task<> admin_service::keyring(context&, KeyringParams::Reader, KeyringResults::Builder results) {
@@ -422,7 +294,7 @@ task<> admin_service::updateKeyring(context& ctx, UpdateKeyringParams::Reader pa
   const auto outcome = co_await pending;
   if (!outcome) co_return ctx.fail(outcome.error());
   results.setMessage(*outcome);
-  record_action("", "changed the keyring");
+  node_.actions.record("", "changed the keyring");
 }
 
 task<> admin_service::connections(context&, ConnectionsParams::Reader, ConnectionsResults::Builder results) {
@@ -449,9 +321,9 @@ task<> admin_service::fault(context& ctx, FaultParams::Reader params, FaultResul
   if (params.getFailPercent() + params.getRejectPercent() > 100)
     co_return ctx.fail(code::invalid_argument,
                        "the sum of failPercent and rejectPercent must not exceed 100");
-  if (text_of(params.getService()) == descriptor().service)
+  if (is_admin_service(text_of(params.getService())))
     co_return ctx.fail(code::invalid_argument, "cannot inject a fault into " + text_of(params.getService()) +
-                                                   ": that service is needed to clear the fault");
+                                                   ": operators need it to repair the cluster");
   const admission::injected_fault fault{.delay = fault_delay(params.getDelayMicros()),
                                         .reject_percent = params.getRejectPercent(),
                                         .fail_percent = params.getFailPercent()};
@@ -461,7 +333,7 @@ task<> admin_service::fault(context& ctx, FaultParams::Reader params, FaultResul
       });
   const auto applied = co_await pending;
   if (!applied) co_return ctx.fail(applied.error());
-  record_action(text_of(params.getService()), describe_fault(text_of(params.getService()), fault));
+  node_.actions.record(text_of(params.getService()), describe_fault(text_of(params.getService()), fault));
 }
 
 task<> admin_service::networkFault(context& ctx, NetworkFaultParams::Reader params,
@@ -472,7 +344,7 @@ task<> admin_service::networkFault(context& ctx, NetworkFaultParams::Reader para
   auto& engine = node_.shared->engine;
   if (fault == network_fault{}) {
     engine.post_to_each_loop([pattern](net::event_loop& loop) { loop.faults().clear(pattern); });
-    co_return record_action("", "cleared a network fault");
+    co_return node_.actions.record("", "cleared a network fault");
   }
   auto report = co_await await_callback<membership::gossip_actor::report>(
       [this](auto on_result) { node_.gossip().inspect(std::move(on_result)); });
@@ -490,33 +362,17 @@ task<> admin_service::networkFault(context& ctx, NetworkFaultParams::Reader para
     });
     list.set(i, report.members[i].name);
   }
-  record_action("", "injected a network fault");
+  node_.actions.record("", "injected a network fault");
 }
 
 task<> admin_service::drain(context& ctx, DrainParams::Reader params, DrainResults::Builder) {
   audit(ctx, "drain");
-  record_action("", "requested a drain");
+  node_.actions.record("", "requested a drain");
   node_.request_shutdown(ctx.caller() + " requested a drain: " + text_of(params.getReason()));
   co_return;
 }
 
 // --- Statistics ----------------------------------------------------------------------------------------
-
-void admin_service::record_action(std::string target, std::string description) {
-  const auto number = actions_.empty() ? 1 : actions_.back().number + 1;
-  actions_.push_back({number, runtime::now(), std::move(target), std::move(description)});
-  if (actions_.size() > max_actions) actions_.pop_front();
-}
-
-void admin_service::write_actions(admin::NodeStatus::Builder status) const {
-  auto list = status.initActions(static_cast<capnp::uint>(actions_.size()));
-  for (capnp::uint i = 0; i < list.size(); ++i) {
-    list[i].setNumber(actions_[i].number);
-    list[i].setAgoMicros(to_micros(runtime::now() - actions_[i].time));
-    list[i].setService(actions_[i].service);
-    list[i].setDescription(actions_[i].description);
-  }
-}
 
 void admin_service::write_services(capnp::List<admin::ServiceInfo>::Builder list,
                                    const std::vector<server::service_report>& hosted,
@@ -525,9 +381,12 @@ void admin_service::write_services(capnp::List<admin::ServiceInfo>::Builder list
     list[i].setName(hosted[i].name);
     list[i].setInterfaceId(hosted[i].interface_id);
     list[i].setPlacement(std::string(to_string(hosted[i].runs_on)));
-    const auto group = node_.find_virtual_actors(hosted[i].name);
-    list[i].setHasActors(group != nullptr);
-    if (group) list[i].setStoreProblem(describe_health_problem(group->counters(), detail));
+    for (const auto* const extension : node_.extensions()) {
+      const auto problem = extension->store_problem_of(hosted[i].name, detail);
+      if (!problem) continue;
+      list[i].setHasActors(true);
+      list[i].setStoreProblem(*problem);
+    }
   }
 }
 
@@ -545,7 +404,7 @@ task<> admin_service::status(context&, StatusParams::Reader, StatusResults::Buil
   builder.setMemoryLimitBytes(resource_limits_->second);
   builder.setEventLoopLagMicros(to_micros(snapshot.gossip.loop_lag));
   write_certificates(builder, node_.certificates);
-  write_actions(builder);
+  write_actions(builder, node_.actions.list());
   const auto& hosted = snapshot.servers.front().services;
   write_services(builder.initServices(static_cast<capnp::uint>(hosted.size())), hosted, store_error::hidden);
   write_metrics(builder, build_metrics(snapshot, node_));
@@ -589,8 +448,8 @@ task<> admin_service::applyTrafficPolicies(context& ctx, ApplyTrafficPoliciesPar
   if (!added) co_return ctx.fail(added.error());
   // Only this node records the change, so it appears once on the dashboard.
   for (const auto& revision : revisions)
-    record_action(revision.service, "changed the traffic policy of " + revision.service + " to version " +
-                                        std::to_string(revision.version));
+    node_.actions.record(revision.service, "changed the traffic policy of " + revision.service +
+                                               " to version " + std::to_string(revision.version));
 }
 
 task<> admin_service::serviceOptions(context&, ServiceOptionsParams::Reader params,
@@ -605,205 +464,6 @@ task<> admin_service::serviceOptions(context&, ServiceOptionsParams::Reader para
   builder.setIsHosted(true);
   builder.setRateLimit(limit->per_second);
   builder.setRateLimitBurst(limit->burst);
-}
-
-// --- Virtual actors ------------------------------------------------------------------------------------
-
-std::string admin_service::describe_health_problem(const virtual_actors::actor_totals& totals,
-                                                   store_error detail) {
-  if (totals.store_error.empty()) return totals.health_problem;
-  if (detail == store_error::hidden) return totals.health_problem + "; the node's log has the store's error";
-  return totals.health_problem + "; its last error was: " + totals.store_error;
-}
-
-task<> admin_service::actors(context& ctx, ActorsParams::Reader params, ActorsResults::Builder results) {
-  audit(ctx, "actors");
-  const std::function query = [interface = node_.interface_of(wire::view_of(params.getService())),
-                               limit = params.getLimit()](activation_manager& manager) {
-    return collect_activation_stats(manager, *interface, limit);
-  };
-  virtual_actors::activation_stats stats;
-  const auto instances = require_group(node_, params.getService())->size();
-  for (std::size_t instance = 0; instance < instances; ++instance) {
-    const auto instance_stats = co_await query_instance(node_, params.getService(), instance, query);
-    stats.merge(instance_stats, params.getLimit());
-  }
-  write_actors(results.initBusiest(static_cast<capnp::uint>(stats.busiest.size())), stats.busiest);
-  write_actors(results.initLargest(static_cast<capnp::uint>(stats.largest.size())), stats.largest);
-}
-
-task<> admin_service::locate(context&, LocateParams::Reader params, LocateResults::Builder results) {
-  const auto location = co_await locate_actor(node_, params.getService(), params.getKey());
-  const auto age_of = [](std::uint64_t wall_micros) {
-    return to_micros(runtime::wall_age(std::chrono::microseconds(wall_micros)));
-  };
-  auto builder = results.initActor();
-  builder.setShard(location.shard);
-  const auto totals = node_.find_virtual_actors(wire::view_of(params.getService()))->counters();
-  builder.setError(describe_health_problem(totals, store_error::shown));
-  builder.setOwner(location.owner);
-  builder.setPreviousOwner(location.previous_owner);
-  builder.setSinceMicros(age_of(location.owned_since));
-  builder.setLive(location.is_live);
-  builder.setBusyMicros(to_micros(location.turn_elapsed));
-  builder.setQueuedCalls(static_cast<std::uint32_t>(location.queued_calls));
-  builder.setVersion(location.version);
-  builder.setBytes(location.bytes);
-  builder.setSavedAgoMicros(age_of(location.record->saved_at));
-  if (location.damage) builder.setDamage(location.damage->message);
-}
-
-task<> admin_service::inspect(context& ctx, InspectParams::Reader params, InspectResults::Builder results) {
-  audit(ctx, "inspect");
-  const auto location = co_await locate_actor(node_, params.getService(), params.getKey());
-  if (location.damage) co_return ctx.fail(*location.damage);
-  if (!location.state_schema || !location.record->state)
-    co_return ctx.fail(code::not_found, wire::text_of(params.getService()) + " '" +
-                                            wire::text_of(params.getKey()) + "' has no saved state");
-  // The state can be megabytes in size, so convert it on the thread pool instead of the event loop.
-  const auto json = co_await on_pool(
-      [](const virtual_actors::actor_location& actor) {
-        return reflection::to_json_text(
-            actor.record->state.get().getAs<capnp::DynamicStruct>(*actor.state_schema));
-      },
-      location);
-  if (!json) co_return ctx.fail(json.error());
-  results.setJson(*json);
-}
-
-task<> admin_service::listActors(context& ctx, ListActorsParams::Reader params,
-                                 ListActorsResults::Builder results) {
-  audit(ctx, "listActors");
-  const std::string cursor(wire::bytes_of(params.getCursor()));
-  const auto page = co_await read_page(node_, params.getService(), virtual_actors::list_actors, cursor);
-  results.setCursor(wire::data_of(page.cursor));
-  auto list = results.initActors(static_cast<capnp::uint>(page.actors.size()));
-  for (capnp::uint i = 0; i < list.size(); ++i) {
-    const auto& [key, bytes, saved_at, damage] = page.actors[i];
-    list[i].setKey(key);
-    list[i].setBytes(bytes);
-    if (saved_at != 0) list[i].setSavedAgoMicros(page.now - std::min(saved_at, page.now));
-    if (damage) list[i].setDamage(damage->message);
-  }
-}
-
-task<> admin_service::listPending(context& ctx, ListPendingParams::Reader params,
-                                  ListPendingResults::Builder results) {
-  audit(ctx, "listPending");
-  virtual_actors::pending_query query{.is_dead_only = params.getDeadOnly(),
-                                      .cursor = std::string(wire::bytes_of(params.getCursor()))};
-  if (!params.getAllKeys()) query.only_key = wire::text_of(params.getKey());
-  const auto page = co_await read_page(node_, params.getService(), virtual_actors::list_pending, query);
-  results.setCursor(wire::data_of(page.cursor));
-  auto list = results.initItems(static_cast<capnp::uint>(page.items.size()));
-  for (capnp::uint i = 0; i < list.size(); ++i) {
-    const auto& item = page.items[i];
-    list[i].setKey(item.key);
-    list[i].setReminder(item.reminder);
-    list[i].setMessage(item.message);
-    list[i].setTarget(item.target);
-    list[i].setSender(item.sender);
-    list[i].setDueInMicros(std::max(item.due, page.now) - page.now);
-    list[i].setAttempts(item.retry.attempts);
-    list[i].setDead(item.retry.is_dead);
-    list[i].setLastError(item.retry.last_error);
-  }
-}
-
-void send_wakeups(managed_node& node, node_id owner, const std::string& service,
-                  std::vector<virtual_actors::wakeup> actors) {
-  if (owner == node.shared->self.node()) {
-    if (const auto group = node.find_virtual_actors(service)) group->wake(std::move(actors));
-    return;
-  }
-  // The call is built without the generated stub, which cannot set `is_recorded`.
-  const auto& interface = admin::AdminService::descriptor();
-  const auto& method = *std::ranges::find(interface.methods, "wakeActors", &method_descriptor::name);
-  auto outgoing = router::outgoing_call::make();
-  outgoing->init({interface.service, method.interface_id, method.ordinal}, method.name);
-  auto params = outgoing->params().initAs<admin::Admin::WakeActorsParams>();
-  params.setService(service);
-  auto list = params.initActors(static_cast<capnp::uint>(actors.size()));
-  for (capnp::uint i = 0; i < list.size(); ++i) {
-    list[i].setKey(wire::data_of(actors[i].key));
-    list[i].setShard(actors[i].shard);
-    list[i].setDue(actors[i].due);
-  }
-  outgoing->spec.traits = method.traits;
-  outgoing->spec.is_recorded = false;
-  call<admin::Admin::WakeActorsResults>({std::move(outgoing), node.port})
-      .to_node(owner)
-      .then([](const auto&) {});
-}
-
-task<> admin_service::wakeActors(context& ctx, WakeActorsParams::Reader params, WakeActorsResults::Builder) {
-  if (const auto* const peer = ctx.peer_identity(); peer != nullptr && peer->kind != principal_kind::node)
-    co_return ctx.fail(code::permission_denied, "only a node may wake actors");
-  const auto group = require_group(node_, params.getService());
-  const auto& interface = *node_.interface_of(wire::view_of(params.getService()));
-  std::vector<virtual_actors::wakeup> wakeups;
-  for (const auto actor : params.getActors()) {
-    if (!actor.hasKey() || actor.getKey().size() > actor_key::max_bytes) break;
-    // A wrong shard would give the key a second activation.
-    const std::string key(wire::bytes_of(actor.getKey()));
-    const auto parsed =
-        virtual_actors::parse_actor_key(interface, virtual_actors::format_actor_key(interface, key));
-    if (parsed && parsed->second == actor.getShard())
-      wakeups.push_back({parsed->first, parsed->second, actor.getDue()});
-  }
-  group->wake(std::move(wakeups));
-}
-
-task<> admin_service::topics(context& ctx, TopicsParams::Reader params, TopicsResults::Builder results) {
-  audit(ctx, "topics");
-  const std::string topic_service(virtual_actors::topic_interface().service);
-  const std::function query = [limit = params.getLimit()](activation_manager& manager) {
-    return virtual_actors::rank_topics(manager, limit);
-  };
-  virtual_actors::topic_ranking ranking;
-  const auto instances = require_group(node_, topic_service)->size();
-  for (std::size_t instance = 0; instance < instances; ++instance) {
-    auto instance_ranking = co_await query_instance(node_, topic_service, instance, query);
-    ranking.merge(std::move(instance_ranking), params.getLimit());
-  }
-  results.setTotal(ranking.total);
-  auto list = results.initTopics(static_cast<capnp::uint>(ranking.topics.size()));
-  for (capnp::uint i = 0; i < list.size(); ++i) write_topic(list[i], ranking.topics[i]);
-}
-
-task<> admin_service::finish_actor_command(context& ctx, task<result<void>> command,
-                                           capnp::Text::Reader target, const char* verb) {
-  const auto outcome = co_await std::move(command);
-  if (!outcome) co_return ctx.fail(outcome.error());
-  record_action(wire::text_of(target), verb + (" an actor of " + wire::text_of(target)));
-}
-
-task<> admin_service::deactivateActor(context& ctx, DeactivateActorParams::Reader params,
-                                      DeactivateActorResults::Builder) {
-  audit(ctx, "deactivateActor", describe_target(params));
-  return finish_actor_command(ctx, command_actor(node_, ctx, params, operator_command::kind::deactivate),
-                              params.getService(), "deactivated");
-}
-
-task<> admin_service::deleteActor(context& ctx, DeleteActorParams::Reader params,
-                                  DeleteActorResults::Builder) {
-  audit(ctx, "deleteActor", describe_target(params));
-  return finish_actor_command(ctx, command_actor(node_, ctx, params, operator_command::kind::delete_actor),
-                              params.getService(), "deleted");
-}
-
-task<> admin_service::cancelPending(context& ctx, CancelPendingParams::Reader params,
-                                    CancelPendingResults::Builder) {
-  audit(ctx, "cancelPending", describe_target(params));
-  return finish_actor_command(ctx, command_actor(node_, ctx, params, operator_command::kind::cancel),
-                              params.getService(), "cancelled a reminder or message of");
-}
-
-task<> admin_service::retryPending(context& ctx, RetryPendingParams::Reader params,
-                                   RetryPendingResults::Builder) {
-  audit(ctx, "retryPending", describe_target(params));
-  return finish_actor_command(ctx, command_actor(node_, ctx, params, operator_command::kind::retry),
-                              params.getService(), "retried a reminder or message of");
 }
 
 }  // namespace troupe

@@ -3,7 +3,6 @@
 // loop.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -44,26 +43,6 @@ class admin_service final : public admin::AdminService {
   task<> join(context& ctx, JoinParams::Reader params, JoinResults::Builder results) override;
   task<> mayCall(context& ctx, MayCallParams::Reader params, MayCallResults::Builder results) override;
 
-  // Virtual actors.
-  task<> actors(context& ctx, ActorsParams::Reader params, ActorsResults::Builder results) override;
-  task<> locate(context& ctx, LocateParams::Reader params, LocateResults::Builder results) override;
-  task<> inspect(context& ctx, InspectParams::Reader params, InspectResults::Builder results) override;
-  task<> listActors(context& ctx, ListActorsParams::Reader params,
-                    ListActorsResults::Builder results) override;
-  task<> listPending(context& ctx, ListPendingParams::Reader params,
-                     ListPendingResults::Builder results) override;
-  task<> deactivateActor(context& ctx, DeactivateActorParams::Reader params,
-                         DeactivateActorResults::Builder results) override;
-  task<> deleteActor(context& ctx, DeleteActorParams::Reader params,
-                     DeleteActorResults::Builder results) override;
-  task<> cancelPending(context& ctx, CancelPendingParams::Reader params,
-                       CancelPendingResults::Builder results) override;
-  task<> retryPending(context& ctx, RetryPendingParams::Reader params,
-                      RetryPendingResults::Builder results) override;
-  task<> wakeActors(context& ctx, WakeActorsParams::Reader params,
-                    WakeActorsResults::Builder results) override;
-  task<> topics(context& ctx, TopicsParams::Reader params, TopicsResults::Builder results) override;
-
   // The dashboard's data.
   task<> status(context& ctx, StatusParams::Reader params, StatusResults::Builder results) override;
 
@@ -79,34 +58,15 @@ class admin_service final : public admin::AdminService {
   /// Logs the call to the audit log, and returns whether the node allows fault injection. If the node does
   /// not, this function also fails the request with `failed_precondition`.
   bool check_faults_allowed(context& ctx, const char* method);
-  /// The store's own error message could quote an actor's key or state, so only operators may see it.
-  enum class store_error : bool { hidden, shown };
-  static std::string describe_health_problem(const virtual_actors::actor_totals& totals, store_error detail);
   void write_services(capnp::List<admin::ServiceInfo>::Builder list,
                       const std::vector<server::service_report>& hosted, store_error detail) const;
   void write_calls(capnp::List<admin::RecentCall>::Builder list,
                    const std::vector<router::recent_call>& recent) const;
-  /// Writes an audit log line that records who called `method` and from which address. `target` names what
-  /// the call changes, if the method alone does not.
-  void audit(context& ctx, std::string_view method, const std::string& target = {}) const;
-  /// Remembers a change that an operator has made, for `status`. `target` is the affected service, or empty
-  /// if the change affects the whole node. `description` must not contain user data, such as an actor's key.
-  void record_action(std::string target, std::string description);
-  /// Awaits `command`, which acts on a virtual actor of the service `target`. Then either fails the request
-  /// or records the action, which `verb` describes.
-  task<> finish_actor_command(context& ctx, task<result<void>> command, capnp::Text::Reader target,
-                              const char* verb);
-  void write_actions(admin::NodeStatus::Builder status) const;
-
-  struct operator_action {
-    std::uint64_t number = 0;
-    time_point time{};
-    std::string service, description;
-  };
-  static constexpr std::size_t max_actions = 16;
+  void audit(context& ctx, std::string_view method, const std::string& target = {}) const {
+    write_audit_line(*node_.shared->log, ctx, descriptor().service, method, target);
+  }
 
   managed_node& node_;
-  std::deque<operator_action> actions_;  // oldest first
   /// The cores and bytes of memory that the process may use. They are read once, when first needed.
   std::optional<std::pair<std::size_t, std::uint64_t>> resource_limits_;
   /// Counts the open `watch` streams of each caller, keyed by the caller's name. Every stream holds a

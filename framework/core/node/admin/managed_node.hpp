@@ -8,18 +8,21 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include <troupe/interface.hpp>
 #include <troupe/options/node_options.hpp>
 #include <troupe/principal.hpp>
 
 #include "actors/node_context.hpp"
 #include "api/node_telemetry.hpp"
 #include "membership/gossip_actor.hpp"
+#include "node/admin/audit.hpp"
 #include "node/admin/certificate_table.hpp"
+#include "node/admin/node_extension.hpp"
 #include "node/logging/call_log_buffer.hpp"
 #include "router/router_group.hpp"
 #include "server/server_group.hpp"
-#include "virtual_actors/host.hpp"
 
 namespace troupe {
 
@@ -41,10 +44,8 @@ class managed_node {
 
   /// Returns the interface descriptor of `service`, or null if the node does not host the service.
   virtual const interface_descriptor* interface_of(std::string_view service) const = 0;
-  /// Returns the instances that run the virtual actors of `service`. Returns null if the node does not
-  /// host `service` as virtual actors.
-  virtual std::shared_ptr<virtual_actors::instance_group> find_virtual_actors(
-      std::string_view service) const = 0;
+  /// Returns the node's extensions, which live as long as the node.
+  virtual std::vector<node_extension*> extensions() const = 0;
   /// Returns whether the authorization rules allow `principal` to call `method`, and why. `user` is the end
   /// user of that call, or null.
   virtual access_explanation explain_access(std::string_view principal, const end_user* user,
@@ -68,6 +69,7 @@ class managed_node {
   /// The readiness of the hosted services, and whether they are stuck.
   server::service_health_table health;
   certificate_table certificates;
+  operator_actions actions;
   /// Set once the gateway has loaded the keys that verify JWTs. If it needs them, the node is not ready
   /// before.
   std::atomic<bool> has_jwt_keys{false};

@@ -196,9 +196,7 @@ metric_set build_metrics(const node_snapshot& snapshot, const managed_node& node
       add_hosted_service(metrics, service, node.interface_of(service.name));
     for (const auto& service : outbound.services) add_called_service(metrics, service);
   }
-  for (const auto& service : snapshot.servers.front().services)
-    if (const auto actors = node.find_virtual_actors(service.name))
-      actors->counters().collect(metrics, service.name);
+  for (const auto* const extension : node.extensions()) extension->collect_metrics(metrics);
   return metrics;
 }
 

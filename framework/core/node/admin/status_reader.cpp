@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "admission/admission_decision.hpp"
+#include "base/admin_services.hpp"
 #include "base/name_validation.hpp"
-#include "server/authorization/authorization_policy.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/text.hpp"
 
@@ -115,7 +115,7 @@ void read_sample(const metric_sample& sample, node_status& status) {
     (sample.label("direction") == "in" ? status.inbound_connections : status.outbound_connections) =
         sample.value;
   } else if (sample.name.starts_with("client_")) {
-    if (service != security::admin_service_name &&
+    if (!is_admin_service(service) &&
         (status.called.size() < max_services || status.called.contains(service)))
       read_called(sample, status.called[service]);
   } else if (const auto hosted = status.hosted.find(service); hosted != status.hosted.end()) {

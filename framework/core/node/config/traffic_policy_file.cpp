@@ -10,6 +10,7 @@
 
 #include <toml++/toml.h>
 
+#include "base/admin_services.hpp"
 #include "base/did_you_mean.hpp"
 #include "base/json_writer.hpp"
 #include "base/name_validation.hpp"
@@ -32,7 +33,6 @@ namespace {
 constexpr std::size_t max_policy_file_bytes =
     2 * membership::max_policy_services * membership::max_policy_text_bytes;
 constexpr std::size_t max_method_name_bytes = 128;
-constexpr std::string_view admin_service_name = "troupe.Admin";
 constexpr int last_code = static_cast<int>(code::unauthenticated);
 
 template <class Switch>
@@ -220,8 +220,9 @@ class policy_parser {
 
   policy_table read_service(const entry& service) {
     check_name(service, "service name", max_service_name_bytes);
-    if (service.name == admin_service_name)
-      fail(service, service.name + " cannot have a traffic policy, because it is needed to change policies");
+    if (is_admin_service(service.name))
+      fail(service,
+           service.name + " cannot have a traffic policy, because operators need it to repair the cluster");
     locations_ = {{"", locate(service.value.source())}};
     rpc::traffic_policy policy;
     for (const auto& setting : entries_of(service)) read_setting(setting, policy);

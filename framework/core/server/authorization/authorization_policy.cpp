@@ -5,6 +5,7 @@
 
 #include <troupe/principal.hpp>
 
+#include "base/admin_services.hpp"
 #include "base/glob.hpp"
 #include "base/method_names.hpp"
 #include "base/name_validation.hpp"
@@ -71,17 +72,25 @@ bool is_node_pattern(std::string_view text) {
 }
 
 bool is_admin_method(std::string_view method) {
-  return method.substr(0, method.rfind('.')) == admin_service_name;
+  return is_admin_service(method.substr(0, method.rfind('.')));
 }
 
-/// Returns true if the rule pattern `subject` matches `method`, which has the form "SERVICE.METHOD". Admin
-/// methods match only patterns that begin with "troupe.". The pattern may spell a method as its .proto file
-/// does, because a rule that matched nothing would leave the method open.
+/// Returns true if the rule pattern `subject` matches `method`, which has the form "SERVICE.METHOD". The
+/// pattern may spell a method as its .proto file does, because a rule that matched nothing would leave the
+/// method open.
+///
+/// Admin methods match only patterns that begin with "troupe.", so that a rule for `*` does not grant
+/// permission to stop a node. A rule for troupe.Admin covers all admin services, so that none is left open.
 bool subject_matches(std::string_view subject, std::string_view method) {
   const auto last = subject.rfind('.') + 1;
   const auto respelled = std::string(subject.substr(0, last)) + schema_method_name(subject.substr(last));
-  return (glob_matches(subject, method) || glob_matches(respelled, method)) &&
-         (!is_admin_method(method) || subject.starts_with("troupe."));
+  const auto matches = [&](std::string_view name) {
+    return glob_matches(subject, name) || glob_matches(respelled, name);
+  };
+  if (!is_admin_method(method)) return matches(method);
+  return subject.starts_with("troupe.") &&
+         (matches(method) ||
+          matches(std::string(admin_service_name).append(method.substr(method.rfind('.')))));
 }
 
 /// Returns true if the rule pattern `subject` matches `service`. The pattern "shop.Cart.*", which is the form
@@ -289,7 +298,7 @@ bool authorization_policy::may_impersonate(std::string_view node, std::string_vi
 }
 
 bool authorization_policy::may_serve(std::string_view node, std::string_view service) const {
-  return service == admin_service_name || std::ranges::all_of(served_by_, [&](const rule& entry) {
+  return is_admin_service(service) || std::ranges::all_of(served_by_, [&](const rule& entry) {
            return !matches_service(entry.subject, service) || entry.principals.contains(node);
          });
 }

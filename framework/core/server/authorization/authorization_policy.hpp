@@ -30,10 +30,6 @@
 
 namespace troupe::security {
 
-/// The name of the admin service, which every node hosts. Only access rules that begin with "troupe." apply
-/// to this service, so that a rule for `*` does not grant permission to stop a node.
-inline constexpr std::string_view admin_service_name = "troupe.Admin";
-
 /// Stands for the principal of a sender that has no certificate, and so cannot prove its name.
 inline constexpr std::string_view uncertified_caller = "a caller without a certificate";
 
@@ -97,7 +93,7 @@ class authorization_policy {
 
   /// Returns the policy for `method`, such as "shop.Payment.charge". A caller must be listed in each of
   /// `annotations` and in each matching `allow` rule. If `allow_override` rules match, they take the place of
-  /// the annotations. A malformed annotation or an undefined role matches no principal. For `troupe.Admin`,
+  /// the annotations. A malformed annotation or an undefined role matches no principal. For an admin service,
   /// users and claims match nothing.
   method_policy policy_for(std::string_view method, std::string_view annotations) const;
   /// Returns the `allow_override` rules that match `method`.

@@ -4,6 +4,8 @@
 
 #include <troupe/principal.hpp>
 
+#include "base/admin_services.hpp"
+
 namespace troupe::security {
 
 namespace {
@@ -24,7 +26,7 @@ result<void> check_rules(const authorizer::method& target, std::string_view prin
 
 authorizer::authorizer(std::shared_ptr<const authorization_policy> policy, std::string_view service,
                        const std::vector<method_declaration>& methods)
-    : policy_(std::move(policy)), is_admin_(service == admin_service_name) {
+    : policy_(std::move(policy)), is_admin_(is_admin_service(service)) {
   for (const auto& declaration : methods) {
     const auto full_name = std::string(service) + "." + std::string(declaration.name);
     methods_.push_back({declaration.interface_id, declaration.ordinal, full_name,

@@ -31,8 +31,8 @@ struct peer {
   bool is_local = false;  // True for the node itself, including its own gateway.
 };
 
-/// The reason why a gateway's calls to `troupe.Admin` for an end user are denied, whatever the rules are.
-inline constexpr std::string_view no_admin_for_users = "end users may not call troupe.Admin";
+/// The reason why a gateway's calls to an admin service for an end user are denied, whatever the rules are.
+inline constexpr std::string_view no_admin_for_users = "end users may not call an admin service";
 
 class authorizer {
  public:

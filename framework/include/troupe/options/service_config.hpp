@@ -134,12 +134,13 @@ struct service_config {
 
 /// A node's interceptors. In each list, the first one is the outermost. No pointer may be null.
 struct interceptor_options {
-  /// For the requests to all services except `troupe.Admin`. They wrap those in
+  /// For the requests to all services except the admin services. They wrap those in
   /// `service_config::interceptors`.
   std::vector<std::shared_ptr<server_interceptor>> server;
-  /// For the requests to `troupe.Admin`, on which the `troupe` command and the gateway depend.
+  /// For the requests to `troupe.Admin` and `troupe.ActorAdmin`, on which the `troupe` command and the
+  /// gateway depend.
   std::vector<std::shared_ptr<server_interceptor>> admin;
-  /// For the calls to all services except `troupe.Admin`. They wrap those in `client_by_service`.
+  /// For the calls to all services except the admin services. They wrap those in `client_by_service`.
   std::vector<std::shared_ptr<client_interceptor>> client;
   /// For the calls to one service, such as "shop.Cart" or "troupe.Admin".
   std::map<std::string, std::vector<std::shared_ptr<client_interceptor>>, std::less<>> client_by_service;

@@ -1,11 +1,11 @@
 // A client that makes calls without generated code, for tools and gateways that discover interfaces at run
-// time.
+// time. Link `troupe::reflection` to use it.
 //
 //   const auto* method = view.find("get");  // `view` is an `interface_view`
 //   capnp::MallocMessageBuilder message;
 //   auto params = message.initRoot<capnp::DynamicStruct>(method->params);
 //   params.set("user", "ann");
-//   const auto reply = node.dynamic_client().start(*method, params.asReader()).wait();
+//   const auto reply = troupe::reflection::dynamic_client(node).start(*method, params.asReader()).wait();
 #pragma once
 
 #include <concepts>
@@ -22,6 +22,10 @@
 #include <troupe/method_traits.hpp>
 #include <troupe/streams.hpp>
 
+namespace troupe {
+class node;
+}
+
 namespace troupe::reflection {
 
 struct method_view;
@@ -37,11 +41,14 @@ struct method_info {
   std::string layout{};  // see `method_descriptor::layout`
 };
 
-/// A client for methods that are known only at run time. Get one from `node::dynamic_client`. Like the
+/// A client for methods that are known only at run time. Like the
 /// methods of a generated stub, the `start` functions return an unsent call; send it with `wait`, `then` or
 /// `co_await`.
 class dynamic_client {
  public:
+  /// Creates a client that makes its calls from `caller`.
+  explicit dynamic_client(const node& caller);
+  /// For internal use.
   explicit dynamic_client(detail::channel_ptr channel) : channel_(std::move(channel)) {}
 
   /// Returns a copy whose calls are authorized as `principal` instead of as this node. Intended for gateways.

@@ -32,9 +32,36 @@
 #include <troupe/options/network.hpp>
 #include <troupe/random.hpp>
 
+namespace troupe::storage {
+class store;
+}
+
 namespace troupe::testing {
 
+class cluster;
 class test_log;
+
+/// For internal use. Hosts `Service` on a node for `cluster::host`. testing/virtual_actors.hpp specializes
+/// it.
+template <class Service>
+struct service_setup {
+  static_assert(!std::is_base_of_v<virtual_actor, Service>,
+                "to test a virtual actor, include <troupe/testing/virtual_actors.hpp>");
+  explicit service_setup(cluster&) {}
+  void operator()(node& host_node, const auto&... arguments) const {
+    host_node.host<Service>({}, arguments...);
+  }
+};
+
+/// For internal use. One operation of a node on a store, without the types of its request and response.
+struct store_operation {
+  /// Decides when, and whether, the node receives a response.
+  using delivery = std::function<void(std::function<void()> respond)>;
+
+  bool is_save = false;
+  std::function<void(delivery)> execute;  // called at most once
+  std::function<void(const char* message)> fail;
+};
 
 /// An argument that `cluster::host` computes separately for each node and passes to the service's
 /// constructor.
@@ -85,32 +112,21 @@ class cluster {
 
   /// Adds one node per replica of `Service` and returns a stub for it. The nodes are named after the service,
   /// so those of shop.Cart are cart-1, cart-2 and so on. `arguments` go to the service's constructor; use
-  /// `client_of` and `node_name` for values that depend on the node. Virtual actors keep their state in
-  /// `store`.
+  /// `client_of` and `node_name` for values that depend on the node. For a virtual actor, include
+  /// testing/virtual_actors.hpp.
   template <class Service, class... Arguments>
   auto host(std::size_t replicas = 1, Arguments... arguments) {
     add(default_group(Service::descriptor().service), replicas,
-        [store = store, arguments...](troupe::node& host_node) {
-          if constexpr (std::is_base_of_v<virtual_actor, Service>)
-            host_node.host_virtual<Service>(store, resolve_argument(arguments, host_node)...);
-          else
-            host_node.host<Service>({}, resolve_argument(arguments, host_node)...);
+        [setup = service_setup<Service>(*this), arguments...](troupe::node& host_node) {
+          setup(host_node, resolve_argument(arguments, host_node)...);
         });
     return client<typename Service::Interface>();
   }
-  /// The store for virtual actors, in memory by default. It outlives the nodes. Only a `simulation`
-  /// can inject faults into it.
-  std::shared_ptr<storage::store> store;
 
   /// Returns a stub that calls through the test's client node.
   template <class Interface>
   troupe::client<Interface> client() {
     return client_node().client<Interface>();
-  }
-  /// Returns a topic, through the same node as `client`.
-  template <class T>
-  troupe::topic<T> topic(std::string topic_name) {
-    return client_node().topic<T>(std::move(topic_name));
   }
   /// Returns the number of nodes that have been added, including stopped ones.
   std::size_t size() const { return slots_.size(); }
@@ -203,6 +219,8 @@ class cluster {
   virtual void run_turns(runtime::run_queue& turns, const std::function<bool()>& run_pending);
 
   std::string subnet;  // the prefix of node addresses, such as "127.1.2."
+  /// Carries the operations on the store, and injects faults into them. Empty outside a simulation.
+  std::function<void(store_operation)> store_link;
 
  private:
   struct node_slot {
@@ -218,6 +236,7 @@ class cluster {
     std::map<std::pair<std::size_t, std::size_t>, network_fault> faults;
   };
   class operation;
+  friend class test_store;
 
   static std::string default_group(std::string_view service);
   static const auto& resolve_argument(const auto& argument, node&) { return argument; }
@@ -237,6 +256,7 @@ class cluster {
   bool has_network_faults() const;
   void wait_for_discovery();
 
+  std::shared_ptr<storage::store> store_;  // null until `store_of` is first called
   std::shared_ptr<test_log> log_;
   std::deque<node_slot> slots_;
   std::unique_ptr<node> client_node_;

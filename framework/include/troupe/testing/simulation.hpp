@@ -34,11 +34,11 @@
 namespace troupe::testing {
 
 class simulated_kernel;
-class simulated_store;
+class store_connection;
 struct process;
 
 /// The kinds of random fault. Each targets one node and ends automatically; after `kill` and `drain`, the
-/// node is restarted. The store faults are injected only if a node keeps virtual actors in `cluster::store`.
+/// node is restarted. The store faults are injected only if a node keeps virtual actors in `store_of`.
 enum class fault : std::uint8_t {
   kill,
   drain,
@@ -54,7 +54,7 @@ enum class fault : std::uint8_t {
   store_outage,      // fails the store operations of all nodes, even those not in `fault_options::nodes`
 };
 
-/// A fault of the connection between a node and `cluster::store`. The default value means no fault.
+/// A fault of the connection between a node and the store (`store_of`). The default value means no fault.
 struct store_fault {
   duration delay{0};  // how long each operation takes; must not be negative
   /// The share of saves, from 0 to 100, that report an error although the store executes them. Half of these
@@ -124,8 +124,9 @@ class simulation final : public cluster {
   void slow_down(std::size_t index, duration amount);
   /// Offsets a node's wall clock by `amount`, which may be negative. Monotonic clocks are not affected.
   void skew_clock(std::size_t index, duration amount);
-  /// Sets the fault of a node's connection to `store`, replacing the previous one. Pass `{}` to remove it.
-  /// The fault persists across restarts. It has no effect if the test has assigned another object to `store`.
+  /// Sets the fault of a node's connection to the store, replacing the previous one. Pass `{}` to remove it.
+  /// The fault persists across restarts. It has no effect if the test has assigned another object to
+  /// `store_of`.
   void impair_store(std::size_t index, const store_fault& injected);
   /// Like `impair_store`, but for all nodes, including those added later. Faults of single nodes still apply.
   void impair_whole_store(const store_fault& injected);
@@ -181,7 +182,7 @@ class simulation final : public cluster {
 
   simulated_kernel& kernel_;
   const run_plan& plan_;
-  std::shared_ptr<simulated_store> simulated_store_;
+  std::shared_ptr<store_connection> store_connection_;
   std::optional<run_record> outcome_;
   run_record record_;
   bool has_returned_ = false;

@@ -15,6 +15,8 @@
 #include <doctest/doctest.h>
 #include <spdlog/sinks/ringbuffer_sink.h>
 
+#include <troupe/virtual_actors.hpp>
+
 #include "core/node/raw_peer_fixture.hpp"
 #include "core/node/test_pki.hpp"
 #include "guard.troupe.hpp"
@@ -125,7 +127,7 @@ struct cluster {
   }
   void host_services() {
     server.host<vault>({}, gate);
-    server.host_virtual<box>(open_store("memory"));
+    host_virtual<box>(server, open_store("memory"));
     server.mark_ready();
     REQUIRE(lab::eventually(
         [&] { return static_cast<bool>(server.client<guard::Box>().unrestricted("").wait()); }));

@@ -15,6 +15,7 @@
 #include <doctest/doctest.h>
 #include <spdlog/sinks/ringbuffer_sink.h>
 
+#include <troupe/actor_admin.troupe.hpp>
 #include <troupe/admin.troupe.hpp>
 
 #include "components/gateway/authorization/authorization_fixture.hpp"
@@ -73,11 +74,11 @@ TEST_CASE("authorization over direct connections matches the reference for every
           link.code_of(link.send(address_of(interface, method))) == expected_code(principal, method.name),
           principal, " calls ", method.name);
     });
-    const auto& admin = admin::AdminService::descriptor();
-    for (const auto& method : admin.methods)
-      CHECK_MESSAGE((link.code_of(link.send(address_of(admin, method))) != code::permission_denied) ==
-                        is_allowed(principal, std::string(method.name)),
-                    principal, " calls Admin.", method.name);
+    for (const auto* admin : {&admin::ActorAdminService::descriptor(), &admin::AdminService::descriptor()})
+      for (const auto& method : admin->methods)
+        CHECK_MESSAGE((link.code_of(link.send(address_of(*admin, method))) != code::permission_denied) ==
+                          is_allowed(principal, std::string(method.name)),
+                      principal, " calls ", admin->service, ".", method.name);
   }
   CHECK(nodes.has_logged("audit: spiffe://lab/operator/ann called troupe.Admin.drain from"));
   CHECK_FALSE(nodes.has_logged("do not apply"));
@@ -169,6 +170,15 @@ TEST_CASE("only methods marked as anonymous can be called without valid credenti
     const auto status = post_as(gateway, "anonymous", "/guard.Vault/" + std::string(method.name)).status;
     CHECK_MESSAGE(status == (method.name == "forAnonymous" ? 200 : 401), method.name);
   }
+}
+
+TEST_CASE("an admin method for virtual actors fails at once if the node hosts none") {
+  cluster nodes;
+  nodes.host_services();
+  const auto remote = nodes.join("gateway");
+  const auto response = get_as(*remote, "operator:ann", "/api/locate");
+  CHECK(response.status == 404);
+  CHECK(response.body.find("node gateway hosts no virtual actors") != std::string::npos);
 }
 
 TEST_CASE("a denied call is not logged as an error or a warning") {

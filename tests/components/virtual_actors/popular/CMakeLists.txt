@@ -4,6 +4,6 @@ troupe_add_test(popular
     durability_test.cpp
     messages_test.cpp
     room_test.cpp
-  LINKS troupe_static_testing
+  LINKS troupe_static_testing troupe_static_virtual_actors
   OPTIMIZED SECONDS 360)
 troupe_add_idl(troupe_test_popular popular.capnp)

@@ -63,8 +63,8 @@ constexpr std::uint64_t many = 100'000;
 #endif
 
 counting_store& count_traffic(simulation& sim) {
-  const auto counting = std::make_shared<counting_store>(sim.store);
-  sim.store = counting;
+  const auto counting = std::make_shared<counting_store>(store_of(sim));
+  store_of(sim) = counting;
   return *counting;
 }
 
@@ -156,7 +156,7 @@ TEST_CASE("the cost of an operation does not grow with the senders") {
 TEST_CASE("the cost of an operation does not grow with the retained messages of a topic") {
   simulate(1, [](simulation& sim) {
     auto& store = count_traffic(sim);
-    sim.add("host", 1, [shared = sim.store](troupe::node& node) { node.host_topics(shared); });
+    sim.add("host", 1, [shared = store_of(sim)](troupe::node& node) { troupe::host_topics(node, shared); });
     const std::string text(200, 'x');
     check_flat(sim, store,
                [&](std::uint64_t) { return sim.client<troupe::topics::Topic>().publish("news", text); });

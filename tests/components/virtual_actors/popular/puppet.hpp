@@ -9,8 +9,8 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/admin.troupe.hpp>
-#include <troupe/testing/simulation.hpp>
+#include <troupe/actor_admin.troupe.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 #include <troupe/troupe.hpp>
 
 #include "popular.troupe.hpp"
@@ -80,8 +80,8 @@ class puppet final : public PuppetService {
 struct puppet_cluster {
   puppet_cluster(simulation& owner, std::size_t nodes, const troupe::service_config& config = {})
       : sim(owner), script(owner.make_fixture<puppet_script>()) {
-    sim.add("node", nodes, [store = sim.store, steps = &script, config](troupe::node& node) {
-      node.host_virtual<puppet>(config, store, steps, node.name());
+    sim.add("node", nodes, [store = store_of(sim), steps = &script, config](troupe::node& node) {
+      troupe::host_virtual<puppet>(node, config, store, steps, node.name());
     });
     sim.wait(nodes > 1 ? 7s : 1s);
   }
@@ -94,7 +94,7 @@ struct puppet_cluster {
     return stub().read(key).timeout(60s).wait().value().count;
   }
   auto dead_letters() const {
-    return sim.client<troupe::admin::Admin>()
+    return sim.client<troupe::admin::ActorAdmin>()
         .listPending("popular.Puppet", "", true, true, capnp::Data::Reader())
         .wait();
   }

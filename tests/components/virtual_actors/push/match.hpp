@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include <troupe/testing/simulation.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 #include <troupe/topics.troupe.hpp>
 #include <troupe/troupe.hpp>
 
@@ -76,7 +76,7 @@ class match_actor final : public MatchService {
   }
 
   troupe::task<> announce(troupe::context& ctx, std::string match) override {
-    send_message(ctx.topic<std::string>(match).publish("full time"));
+    send_message(troupe::topic<std::string>(ctx, match).publish("full time"));
     co_return;
   }
 
@@ -93,7 +93,7 @@ class match_actor final : public MatchService {
   troupe::task<> scoreAndPublish(troupe::context& ctx, std::string match, bool is_offside) override {
     auto& score = state_.edit();
     ++score.goals;
-    send_message(ctx.topic<Score>(match).publish(score));
+    send_message(troupe::topic<Score>(ctx, match).publish(score));
     if (is_offside) throw troupe::application_error(troupe::code::aborted, "no goal");
     co_return;
   }
@@ -106,9 +106,9 @@ class match_actor final : public MatchService {
 /// Adds three nodes that host matches and topics.
 inline match_probe& host_matches(simulation& sim, const troupe::service_config& config = {}) {
   auto& probe = sim.make_fixture<match_probe>();
-  sim.add("host", 3, [store = sim.store, &probe, config](troupe::node& node) {
-    node.host_virtual<match_actor>(config, store, &probe, node.name());
-    node.host_topics(store);
+  sim.add("host", 3, [store = store_of(sim), &probe, config](troupe::node& node) {
+    troupe::host_virtual<match_actor>(node, config, store, &probe, node.name());
+    troupe::host_topics(node, store);
   });
   return probe;
 }

@@ -6,7 +6,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/admin.troupe.hpp>
+#include <troupe/actor_admin.troupe.hpp>
 
 #include "match.hpp"
 
@@ -22,12 +22,12 @@ void simulate_topics(std::uint64_t seeds, const simulation::test& test) {
   CHECK_MESSAGE(outcome, outcome);
 }
 
-topic_client host_topics(simulation& sim, const troupe::topic_options& options, std::size_t nodes = 1) {
+topic_client add_topic_hosts(simulation& sim, const troupe::topic_options& options, std::size_t nodes = 1) {
   troupe::service_config config;
   if (nodes == 1) config.actors.lease = 1min;  // makes long waits cheaper to simulate
   if (nodes > 1) config.instances = 3;
-  sim.add("host", nodes, [store = sim.store, options, config](troupe::node& node) {
-    node.host_topics(store, options, config);
+  sim.add("host", nodes, [store = store_of(sim), options, config](troupe::node& node) {
+    troupe::host_topics(node, store, options, config);
   });
   return sim.client<Topic>();
 }
@@ -120,8 +120,8 @@ troupe::task<> watch_goals(simulation& sim, troupe::client<Match> matches, std::
 
 TEST_CASE("a subscriber starts from now, from the oldest message or after a position") {
   simulate_topics(1, [](simulation& sim) {
-    sim.add("host", 1, [store = sim.store](troupe::node& node) {
-      node.host_topics(store, {.max_messages = 100, .max_age = 10min});
+    sim.add("host", 1, [store = store_of(sim)](troupe::node& node) {
+      troupe::host_topics(node, store, {.max_messages = 100, .max_age = 10min});
     });
     const auto topics = sim.client<troupe::topics::Topic>();
     const auto first = topics.publish("news", "hello").wait();
@@ -141,7 +141,7 @@ TEST_CASE("a subscriber starts from now, from the oldest message or after a posi
 
 TEST_CASE("retention is limited by count, size and age") {
   simulate_topics(1, [](simulation& sim) {
-    const auto topics = host_topics(sim, {.max_messages = 3, .max_bytes = 1000, .max_age = 10s});
+    const auto topics = add_topic_hosts(sim, {.max_messages = 3, .max_bytes = 1000, .max_age = 10s});
     const auto empty = start_position(topics);
     const auto first = publish(topics, "a");
     for (const auto* text : {"b", "c"}) publish(topics, text);
@@ -163,7 +163,7 @@ TEST_CASE("retention is limited by count, size and age") {
 
 TEST_CASE("an idle topic is deleted, and its positions are neither accepted nor repeated") {
   simulate_topics(1, [](simulation& sim) {
-    const auto topics = host_topics(sim, {.idle_expiry = 1h});
+    const auto topics = add_topic_hosts(sim, {.idle_expiry = 1h});
     const auto empty = start_position(topics);
     const auto old_position = publish(topics, "old");
     auto messages = topics.subscribe("news", old_position).wait();
@@ -177,16 +177,16 @@ TEST_CASE("an idle topic is deleted, and its positions are neither accepted nor 
 
 TEST_CASE("a subscriber whose last message was lost by the store gets an error instead of a gap") {
   simulate_topics(1, [](simulation& sim) {
-    const auto topics = host_topics(sim, {});
+    const auto topics = add_topic_hosts(sim, {});
     const auto kept = publish(topics, "kept");
     troupe::storage::row backup, current;
-    sim.store->load({"troupe.Topic", "news"}, [&](const auto& loaded) { backup = loaded.value(); });
+    store_of(sim)->load({"troupe.Topic", "news"}, [&](const auto& loaded) { backup = loaded.value(); });
     const auto lost = publish(topics, "lost");
     sim.drain(0);
-    sim.store->load({"troupe.Topic", "news"}, [&](const auto& loaded) { current = loaded.value(); });
+    store_of(sim)->load({"troupe.Topic", "news"}, [&](const auto& loaded) { current = loaded.value(); });
     backup.version = current.version + 1;
-    sim.store->save({backup, current.version},
-                    [](const auto&) {});  // the next message replaces the lost entry
+    store_of(sim)->save({backup, current.version},
+                        [](const auto&) {});  // the next message replaces the lost entry
     sim.restart(0);
     for (const auto* text : {"a", "b"}) publish(topics, text);
     sim.check(is_out_of_range(topics, lost) && !is_out_of_range(topics, kept),
@@ -196,7 +196,7 @@ TEST_CASE("a subscriber whose last message was lost by the store gets an error i
 
 TEST_CASE("a slow subscriber delays no other, and fails once it is behind the retention") {
   simulate_topics(1, [](simulation& sim) {
-    const auto topics = host_topics(sim, {.max_messages = 2});
+    const auto topics = add_topic_hosts(sim, {.max_messages = 2});
     const auto start = publish(topics, "first");
     auto slow = topics.subscribe("news", start).wait();
     auto fast = topics.subscribe("news", start).wait();
@@ -211,7 +211,7 @@ TEST_CASE("a slow subscriber delays no other, and fails once it is behind the re
 
 TEST_CASE("a subscriber that fails over before its first message misses nothing") {
   simulate_topics(1, [](simulation& sim) {
-    const auto topics = host_topics(sim, {}, 3);
+    const auto topics = add_topic_hosts(sim, {}, 3);
     auto messages = topics.subscribe("news").wait();
     sim.wait(1s);
     for (std::size_t i = 0; i < 3; ++i) sim.kill(i);
@@ -235,7 +235,7 @@ TEST_CASE("an actor publishes a durable message, and a service authorizes each t
 
 TEST_CASE("host_topics rejects an option that is out of range") {
   simulate_topics(1, [](simulation& sim) {
-    CHECK_THROWS_WITH_AS(host_topics(sim, {.max_messages = 0}), doctest::Contains("max_messages"),
+    CHECK_THROWS_WITH_AS(add_topic_hosts(sim, {.max_messages = 0}), doctest::Contains("max_messages"),
                          troupe::start_error);
   });
 }
@@ -244,7 +244,7 @@ TEST_CASE("200 subscribers see every message once and in order while owners are 
   simulate_topics(1, [](simulation& sim) {
     constexpr std::size_t subscribers = 200;
     constexpr int rounds = 6, messages_per_round = 3;
-    const auto topics = host_topics(sim, {}, 3);
+    const auto topics = add_topic_hosts(sim, {}, 3);
     std::vector<decltype(topics.subscribe("news").wait())> streams;
     for (std::size_t i = 0; i < subscribers; ++i) streams.push_back(topics.subscribe("news").wait());
     int acknowledged = 0;
@@ -272,8 +272,8 @@ TEST_CASE("200 subscribers see every message once and in order while owners are 
 
 TEST_CASE("the admin service lists the subscribers of a topic with their lag, until they leave") {
   simulate_topics(1, [](simulation& sim) {
-    const auto topics = host_topics(sim, {.max_bytes = 4u << 20});
-    const auto list_topics = [&] { return sim.client<troupe::admin::Admin>().topics().wait(); };
+    const auto topics = add_topic_hosts(sim, {.max_bytes = 4u << 20});
+    const auto list_topics = [&] { return sim.client<troupe::admin::ActorAdmin>().topics().wait(); };
     {
       const auto stalled = topics.subscribe("news").wait();
       (void)topics.publish("weather", "rain").wait();

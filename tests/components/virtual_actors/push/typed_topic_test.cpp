@@ -43,7 +43,7 @@ bool is_next_unreadable(auto& messages, const std::string& text) {
 
 TEST_CASE("a typed subscriber starts from now, from the oldest message or after a position") {
   simulate_with_node([](simulation& sim, const troupe::node& node) {
-    const auto alerts = node.topic<Alert>("plant-7");
+    const troupe::topic<Alert> alerts(node, "plant-7");
     const Alert smoke{.text = "smoke", .level = 1}, fire{.text = "fire", .level = 2};
     const auto first = alerts.publish(smoke).wait().value();
     auto live = alerts.subscribe().wait();
@@ -67,7 +67,7 @@ TEST_CASE("a typed subscriber starts from now, from the oldest message or after 
 
 TEST_CASE("a subscription that has received nothing is continued from the position at which it started") {
   simulate_with_node([](simulation& sim, const troupe::node& node) {
-    const auto lines = node.topic<std::string>("chat");
+    const troupe::topic<std::string> lines(node, "chat");
     const auto first = lines.publish("first").wait().value();
     const auto position = lines.subscribe({.after = first}).wait().position();
     sim.check(position == first, "the subscription starts with its position");
@@ -79,7 +79,7 @@ TEST_CASE("a subscription that has received nothing is continued from the positi
 
 TEST_CASE("a coroutine awaits the messages of a topic of strings") {
   simulate_with_node([](simulation& sim, const troupe::node& node) {
-    const auto lines = node.topic<std::string>("chat");
+    const troupe::topic<std::string> lines(node, "chat");
     sim.run(1, [&](std::size_t) -> troupe::task<> {
       auto messages = co_await lines.subscribe();
       const auto early = co_await troupe::with_timeout(1s, messages.next());
@@ -97,7 +97,7 @@ TEST_CASE("a coroutine awaits the messages of a topic of strings") {
 TEST_CASE("an actor publishes a typed message only if its turn commits") {
   simulate_with_node([](simulation& sim, const troupe::node& node) {
     const auto matches = sim.client<Match>();
-    auto scores = node.topic<Score>("m").subscribe().wait();
+    auto scores = troupe::topic<Score>(node, "m").subscribe().wait();
     for (const bool is_offside : {false, true, false, false})
       sim.check(!matches.scoreAndPublish("m", is_offside).wait() == is_offside, "only an offside goal fails");
     for (std::uint64_t goals = 1; goals <= 3; ++goals)
@@ -107,7 +107,7 @@ TEST_CASE("an actor publishes a typed message only if its turn commits") {
 
 TEST_CASE("a typed subscription follows its topic to other nodes") {
   simulate_with_node([](simulation& sim, const troupe::node& node) {
-    const auto scores = node.topic<Score>("m");
+    const troupe::topic<Score> scores(node, "m");
     auto messages = scores.subscribe().wait();
     // Each node is killed once, so the topic's owner is too.
     for (std::size_t victim = 0; victim < 3; ++victim) {
@@ -125,11 +125,12 @@ TEST_CASE("a topic keeps the type of its first message") {
     const auto is_rejected = [](const auto& reply) {
       return !reply && reply.error().code == troupe::code::failed_precondition;
     };
-    sim.check(node.topic<Score>("m").publish({.goals = 1}).wait(), "the first message sets the type");
-    sim.check(is_rejected(node.topic<Alert>("m").publish({}).wait()), "another struct is rejected");
-    sim.check(is_rejected(node.topic<std::string>("m").publish("1").wait()), "a string is rejected");
-    auto alerts = node.topic<Alert>("m").subscribe({.from_oldest = true}).wait();
-    auto lines = node.topic<std::string>("m").subscribe({.from_oldest = true}).wait();
+    sim.check(troupe::topic<Score>(node, "m").publish({.goals = 1}).wait(),
+              "the first message sets the type");
+    sim.check(is_rejected(troupe::topic<Alert>(node, "m").publish({}).wait()), "another struct is rejected");
+    sim.check(is_rejected(troupe::topic<std::string>(node, "m").publish("1").wait()), "a string is rejected");
+    auto alerts = troupe::topic<Alert>(node, "m").subscribe({.from_oldest = true}).wait();
+    auto lines = troupe::topic<std::string>(node, "m").subscribe({.from_oldest = true}).wait();
     sim.check(is_next_unreadable(alerts, "type id") && is_next_unreadable(lines, "type id"),
               "a subscriber with another type gets an error");
   });
@@ -137,7 +138,7 @@ TEST_CASE("a topic keeps the type of its first message") {
 
 TEST_CASE("a malformed message fails one read, and the subscription continues after it") {
   simulate_with_node([](simulation& sim, const troupe::node& node) {
-    const auto alerts = node.topic<Alert>("plant-7");
+    const troupe::topic<Alert> alerts(node, "plant-7");
     auto messages = alerts.subscribe().wait();
     const auto type_id = capnp::typeId<zero_copy::Alert>();
     const auto junk =

@@ -14,11 +14,6 @@ interface Kiosk $Troupe.service("kiosk.Kiosk") $Troupe.timeout("2s") {
   count @2 (words :Troupe.Stream(Text)) -> (count :UInt32);
 }
 
-interface Tally $Troupe.service("kiosk.Tally") $Troupe.virtualActor $Troupe.timeout("10s") {
-  add @0 (name :Text $Troupe.affinityKey, millis :UInt32) -> (sum :UInt32);
-  # Waits for `millis` ms, and then adds 1.
-}
-
 struct Tick {
   value @0 :UInt64 $Troupe.position;
 }

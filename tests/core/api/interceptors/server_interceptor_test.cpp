@@ -22,18 +22,6 @@ std::string text_param(const intercepted_request& request) {
 
 void respond_with(context& ctx, const char* text) { ctx.respond(Kiosk::AskResults{.text = text}); }
 
-class tally_actor final : public TallyService {
- public:
-  explicit tally_actor(const actor_key&) {}
-  task<std::uint32_t> add(context&, std::string, std::uint32_t millis) override {
-    co_await troupe::sleep(std::chrono::milliseconds(millis));
-    co_return ++sum_;
-  }
-
- private:
-  std::uint32_t sum_ = 0;
-};
-
 TEST_CASE("server interceptors nest, with the node's outside the service's, and see the final status") {
   simulate_with_journal([](simulation& sim, journal& events) {
     sim.options.interceptors.server = {on_request(recorder(events, "a")), on_request(recorder(events, "b"))};
@@ -135,18 +123,6 @@ TEST_CASE("a faulty server interceptor fails its own request, with a log line, a
   });
 }
 
-TEST_CASE("a slow handler is not blamed on a server interceptor") {
-  simulate_with_journal([](simulation& sim, journal& events) {
-    sim.options.interceptors.server = {on_request(recorder(events, "a"))};
-    const auto tally = sim.host<tally_actor>();
-    CHECK(tally.add("ann", 0).wait());
-    CHECK(status_of(tally.add("ann", 5000).timeout(1s).wait()) == code::deadline_exceeded);
-    sim.wait(5s);
-    CHECK(events.back().starts_with("a<"));
-    CHECK(count_in_log(sim, "interceptor") == 0);
-  });
-}
-
 TEST_CASE("the handler does not run if the request was cancelled while an interceptor waited") {
   simulate_with_journal([](simulation& sim, journal& events) {
     sim.options.interceptors.server = {on_request([&](context&, intercepted_request& request) -> task<> {
@@ -222,45 +198,6 @@ TEST_CASE("a server interceptor wraps a whole stream, and may then wait for one 
     CHECK(upload.send("one").wait());
     const auto counted = upload.finish().wait();
     CHECK(counted.value() == 1);
-  });
-}
-
-TEST_CASE("an interceptor that hides errors does not break the redirects of virtual actors") {
-  simulate_with_journal([](simulation& sim, journal& events) {
-    sim.options.interceptors.server = {on_request([&](context& ctx, intercepted_request& request) -> task<> {
-      co_await request.proceed();
-      if (!request.failure()) co_return;
-      events.push_back("hidden");
-      ctx.fail(code::internal, "hidden");
-    })};
-    const auto tally = sim.host<tally_actor>(2);
-    for (int round = 0; round < 2; ++round) {
-      for (int key = 0; key < 20; ++key) CHECK(tally.add(std::to_string(key), 0).wait());
-      sim.host<tally_actor>(1);
-    }
-    const auto owner = tally.add("0", 0).wait().replica();
-    const auto other = sim[sim[0].self().node == owner ? 1 : 0].self().node;
-    events.clear();
-    CHECK(status_of(tally.add("0", 0).to_node(other).wait()) != code::internal);
-    CHECK_FALSE(events.empty());
-  });
-}
-
-TEST_CASE("an interceptor that stops waiting for proceed does not destroy the handler") {
-  simulate_with_journal([](simulation& sim, journal&) {
-    sim.options.interceptors.server = {on_request([](context& ctx, intercepted_request& request) -> task<> {
-      const auto finished = co_await with_timeout(2s, request.proceed());
-      if (!finished) ctx.fail(code::aborted, "impatient");
-    })};
-    const auto tally = sim.host<tally_actor>();
-    CHECK(tally.add("ann", 0).wait());
-    // The first request runs to its end. The second one is still waiting for the actor, and never runs.
-    sim.run(2, [&](std::size_t) -> task<> {
-      const auto reply = co_await tally.add("ann", 3000);
-      CHECK(status_of(reply) == code::aborted);
-    });
-    const auto reply = tally.add("ann", 0).wait();
-    CHECK(reply.value() == 3);
   });
 }
 

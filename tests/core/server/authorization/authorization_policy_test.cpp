@@ -5,6 +5,8 @@
 
 #include <troupe/random.hpp>
 
+#include "base/admin_services.hpp"
+
 namespace troupe::security {
 
 namespace {
@@ -70,6 +72,17 @@ TEST_CASE("a rule for all methods applies to every service except the admin serv
   CHECK_FALSE(may_call("node:cart-1", "troupe.Admin.drain", "operator:*", broad));
   CHECK(may_call("operator:eve", "troupe.Admin.drain", "operator:*", broad));
   CHECK(may_call("client:ann", "troupe.Admin.explain", "operator:*", broad));
+  CHECK_FALSE(may_call("node:cart-1", "troupe.ActorAdmin.deleteActor", "operator:*", broad));
+}
+
+TEST_CASE("a rule for troupe.Admin also covers troupe.ActorAdmin, but not the other way round") {
+  for (const std::string subject : {"troupe.Admin.*", "troupe.Admin.inspect", "troupe.ActorAdmin.*"}) {
+    const auto policy = authorization_policy::parse({.allow = {subject + ": operator:ann"}}).value();
+    CHECK(policy.policy_for("troupe.ActorAdmin.inspect", "operator:*").allows("operator:ann"));
+    CHECK_FALSE(policy.policy_for("troupe.ActorAdmin.inspect", "operator:*").allows("operator:eve"));
+    CHECK(policy.policy_for("troupe.Admin.drain", "operator:*").allows("operator:eve") ==
+          (subject != "troupe.Admin.*"));
+  }
 }
 
 TEST_CASE("all annotations and rules of a method must be satisfied") {

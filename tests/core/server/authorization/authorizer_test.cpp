@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include "base/admin_services.hpp"
 #include "core/server/authorization/reference_authorization.hpp"
 
 namespace troupe::security {

@@ -29,19 +29,6 @@ file(GENERATE OUTPUT "${options}" CONTENT "-std=c++20 ${first_include}
 \"-I$<JOIN:$<FILTER:${directories},EXCLUDE,^(${system_directories})$>,\" \"-I>\"\n")
 set(compiler "${CMAKE_CXX_COMPILER}" "@${options}")
 
-troupe_add_test(values_random
-  SOURCES older_schema.cpp random_schema_test.cpp
-  LINKS troupe_test_random_schema troupe_static_troupe
-  SECONDS 120)
-add_dependencies(troupe_test_values_random capnpc-troupe)
-set(libraries troupe_wire_values troupe_base CapnProto::capnp CapnProto::kj fmt::fmt)
-list(TRANSFORM libraries REPLACE ".+" "'$<TARGET_FILE:\\0>'")
-list(JOIN libraries " " libraries)
-target_compile_definitions(troupe_test_values_random PRIVATE
-  "GENERATE_COMMAND=\"'${CAPNP_EXECUTABLE}' compile -I '${PROJECT_SOURCE_DIR}/idl' '-o$<TARGET_FILE:capnpc-troupe>'\""
-  "COMPILE_COMMAND=\"'${CMAKE_CXX_COMPILER}' '@${options}' ${CMAKE_CXX_FLAGS}\""
-  "LINK_ARGUMENTS=\"${libraries}\"")
-
 set(inputs "${CMAKE_CURRENT_SOURCE_DIR}/compiler")
 function(add_compiler_test name)
   add_test(NAME values_${name} COMMAND ${ARGN} WORKING_DIRECTORY "${inputs}")

@@ -34,7 +34,7 @@ struct vault_fixture {
   load::report run_load(const std::string& json, load::plan load_plan) {
     const vault::params call_params(json);
     const auto start_call = [&](auto, auto done) {
-      local_node.dynamic_client()
+      reflection::dynamic_client(local_node)
           .start(vault::open_method(), call_params.builder.asReader())
           .timeout(1min)
           .then([this, done](const auto& reply) {

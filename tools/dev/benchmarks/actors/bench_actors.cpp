@@ -12,6 +12,7 @@
 #include <signal.h>
 
 #include <troupe/admin.troupe.hpp>
+#include <troupe/virtual_actors.hpp>
 
 #include "../process_memory.hpp"
 #include "actors.troupe.hpp"

@@ -3,6 +3,7 @@
 #include <string>
 
 #include <troupe/troupe.hpp>
+#include <troupe/virtual_actors.hpp>
 
 #include "actors.troupe.hpp"
 #include "components/virtual_actors/cell.hpp"
@@ -34,7 +35,7 @@ int main(int argc, char** argv) {
     if (with_leases) config.actors.consistency = troupe::consistency::lease;
     const auto store = troupe::open_store(store_uri);
     node.host<constant_service<bench::OrdinaryService>>(config);
-    node.host_virtual<constant_service<bench::StatelessService>>(config, store);
-    node.host_virtual<troupe::test::cell>(config, store, node.name());
+    troupe::host_virtual<constant_service<bench::StatelessService>>(node, config, store);
+    troupe::host_virtual<troupe::test::cell>(node, config, store, node.name());
   });
 }

@@ -5,6 +5,7 @@
 #include <string>
 
 #include <troupe/troupe.hpp>
+#include <troupe/virtual_actors.hpp>
 
 #include "bank/account.hpp"
 #include "components/virtual_actors/cell.hpp"
@@ -19,9 +20,9 @@ int main(int argc, char** argv) {
     const auto store = troupe::open_store(store_uri);
     const troupe::service_config leased{.instances = instances,
                                         .actors = {.consistency = troupe::consistency::lease}};
-    node.host_virtual<account>(leased, store);
-    node.host_virtual<troupe::test::cell>(leased, store, node.name());
-    node.host_virtual<troupe::test::cell>({.instances = instances, .name = "test.Fenced"}, store,
-                                          node.name());
+    troupe::host_virtual<account>(node, leased, store);
+    troupe::host_virtual<troupe::test::cell>(node, leased, store, node.name());
+    troupe::host_virtual<troupe::test::cell>(node, {.instances = instances, .name = "test.Fenced"}, store,
+                                             node.name());
   });
 }

@@ -114,7 +114,7 @@ void warn_about_unchecked(const connection& cluster, const idl_check::release& a
     if (member.state == membership::state::dead) dead.insert(member.name);
     if (member.state != membership::state::alive) continue;
     for (const auto& offered : member.registration.services)
-      if (offered.name != admin_service_name &&
+      if (!is_admin_service(offered.name) &&
           std::none_of(after.services.begin(), after.services.end(), [&](const auto& service) {
             return service.service() == offered.name ||
                    service.schema().getProto().getId() == offered.interface_id;

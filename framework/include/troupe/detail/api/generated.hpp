@@ -13,7 +13,6 @@
 #include <troupe/client.hpp>
 #include <troupe/service.hpp>
 #include <troupe/streams.hpp>
-#include <troupe/virtual_actor.hpp>
 
 namespace troupe {
 

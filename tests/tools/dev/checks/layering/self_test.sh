@@ -27,3 +27,9 @@ case $output in *"router is pure and may include base, which is not"*) ;; *) ech
 printf 'gateway/options | | | | options\nnode | | gateway/options | | nodes\ngateway | | node | | HTTP\n' >"$scratch/layers.txt"
 fails_with 2 "a directory with modules of distant layers" "$scratch/layers.txt"
 case $output in *"gateway -> node -> gateway"*) ;; *) echo "$output"; exit 1 ;; esac
+
+mkdir -p "$scratch/offences/framework/components/gateway"
+touch "$scratch/offences/framework/components/gateway/port.hpp"
+printf 'gateway | | | | HTTP\nrouter | | gateway | | calls\n' >"$scratch/layers.txt"
+fails_with 1 "a module of the core that uses a component" "$scratch/layers.txt"
+case $output in *"router is part of the core, so it may not use the component gateway"*) ;; *) echo "$output"; exit 1 ;; esac

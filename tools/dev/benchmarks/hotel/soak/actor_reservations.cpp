@@ -3,6 +3,7 @@
 #include <bit>
 
 #include <troupe/troupe.hpp>
+#include <troupe/virtual_actors.hpp>
 
 #include "hotel.troupe.hpp"
 #include "rooms.troupe.hpp"
@@ -95,7 +96,7 @@ int main(int argc, char** argv) {
   troupe::program_options options("Runs the reservation service of the hotel application on virtual actors.");
   options.add("database", database_uri, "The PostgreSQL URI.");
   return troupe::run(argc, argv, options, [&](troupe::node& node) {
-    node.host_virtual<hotel::rooms>({}, troupe::open_store(database_uri));
+    troupe::host_virtual<hotel::rooms>(node, {}, troupe::open_store(database_uri));
     node.host<hotel::reservation_service>();
   });
 }

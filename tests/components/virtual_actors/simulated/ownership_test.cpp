@@ -6,7 +6,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/testing/simulation.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 
 #include "components/virtual_actors/cell.hpp"
 
@@ -17,8 +17,8 @@ using testing::simulation;
 using names = std::set<std::string>;
 
 void add_cells(simulation& sim, std::size_t replicas, std::size_t callers = 0) {
-  sim.add("cell", replicas, [store = sim.store](node& host_node) {
-    host_node.host_virtual<test::cell>({.actors = {.rebalance_window = 200ms}}, store, host_node.name());
+  sim.add("cell", replicas, [store = store_of(sim)](node& host_node) {
+    host_virtual<test::cell>(host_node, {.actors = {.rebalance_window = 200ms}}, store, host_node.name());
   });
   if (callers > 0) sim.add("caller", callers, [](node&) {});
   sim.wait(4s);
@@ -38,8 +38,8 @@ names find_owners(simulation& sim, std::size_t caller, duration timeout = 1s) {
 
 std::uint64_t directory_version(simulation& sim) {
   std::uint64_t version = 0;
-  sim.store->load({.service = "test.Cell/directory"},
-                  [&](const auto& row) { version = row.value().version; });
+  store_of(sim)->load({.service = "test.Cell/directory"},
+                      [&](const auto& row) { version = row.value().version; });
   return version;
 }
 
@@ -148,6 +148,29 @@ TEST_CASE("ownership: slow nodes and one broken link move no shards") {
     sim.check(find_owners(sim, 5, 10s).size() == 5, "all replicas keep their actors");
   });
   CHECK_MESSAGE(outcome, outcome);
+}
+
+TEST_CASE("no save of a virtual actor is lost under random faults") {
+  CHECK(testing::simulate(5, [](testing::simulation& sim) {
+    const auto cells = sim.host<test::cell>(4, testing::node_name);
+    sim.start_faults();
+    sim.run(4, [&](std::size_t user) -> task<> {
+      std::uint64_t last = 0;
+      std::set<std::uint64_t> unconfirmed;
+      for (std::uint64_t value = 1; value <= 60; ++value) {
+        co_await troupe::sleep(sim.random.below(500) * 1ms);
+        const auto reply = co_await cells.swap(static_cast<std::int64_t>(user), value);
+        if (!reply) {
+          unconfirmed.insert(value);
+          continue;
+        }
+        sim.check(*reply == last || unconfirmed.erase(*reply) == 1, "a swap returns the last saved value");
+        last = value;
+      }
+    });
+    sim.stop_faults();
+    sim.check(sim.eventually([&] { return cells.get(0).wait(); }), "actors respond after the faults stop");
+  }));
 }
 
 }  // namespace ownership

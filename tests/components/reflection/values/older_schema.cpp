@@ -1,4 +1,4 @@
-#include "core/wire/values/older_schema.hpp"
+#include "components/reflection/values/older_schema.hpp"
 
 #include <algorithm>
 #include <cstdint>

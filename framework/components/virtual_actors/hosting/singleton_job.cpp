@@ -1,16 +1,17 @@
-#include "virtual_actors/singleton_job.hpp"
-
+// A singleton job, built from a virtual actor with a fixed key and a reminder. Shard ownership elects the
+// node, and the reminder keeps the schedule in the store. See framework/docs/guides/singleton-job.md.
 #include <algorithm>
 #include <memory>
 #include <stdexcept>
 #include <utility>
 
 #include <troupe/job.troupe.hpp>
+#include <troupe/virtual_actors.hpp>
 
 #include "actors/clock.hpp"
 #include "api/time_limit.hpp"
 
-namespace troupe::virtual_actors {
+namespace troupe {
 
 namespace {
 
@@ -63,21 +64,29 @@ class job_actor final : public job::JobService {
 
 }  // namespace
 
-job_service make_job_service(const std::string& name, duration period, job_function work,
-                             const job_options& options) {
+void host_singleton_job(node& host, const std::string& name, const std::shared_ptr<storage::store>& store,
+                        duration period, job_function work, const job_options& options) {
+  if (period < 1ms)
+    throw start_error(
+        {code::invalid_argument,
+         "the period of job '" + name + "' must be at least 1ms, but is " + format_duration(period)});
   const schedule timing{.delay = std::max<duration>(options.first_delay.value_or(period), 0s),
                         .period = period};
-  job_service hosted{job_actor::descriptor(),
-                     {.name = "troupe.job." + name},
-                     actor_class::of<job_actor>(std::make_shared<const job_definition>(
-                         job_definition{name, timing, std::move(work)}))};
-  hosted.config.actors.turn_timeout =
-      options.timeout.value_or(std::min<duration>(default_run_timeout(period), 24h));
+  service_config config{.name = "troupe.job." + name};
+  config.actors.turn_timeout = options.timeout.value_or(std::min<duration>(default_run_timeout(period), 24h));
   // A job that keeps failing must recover without an operator, so it never becomes a dead letter.
-  hosted.config.actors.max_attempts = 0;
-  hosted.config.actors.max_backoff = 1min;
-  hosted.actors.resident_key = actor_key{name};
-  return hosted;
+  config.actors.max_attempts = 0;
+  config.actors.max_backoff = 1min;
+  auto actors = actor_class::of<job_actor>(
+      std::make_shared<const job_definition>(job_definition{name, timing, std::move(work)}));
+  actors.resident_key = actor_key{name};
+  detail::host_actors(host, job_actor::descriptor(), config, store, std::move(actors));
 }
 
-}  // namespace troupe::virtual_actors
+void host_singleton_job(node& host, const std::string& name, const std::shared_ptr<storage::store>& store,
+                        duration period, task_function work, const job_options& options) {
+  const auto without_token = [work = std::move(work)](context& ctx, std::uint64_t) { return work(ctx); };
+  host_singleton_job(host, name, store, period, without_token, options);
+}
+
+}  // namespace troupe

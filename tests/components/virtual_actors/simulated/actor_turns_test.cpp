@@ -7,9 +7,9 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/admin.troupe.hpp>
+#include <troupe/actor_admin.troupe.hpp>
 #include <troupe/combinators.hpp>
-#include <troupe/testing/simulation.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 
 #include "components/virtual_actors/cell.hpp"
 #include "lifecycle.troupe.hpp"
@@ -68,14 +68,15 @@ class relay final : public lifecycle::WorkerService {
 
 struct cell_cluster {
   cell_cluster(simulation& owner, std::size_t nodes) : sim(owner), script(owner.make_fixture<cell_script>()) {
-    sim.add("cell", nodes, [store = sim.store, plan = &script](node& host_node) {
-      host_node.host_virtual<scripted_cell>({.actors = {.turn_timeout = 5s, .max_attempts = 2}}, store, plan);
+    sim.add("cell", nodes, [store = store_of(sim), plan = &script](node& host_node) {
+      host_virtual<scripted_cell>(host_node, {.actors = {.turn_timeout = 5s, .max_attempts = 2}}, store,
+                                  plan);
       host_node.host<relay>();
     });
     sim.wait(4s);
   }
   auto stub() const { return sim.client<cells::Cell>(); }
-  auto admin() const { return sim.client<troupe::admin::Admin>(); }
+  auto admin() const { return sim.client<troupe::admin::ActorAdmin>(); }
   std::uint64_t value_of(std::int64_t key) const { return stub().get(key).wait().value().value; }
   auto dead_letters() const {
     return admin().listPending("test.Cell", "", true, true, capnp::Data::Reader()).wait();
@@ -210,8 +211,9 @@ TEST_CASE("an operator lists actors in pages, and deletes intact and damaged one
     const auto admin = cluster.admin();
     for (int key = 0; key < 101; ++key) sim.check(cluster.stub().set(key, 9).wait(), "an actor is created");
     const storage::row_update corruption{{"test.Cell", "-1", 1, "junk"}};
-    sim.check(ask_actor<result<storage::save_result>>([&](auto done) { sim.store->save(corruption, done); }),
-              "a corrupt row is stored");
+    sim.check(
+        ask_actor<result<storage::save_result>>([&](auto done) { store_of(sim)->save(corruption, done); }),
+        "a corrupt row is stored");
     const auto count_keys = [&] {
       std::set<std::string> keys;
       std::string cursor;

@@ -7,7 +7,7 @@
 
 #include <doctest/doctest.h>
 
-#include <troupe/testing/simulation.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 
 #include "components/virtual_actors/cell.hpp"
 #include "virtual_actors/actor_record.hpp"
@@ -26,8 +26,8 @@ void simulate_cells(std::uint64_t seeds, void (*scenario)(testing::simulation&, 
     CAPTURE(instances);
     const service_config config{.instances = instances, .actors = {.rebalance_window = 200ms}};
     const auto outcome = testing::simulate(seeds, [scenario, config](testing::simulation& sim) {
-      sim.add("cell", 3, [store = sim.store, config](node& host_node) {
-        host_node.host_virtual<test::cell>(config, store, host_node.name());
+      sim.add("cell", 3, [store = store_of(sim), config](node& host_node) {
+        host_virtual<test::cell>(host_node, config, store, host_node.name());
       });
       sim.wait(4s);
       sim.check(sim.log().find("is not ready") == std::string::npos, "readiness does not flap at startup");
@@ -74,7 +74,7 @@ std::size_t count_in_log(const testing::simulation& sim, const std::string& text
 
 std::vector<storage::row> all_rows(testing::simulation& sim) {
   std::vector<storage::row> rows;
-  sim.store->scan({.limit = 1000}, [&](const auto& page) { rows = page.value(); });
+  store_of(sim)->scan({.limit = 1000}, [&](const auto& page) { rows = page.value(); });
   return rows;
 }
 
@@ -86,8 +86,8 @@ std::uint64_t sum_of_versions(testing::simulation& sim, const std::string& servi
 
 void restore_rows(testing::simulation& sim, const std::vector<storage::row>& backup) {
   for (const auto& row : all_rows(sim))
-    sim.store->save({{row.service, row.key}, row.version}, [](const auto&) {});
-  for (const auto& row : backup) sim.store->save({row, 0}, [](const auto&) {});
+    store_of(sim)->save({{row.service, row.key}, row.version}, [](const auto&) {});
+  for (const auto& row : backup) store_of(sim)->save({row, 0}, [](const auto&) {});
 }
 
 void check_one_rollback(testing::simulation& sim) {
@@ -150,8 +150,8 @@ TEST_CASE("store health: a new replica that can only read is never ready and get
       std::shared_ptr<storage::store> rows;
     };
     sim.impair(0, 1, {.delay = 1ms});  // makes `add` return without waiting for the node to start
-    sim.add("reader", 1, [store = std::make_shared<read_only_store>(sim.store)](node& host_node) {
-      host_node.host_virtual<test::cell>(store, host_node.name());
+    sim.add("reader", 1, [store = std::make_shared<read_only_store>(store_of(sim))](node& host_node) {
+      host_virtual<test::cell>(host_node, store, host_node.name());
     });
     sim.wait(8s);
     sim.check(cell_readiness(sim, 3) == ready_state::starting, "the replica is not ready");
@@ -211,8 +211,8 @@ TEST_CASE("store health: an idle replica writes once per second, and new replica
     const auto row_count = all_rows(sim).size();
     for (std::size_t index = 0; index < 3; ++index) {
       sim.drain(index);
-      sim.add("new", 1, [store = sim.store](node& host_node) {
-        host_node.host_virtual<test::cell>(store, host_node.name());
+      sim.add("new", 1, [store = store_of(sim)](node& host_node) {
+        host_virtual<test::cell>(host_node, store, host_node.name());
       });
     }
     sim.check(all_rows(sim).size() == row_count, "departed replicas leave no rows behind");

@@ -14,8 +14,8 @@
 
 #include <doctest/doctest.h>
 
+#include "components/reflection/values/older_schema.hpp"
 #include "core/wire/values/messages.hpp"
-#include "core/wire/values/older_schema.hpp"
 #include "support/scratch_directory.hpp"
 
 namespace {
@@ -25,7 +25,7 @@ constexpr int values_per_schema = 100;
 constexpr const char* program_text = R"(
 #include "newer.troupe.hpp"
 #include "older.troupe.hpp"
-#include "core/wire/values/round_trip.hpp"
+#include "components/reflection/values/round_trip.hpp"
 int main(int argc, char** argv) { return run_round_trips<newer::Root, older::Root>(argc, argv); }
 )";
 

@@ -6,7 +6,7 @@
 #include <doctest/doctest.h>
 
 #include <troupe/actor_key.hpp>
-#include <troupe/testing/simulation.hpp>
+#include <troupe/testing/virtual_actors.hpp>
 
 #include "components/virtual_actors/cell.hpp"
 #include "router/calls/shard_placement.hpp"
@@ -68,8 +68,8 @@ TEST_CASE("handoff: calls from on_deactivate are not lost and do not delay other
     CAPTURE(instances);
     const auto outcome = testing::simulate(1, [instances](simulation& sim) {
       auto& counts = sim.make_fixture<hook_counts>();
-      const auto setup = [instances, store = sim.store, &counts](node& host_node) {
-        host_node.host_virtual<child_cell>({.instances = instances}, store, &counts);
+      const auto setup = [instances, store = store_of(sim), &counts](node& host_node) {
+        host_virtual<child_cell>(host_node, {.instances = instances}, store, &counts);
       };
       sim.add("old", 2, setup);
       sim.wait(7s);

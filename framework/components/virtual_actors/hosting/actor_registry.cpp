@@ -1,0 +1,185 @@
+#include "virtual_actors/hosting/actor_registry.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+#include <vector>
+
+#include "actors/blocking.hpp"
+#include "actors/clock.hpp"
+#include "actors/rate_limited_logger.hpp"
+#include "base/admin_services.hpp"
+#include "base/os/resource_limits.hpp"
+#include "virtual_actors/hosting/actor_admin_service.hpp"
+#include "wire/text.hpp"
+
+namespace troupe::virtual_actors {
+
+namespace {
+
+sharding::membership_snapshot make_snapshot(const std::string& service,
+                                            const membership::gossip_actor::report& report) {
+  sharding::membership_snapshot snapshot{.isolated = report.isolated};
+  if (!report.joined) return snapshot;
+  for (const auto& source : report.members) {
+    auto& member = snapshot.members[source.id.node] = {source.id.epoch, source.name, source.state};
+    for (const auto& entry : source.registration.services) {
+      if (entry.name != service) continue;
+      member.readiness = entry.readiness;
+      if (source.mode == membership::mode::ready) member.weight = entry.weight;
+    }
+  }
+  return snapshot;
+}
+
+/// Returns a context that is connected to `node`. The caller fills in `actors`, `options`, `store`,
+/// `group` and `send_wakeups`.
+runtime_context make_runtime_context(node_impl& node, const std::string& service) {
+  return {.service = service,
+          .self = node.shared->self.node(),
+          .cluster = node.shared->cluster,
+          .node_name = node.shared->name,
+          .node_principal =
+              node.shared->certificate_principal ? short_name(*node.shared->certificate_principal) : "",
+          .now = runtime::now,
+          .wall_micros = runtime::wall_micros,
+          .run_after =
+              [](duration delay, std::function<void()> callback) {
+                const auto& queue = runtime::run_queue::current();
+                delay > 0s ? void(queue->timers().add(delay, std::move(callback)))
+                           : queue->post(std::move(callback));
+              },
+          .fetch_membership =
+              [&node, service](std::function<void(sharding::membership_snapshot)> on_snapshot) {
+                node.gossip().inspect([service, on_snapshot = std::move(on_snapshot)](const auto& report) {
+                  on_snapshot(make_snapshot(service, report));
+                });
+              },
+          .probe_connection =
+              [&node](identity target, std::function<void(bool)> on_result) {
+                node.gossip().check_address(target, std::move(on_result));
+              },
+          .log_error = runtime::rate_limited_logger(node.shared->log, service),
+          .log_incident = [log = node.shared->log,
+                           service](const std::string& message) { log->error("{}: {}", service, message); },
+          .set_unready_reason =
+              [&node, service](const std::string& reason) { node.set_store_problem(service, reason); }};
+}
+
+}  // namespace
+
+result<void> actor_registry::host(const interface_descriptor& interface, const service_config& base_config,
+                                  std::shared_ptr<storage::store> store, actor_class actors) {
+  const auto name = base_config.name_for(interface.service);
+  const auto config = effective_service_config(node_.options, name, base_config);
+  if (!store)
+    return error{code::invalid_argument, name + " requires a store; create one with troupe::open_store"};
+  if (config.runs_on == placement::per_loop)
+    return error{
+        code::invalid_argument,
+        name +
+            ": hosting.runs_on cannot be per_loop for virtual actors, because all calls for a key must "
+            "reach the same instance; to use more cores, use the pool and raise hosting.instances"};
+  if (config.max_concurrency > 0)
+    return error{code::invalid_argument,
+                 name +
+                     ": hosting.max_concurrency does not apply to virtual actors, because calls that wait "
+                     "for one actor could block all others; use an async_semaphore"};
+  if (auto hosted = host_admin_service(); !hosted) return hosted;
+  auto actor_context = make_runtime_context(node_, name);
+  actor_context.send_wakeups = std::bind_front(&actor_registry::send_wakeups, this);
+  actor_context.actors = std::move(actors);
+  actor_context.last_attempts = last_attempts_;
+  actor_context.store = std::move(store);
+  actor_context.options = config.actors;
+  if (actor_context.options.max_memory_bytes == 0)
+    actor_context.options.max_memory_bytes = os::usable_memory() / 2;
+  const auto group = actor_context.group = std::make_shared<instance_group>(config.instances);
+  const auto make_instance = [&interface, actor_context = std::move(actor_context)](std::size_t instance) {
+    auto instance_context = actor_context;
+    instance_context.instance = instance;
+    return std::make_unique<virtual_actors::host>(interface, std::move(instance_context));
+  };
+  const auto choose_instance = [&interface, group](const server::incoming_request& request) {
+    return virtual_actors::choose_instance(*group, interface, request);
+  };
+  auto hosted = node_.host(interface, base_config, make_instance, {}, choose_instance);
+  const std::lock_guard lock(mutex_);
+  if (hosted) groups_.emplace(name, group);
+  return hosted;
+}
+
+result<void> actor_registry::host_admin_service() {
+  if (node_.interface_of(actor_admin_service_name) != nullptr) return {};
+  return node_.host(actor_admin_service::descriptor(), {.runs_on = placement::event_loop},
+                    [this](std::size_t) { return std::make_unique<actor_admin_service>(*this); });
+}
+
+void actor_registry::send_wakeups(node_id target, const std::string& service,
+                                  std::vector<wakeup> actors) const {
+  if (target == node_.shared->self.node()) {
+    if (const auto group = find(service)) group->wake(std::move(actors));
+    return;
+  }
+  // The call is built without the generated stub, which cannot set `is_recorded`.
+  const auto& interface = admin::ActorAdminService::descriptor();
+  const auto& method = *std::ranges::find(interface.methods, "wakeActors", &method_descriptor::name);
+  auto outgoing = router::outgoing_call::make();
+  outgoing->init({interface.service, method.interface_id, method.ordinal}, method.name);
+  auto params = outgoing->params().initAs<admin::ActorAdmin::WakeActorsParams>();
+  params.setService(service);
+  auto list = params.initActors(static_cast<capnp::uint>(actors.size()));
+  for (capnp::uint i = 0; i < list.size(); ++i) {
+    list[i].setKey(wire::data_of(actors[i].key));
+    list[i].setShard(actors[i].shard);
+    list[i].setDue(actors[i].due);
+  }
+  outgoing->spec.traits = method.traits;
+  outgoing->spec.is_recorded = false;
+  call<admin::ActorAdmin::WakeActorsResults>({std::move(outgoing), node_.port})
+      .to_node(target)
+      .then([](const auto&) {});
+}
+
+std::shared_ptr<instance_group> actor_registry::find(std::string_view service) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = groups_.find(service);
+  return found != groups_.end() ? found->second : nullptr;
+}
+
+void actor_registry::collect_metrics(metric_set& metrics) const {
+  const std::lock_guard lock(mutex_);
+  for (const auto& [name, group] : groups_) group->counters().collect(metrics, name);
+}
+
+std::optional<std::string> actor_registry::store_problem_of(std::string_view service,
+                                                            store_error detail) const {
+  const auto group = find(service);
+  if (!group) return std::nullopt;
+  const auto totals = group->counters();
+  if (totals.store_error.empty()) return totals.health_problem;
+  if (detail == store_error::hidden) return totals.health_problem + "; the node's log has the store's error";
+  return totals.health_problem + "; its last error was: " + totals.store_error;
+}
+
+void actor_registry::drain(duration timeout) {
+  const auto remaining = std::make_shared<std::atomic<std::size_t>>();
+  {
+    const std::lock_guard lock(mutex_);
+    *remaining = groups_.size();
+    for (const auto& [name, group] : groups_)
+      group->post_to_coordinator(
+          [remaining](shard_coordinator& coordinator) { coordinator.leave([remaining] { --*remaining; }); });
+  }
+  if (runtime::poll_until([&] { return *remaining == 0; }, timeout / 2)) return;
+  node_.shared->log->warn(
+      "handoff of virtual actors did not finish within {}; check for slow handlers or a slow store",
+      format_duration(timeout / 2));
+}
+
+void actor_registry::before_leaving() {
+  if (const std::lock_guard lock(mutex_); groups_.empty()) return;
+  runtime::sleep_for(retry::options{}.max_unavailable_backoff + 100ms);
+}
+
+}  // namespace troupe::virtual_actors
