@@ -104,8 +104,8 @@ result<incident> freeze_replica(fixture& env, duration length) {
   const auto serving_at = tracker.time_until(resumed_at + start_timeout,
                                              [&] { return is_serving(env, "search.Shard.1", "shard1-2"); });
   if (serving_at) tracker.record().serving_after = *serving_at - resumed_at;
-  tracker.record().note = "it was sent " + std::to_string(*tracker.record().late_bytes_sent) +
-                          " bytes after the first second, and recovered";
+  tracker.record().note =
+      "it was sent " + std::to_string(*tracker.record().late_bytes_sent) + " bytes after the first second";
   return tracker.finish();
 }
 
