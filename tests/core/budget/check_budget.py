@@ -13,7 +13,8 @@ import tomllib
 from pathlib import Path
 
 BUDGET = Path(__file__).with_name("budget.toml")
-TOLERANCE = {"interface": 0, "instructions_per_call": 0.03}
+CORE = BUDGET.parents[3] / "framework/core"
+TOLERANCE = {"interface": 0, "size": 0.03, "instructions_per_call": 0.03}
 CALLS = 6400
 
 
@@ -64,12 +65,13 @@ def main():
     if len(sys.argv) != 2:
         sys.exit(__doc__)
     if not shutil.which("valgrind"):
-        sys.exit("valgrind is not installed; run this test with `tools/test -L budget`")
+        sys.exit("valgrind is not installed; run this test with `tools/test --preset release -L budget`")
     build = Path(sys.argv[1]).resolve()
     with tempfile.TemporaryDirectory() as scratch:
         profile = Path(scratch, "profile")
         measured = {
             "interface": measure_interface(build, Path(scratch, "prefix")),
+            "size": {"core_lines": sum(path.read_text().count("\n") for path in CORE.rglob("*.[ch]pp"))},
             "instructions_per_call": {
                 "1_in_flight": measure_instructions(build, profile, 1, "values"),
                 "64_in_flight": measure_instructions(build, profile, 64, "values"),

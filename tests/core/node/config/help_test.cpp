@@ -20,7 +20,7 @@ TEST_CASE("the checked-in options reference matches the option registry") {
   const bool is_current = checked_in == options_page();
   CHECK_MESSAGE(
       is_current,
-      "the page is out of date; run build/release/bin/troupe options >framework/docs/reference/options.md");
+      "the page is out of date; run build/quick/bin/troupe options >framework/docs/reference/options.md");
 }
 
 TEST_CASE("the reference page and the help text list every option") {
