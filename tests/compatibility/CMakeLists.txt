@@ -1,7 +1,8 @@
 troupe_add_test(compatibility
   SOURCES frames_test.cpp gossip_test.cpp store_test.cpp
   LINKS troupe_static_testing troupe_static_sqlite troupe_static_postgres SQLite::SQLite3
-  SECONDS 120)
+  SECONDS 120
+  SUITES postgres)
 troupe_add_idl(troupe_test_compatibility account.capnp)
 target_compile_definitions(troupe_test_compatibility PRIVATE
   FIXTURES_DIR="${CMAKE_CURRENT_SOURCE_DIR}/data" CURRENT_VERSION="${PROJECT_VERSION}")

@@ -23,6 +23,7 @@
 #include "compatibility/fixtures.hpp"
 #include "components/virtual_actors/storage/postgres_fixture.hpp"
 #include "support/scratch_directory.hpp"
+#include "support/skip.hpp"
 
 namespace compatibility {
 
@@ -206,8 +207,8 @@ TEST_CASE("nodes resume the work in a recorded SQLite store") {
   });
 }
 
-TEST_CASE("nodes resume the work in a recorded PostgreSQL store" *
-          doctest::skip(postgres_fixture::bin_directory().empty())) {
+TEST_CASE("nodes resume the work in a recorded PostgreSQL store" * doctest::test_suite("postgres")) {
+  SKIP_UNLESS(postgres_fixture::is_available(), "PostgreSQL");
   for_each_version([](const std::filesystem::path& directory) {
     const postgres_fixture server;
     server.run("psql -v ON_ERROR_STOP=1 '" + server.uri() + "' <'" + (directory / "postgres.sql").string() +

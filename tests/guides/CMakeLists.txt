@@ -5,7 +5,7 @@ file(GLOB schemas CONFIGURE_DEPENDS *.capnp)
 
 find_path(TROUPE_ASIO_INCLUDE_DIR asio.hpp)
 if(NOT TROUPE_ASIO_INCLUDE_DIR)
-  message(STATUS "Skipping the Asio example of the guides: it needs libasio-dev (tools/test installs it)")
+  troupe_skip_test(guides_asio unit "it needs libasio-dev")
   list(FILTER sources EXCLUDE REGEX "/asio_test.cpp$")
 endif()
 

@@ -24,15 +24,16 @@ troupe_optimize_lightly(troupe_test_main)
 
 # One precompiled header is for tests of single modules, and one for tests that link a whole component.
 set(common_headers <doctest/doctest.h> <algorithm> <chrono> <cmath> <filesystem> <fstream> <functional> <future> <map>
-  <memory> <optional> <random> <set> <span> <string> <thread> <variant> <vector>)
-troupe_add_precompiled(troupe_module_test_headers HEADERS ${common_headers} LINKS troupe_doctest)
+  <memory> <optional> <random> <set> <span> <string> <thread> <variant> <vector> <capnp/capability.h> <spdlog/logger.h>)
+troupe_add_precompiled(troupe_module_test_headers
+  HEADERS ${common_headers} LINKS troupe_doctest CapnProto::capnp spdlog::spdlog)
 troupe_add_precompiled(troupe_component_test_headers
-  HEADERS ${common_headers} <capnp/capability.h> <troupe/testing/simulation.hpp> <troupe/troupe.hpp>
+  HEADERS ${common_headers} <troupe/testing/simulation.hpp> <troupe/troupe.hpp>
   LINKS troupe_doctest troupe_static_troupe)
 troupe_skip_optimization(troupe_module_test_headers troupe_component_test_headers)
 
 # troupe_add_test(<name> SOURCES <file>... [LINKS <target>...] [LABEL <label>] [SECONDS <limit>] [SERIAL] [OPTIMIZED]
-#                 [SUITES <suite>...])
+#                 [LOOPS] [SUITES <suite>...])
 #
 # Adds the doctest program troupe_test_<name>, and registers it with ctest as <name>. SERIAL runs it alone, for tests
 # that start many processes. Test code is built without optimization, which compiles several times faster; use OPTIMIZED
@@ -40,19 +41,22 @@ troupe_skip_optimization(troupe_module_test_headers troupe_component_test_header
 #
 # Each of the doctest SUITES becomes the test <name>_<suite>. Use one for the cases that need another program, so that
 # only they are reported as skipped (see support/skip.hpp). The suite `slow` also gets the label `slow`.
+#
+# LOOPS runs the other cases a second time, as <name>_4_loops, with four event loops in each node. To run any test in
+# that way, set the environment variable TROUPE_EVENT_LOOPS.
 function(troupe_add_test name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "SERIAL;OPTIMIZED" "LABEL;SECONDS" "SOURCES;LINKS;SUITES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "SERIAL;OPTIMIZED;LOOPS" "LABEL;SECONDS" "SOURCES;LINKS;SUITES")
   set(target troupe_test_${name})
   troupe_add_tool(${target} SOURCES ${arg_SOURCES} LINKS ${arg_LINKS} troupe_test_main troupe_doctest)
   # Unlike GCC, clang enables this warning with -Wconversion. It fires on loops over lists of literals.
   target_compile_options(${target} PRIVATE -Wno-sign-conversion)
   if(NOT arg_OPTIMIZED)
     troupe_skip_optimization(${target})
-    if(arg_LINKS MATCHES "troupe_static_")
-      target_precompile_headers(${target} REUSE_FROM troupe_component_test_headers)
-    else()
-      target_precompile_headers(${target} REUSE_FROM troupe_module_test_headers)
-    endif()
+  endif()
+  if(arg_LINKS MATCHES "troupe_static_")
+    troupe_use_precompiled(troupe_component_test_headers ${target})
+  else()
+    troupe_use_precompiled(troupe_module_test_headers ${target})
   endif()
   list(JOIN arg_SUITES "," suites)
   foreach(suite "" ${arg_SUITES})
@@ -74,6 +78,10 @@ function(troupe_add_test name)
     # tools/test runs two tests for each core. A CPU-heavy test counts as two.
     if(arg_OPTIMIZED OR label MATCHES "long|slow")
       set_tests_properties(${test} PROPERTIES PROCESSORS 2)
+    endif()
+    if(arg_LOOPS AND suite STREQUAL "")
+      add_test(NAME ${name}_4_loops COMMAND ${target} ${filter})
+      troupe_configure_test(${name}_4_loops LABEL loops SECONDS 240 NEEDS ${target} ENVIRONMENT TROUPE_EVENT_LOOPS=4)
     endif()
   endforeach()
 endfunction()

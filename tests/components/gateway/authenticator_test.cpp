@@ -15,6 +15,7 @@
 #include "net/security/certificate_authority.hpp"
 #include "support/raw_http.hpp"
 #include "support/scratch_directory.hpp"
+#include "support/skip.hpp"
 
 using namespace troupe;
 
@@ -177,9 +178,7 @@ namespace {
 /// An HTTPS gateway that listens on all interfaces, with curl as its client.
 struct public_gateway_fixture {
   static bool has_required_tools() {
-    if (std::system("command -v curl > /dev/null && command -v openssl > /dev/null") == 0) return true;
-    MESSAGE("skipped: curl or openssl is not installed; run ./tools/test --all to include this test");
-    return false;
+    return std::system("command -v curl > /dev/null && command -v openssl > /dev/null") == 0;
   }
 
   public_gateway_fixture() {
@@ -222,8 +221,9 @@ struct public_gateway_fixture {
 
 }  // namespace
 
-TEST_CASE("a gateway on a non-loopback address requires TLS and authentication") {
-  if (!public_gateway_fixture::has_required_tools()) return;
+TEST_CASE("a gateway on a non-loopback address requires TLS and authentication" *
+          doctest::test_suite("curl")) {
+  SKIP_UNLESS(public_gateway_fixture::has_required_tools(), "curl and openssl");
   public_gateway_fixture fixture;
   CHECK_THROWS_WITH(node{fixture.options}, doctest::Contains("requires gateway.tokens, gateway.client_ca"));
   fixture.options.gateway.tokens = fixture.scratch.write("tokens", token_lines).string();
@@ -237,8 +237,9 @@ TEST_CASE("a gateway on a non-loopback address requires TLS and authentication")
   CHECK(raw_http::get(*fixture.server->gateway_address(), "/live").status == 0);
 }
 
-TEST_CASE("a client certificate from the configured CA authenticates the caller") {
-  if (!public_gateway_fixture::has_required_tools()) return;
+TEST_CASE("a client certificate from the configured CA authenticates the caller" *
+          doctest::test_suite("curl")) {
+  SKIP_UNLESS(public_gateway_fixture::has_required_tools(), "curl and openssl");
   public_gateway_fixture fixture;
   const auto now = std::time(nullptr);
   const auto authority = security::create_ca("lab", 1h, now);

@@ -20,6 +20,7 @@
 #include "support/contains.hpp"
 #include "support/raw_http.hpp"
 #include "support/scratch_directory.hpp"
+#include "support/skip.hpp"
 
 namespace troupe::end_user_test {
 
@@ -110,11 +111,9 @@ struct trap_service final : AccountService {
   std::atomic<int>* calls;
 };
 
-TEST_CASE("tokens from PyJWT are validated, reach the third hop, and survive key rotation") {
-  if (std::system("/usr/bin/python3 -c 'import jwt, cryptography' 2> /dev/null") != 0) {
-    MESSAGE("skipped: python3-jwt is not installed; tools/test installs it");
-    return;
-  }
+TEST_CASE("tokens from PyJWT are validated, reach the third hop, and survive key rotation" *
+          doctest::test_suite("pyjwt")) {
+  SKIP_UNLESS(std::system("/usr/bin/python3 -c 'import jwt, cryptography' 2> /dev/null") == 0, "python3-jwt");
   const auto provider = net::listen_tcp(parse_endpoint("127.0.0.1:0").value()).value();
   REQUIRE(::fcntl(provider.fd.get(), F_SETFD, 0) == 0);  // The script inherits the socket.
   auto options = lab::options_of("gateway");

@@ -11,6 +11,7 @@
 #include "core/api/lab.hpp"
 #include "node/config/gateway_options.hpp"
 #include "support/raw_http.hpp"
+#include "support/skip.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;
@@ -50,11 +51,9 @@ TEST_CASE_FIXTURE(gateway_fixture, "a POST with JSON parameters calls a method a
   CHECK(post("echo", "").body == R"({"text": "", "node": "counter"})");
 }
 
-TEST_CASE_FIXTURE(gateway_fixture, "the documented curl command calls a method") {
-  if (std::system("command -v curl > /dev/null") != 0) {
-    MESSAGE("skipped: curl is not installed; run ./tools/test --all to include this test");
-    return;
-  }
+TEST_CASE_FIXTURE(gateway_fixture,
+                  "the documented curl command calls a method" * doctest::test_suite("curl")) {
+  SKIP_UNLESS(std::system("command -v curl > /dev/null") == 0, "curl");
   const auto command = "curl -s -H 'Content-Type: application/json' -d '{\"text\": \"hi\"}' http://" +
                        to_string(*server.gateway_address()) + "/lab.Bench/echo";
   FILE* const curl = ::popen(command.c_str(), "r");

@@ -11,6 +11,7 @@
 
 #include "core/api/lab.hpp"
 #include "support/raw_http.hpp"
+#include "support/skip.hpp"
 
 using namespace troupe;
 
@@ -88,11 +89,9 @@ TEST_CASE_FIXTURE(metrics_fixture, "calls over HTTP and gRPC health checks need 
   CHECK_THROWS_WITH_AS(node{options}, doctest::Contains("link it with troupe::gateway"), start_error);
 }
 
-TEST_CASE_FIXTURE(metrics_fixture, "promtool reports no problems with the metrics") {
-  if (std::system("command -v promtool > /dev/null") != 0) {
-    MESSAGE("skipped: promtool is not installed; run ./tools/test --all to include this test");
-    return;
-  }
+TEST_CASE_FIXTURE(metrics_fixture,
+                  "promtool reports no problems with the metrics" * doctest::test_suite("promtool")) {
+  SKIP_UNLESS(std::system("command -v promtool > /dev/null") == 0, "promtool");
   CHECK(server.client<lab::Bench>().echo("x").wait());
   FILE* const promtool = ::popen("promtool check metrics 2>&1", "w");
   REQUIRE(promtool != nullptr);

@@ -22,6 +22,7 @@
 #include "monitoring/span_collector.hpp"
 #include "support/raw_http.hpp"
 #include "support/scratch_directory.hpp"
+#include "support/skip.hpp"
 
 using namespace troupe;
 
@@ -152,12 +153,12 @@ TEST_CASE_FIXTURE(tracing_fixture, "every span is either exported or counted in 
   CHECK(collector.spans().size() + dropped == 2 * call_count);
 }
 
-TEST_CASE_FIXTURE(tracing_fixture, "exported spans conform to the OTLP schema") {
-  if (std::system(
-          "python3 -c 'import opentelemetry.proto.collector.trace.v1.trace_service_pb2' 2> /dev/null") != 0) {
-    MESSAGE("skipped: the Python package opentelemetry-proto is not installed");
-    return;
-  }
+TEST_CASE_FIXTURE(tracing_fixture,
+                  "exported spans conform to the OTLP schema" * doctest::test_suite("opentelemetry")) {
+  SKIP_UNLESS(
+      std::system(
+          "python3 -c 'import opentelemetry.proto.collector.trace.v1.trace_service_pb2' 2> /dev/null") == 0,
+      "the Python package opentelemetry-proto");
   const auto bench = server->client<lab::Bench>();
   REQUIRE(bench.echo("x").parent_trace(sampled_trace).wait());
   REQUIRE(!bench.fail("exception").wait());

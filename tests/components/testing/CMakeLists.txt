@@ -13,7 +13,7 @@ troupe_add_test(testing
     planted_bugs_test.cpp
     simulation_test.cpp
   LINKS troupe_tested_shop troupe_static_testing
-  SECONDS 300)
+  SECONDS 300 LOOPS)
 troupe_add_idl(troupe_test_testing bottleneck.capnp lifecycle.capnp)
 
 # Tests the integration with a third-party test framework if it is installed. `tools/test --all` installs them.
@@ -23,6 +23,8 @@ function(troupe_try_test_library name target)
     troupe_skip_optimization(troupe_test_${name})
     add_test(NAME testing_by_${name} COMMAND troupe_test_${name})
     troupe_configure_test(testing_by_${name} LABEL package NEEDS troupe_test_${name})
+  else()
+    troupe_skip_test(testing_by_${name} package "it needs ${target}")
   endif()
 endfunction()
 find_package(GTest QUIET)

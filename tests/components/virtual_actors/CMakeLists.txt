@@ -12,5 +12,6 @@ troupe_add_test(virtual_actors
     store_monitor_test.cpp
     world_fixture.cpp
   LINKS troupe_test_schemas troupe_static_sqlite troupe_static_postgres
-  OPTIMIZED SECONDS 480)
+  OPTIMIZED SECONDS 480 LOOPS
+  SUITES postgres)
 troupe_add_idl(troupe_test_virtual_actors cell.capnp journal.capnp)

@@ -13,6 +13,7 @@
 #include "components/virtual_actors/storage/postgres_fixture.hpp"
 #include "history.hpp"
 #include "support/scratch_directory.hpp"
+#include "support/skip.hpp"
 #include "world_fixture.hpp"
 
 namespace {
@@ -259,8 +260,8 @@ TEST_CASE("random faults keep histories linearizable on SQLite") {
   run_schedules(6, *storage::open((directory.path() / "cells.db?durability=relaxed").string()));
 }
 
-TEST_CASE("random faults keep histories linearizable on PostgreSQL" *
-          doctest::skip(postgres_fixture::bin_directory().empty())) {
+TEST_CASE("random faults keep histories linearizable on PostgreSQL" * doctest::test_suite("postgres")) {
+  SKIP_UNLESS(postgres_fixture::is_available(), "PostgreSQL");
   const postgres_fixture server;
   run_schedules(4, *storage::open(server.uri() + "&durability=relaxed"));
 }

@@ -5,22 +5,15 @@ troupe_add_test(node
     greedy_test.cpp
     hostile_test.cpp
     joining_test.cpp
-    logging/log_formatter_test.cpp
     node_test.cpp
-    config/registry_test.cpp
-    config/help_test.cpp
-    config/options_test.cpp
-    config/otel_variables_test.cpp
     process_test.cpp
     protocol_test.cpp
-    config/program_options_test.cpp
-    config/traffic_policy_file_test.cpp
     run_test.cpp
     encryption_test.cpp
-    logging/stderr_sink_test.cpp
     trust_test.cpp
   LINKS troupe_test_schemas troupe_static_troupe OpenSSL::Crypto
-  SECONDS 240)
+  SECONDS 240 LOOPS
+  SUITES namespaces)
 
 # Runs the tests with misbehaving peers again over TLS, with a cluster key that the nodes and the peers share. The
 # excluded cases send unencrypted gossip, which a node with a key rejects.

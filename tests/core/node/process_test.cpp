@@ -16,6 +16,7 @@
 #include "core/api/lab.hpp"
 #include "support/forked.hpp"
 #include "support/no_new_threads.hpp"
+#include "support/skip.hpp"
 
 using namespace troupe;
 
@@ -94,7 +95,8 @@ TEST_CASE("a second SIGTERM aborts a drain") {
   CHECK(WTERMSIG(program.status) == SIGTERM);
 }
 
-TEST_CASE("a process running as PID 1 exits on SIGTERM during setup and on a second SIGTERM during a drain") {
+TEST_CASE("a process running as PID 1 exits on SIGTERM during setup and on a second SIGTERM during a drain" *
+          doctest::test_suite("namespaces")) {
   const auto during_setup = [](node&) {
     (void)::raise(SIGTERM);
     ::_exit(0);
@@ -102,10 +104,8 @@ TEST_CASE("a process running as PID 1 exits on SIGTERM during setup and on a sec
   const auto during_drain = [](node& server) { block_handler_and_terminate(server, placement::pool, 2); };
   for (const auto& setup : {+during_setup, +during_drain}) {
     const auto status = exit_status_as_pid_1([&] { run_program(lab::options_of("init"), setup); });
-    if (status)
-      CHECK(*status == 128 + SIGTERM);
-    else
-      MESSAGE("skipped: PID namespaces are not allowed here");
+    SKIP_UNLESS(status, "PID namespaces");
+    CHECK(*status == 128 + SIGTERM);
   }
 }
 

@@ -4,6 +4,7 @@
 #include "cli_fixture.hpp"
 #include "components/virtual_actors/storage/postgres_fixture.hpp"
 #include "core/actors/eventually.hpp"
+#include "support/skip.hpp"
 
 TEST_CASE("a virtual actor survives the loss of its node and a restart of the cluster") {
   const cli_fixture cli;
@@ -69,8 +70,14 @@ TEST_CASE("an operator deletes an actor, and restores it from a backup that was 
   cli.run_ok("actor store restore 12:00.backup bank.db --overwrite");
   cli.run_ok(up_command);
   CHECK(cli.run_ok("actor inspect bank.Account ann").as_json().at("balance").get<std::string>() == "500");
+}
 
-  if (troupe::test::postgres_fixture::bin_directory().empty()) return;
+TEST_CASE("a store is copied and restored between SQLite and PostgreSQL" * doctest::test_suite("postgres")) {
+  SKIP_UNLESS(troupe::test::postgres_fixture::is_available(), "PostgreSQL");
+  const cli_fixture cli;
+  cli.run_ok("up --no-gateway " + required_env("TROUPE_SOURCE_DIR") + "/examples/bank");
+  cli.run_ok(R"(call bank.Account.open '{"account": "ann", "cents": 500}')");
+  cli.run_ok("actor store backup bank.db 12:00.backup");
   const troupe::test::postgres_fixture server;
   const auto uri = "'" + server.uri() + "'";
   cli.run_ok("actor store copy bank.db " + uri);

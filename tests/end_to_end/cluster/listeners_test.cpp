@@ -22,6 +22,7 @@
 #include "net/unix_socket.hpp"
 #include "support/raw_http.hpp"
 #include "support/scratch_directory.hpp"
+#include "support/skip.hpp"
 
 namespace {
 
@@ -168,10 +169,8 @@ void exhaust_descriptors(const exposed_node& node) {
 }  // namespace
 
 TEST_CASE("every port keeps serving after resets and half-closes and file descriptor exhaustion") {
-  if (std::system("command -v curl > /dev/null && command -v openssl > /dev/null") != 0) {
-    MESSAGE("skipped: curl or openssl is not installed");
-    return;
-  }
+  SKIP_UNLESS(std::system("command -v curl > /dev/null && command -v openssl > /dev/null") == 0,
+              "curl and openssl");
   for (const bool uses_tls : {false, true}) {
     CAPTURE(uses_tls);
     const exposed_node node(uses_tls);

@@ -19,6 +19,7 @@
 #include "local_cluster/free_ports.hpp"
 #include "local_cluster/process.hpp"
 #include "support/raw_http.hpp"
+#include "support/skip.hpp"
 
 namespace {
 
@@ -86,11 +87,9 @@ class prometheus {
 
 }  // namespace
 
-TEST_CASE("Prometheus scrapes a cluster while a node is killed and every dashboard query returns data") {
-  if (std::system("command -v prometheus >/dev/null") != 0) {
-    MESSAGE("skipped: prometheus is not installed; ./tools/test --all installs it");
-    return;
-  }
+TEST_CASE("Prometheus scrapes a cluster while a node is killed and every dashboard query returns data" *
+          doctest::test_suite("prometheus")) {
+  SKIP_UNLESS(std::system("command -v prometheus >/dev/null") == 0, "Prometheus");
   const cli_fixture cli;
   const auto url = cli.run_ok("up " + cli.hello_path() + " -o json").as_json().at("http").get<std::string>();
   const auto target = url.substr(std::string("http://").size());

@@ -1,7 +1,6 @@
 # Runs the commands that the documentation shows, one test per page; see run_page.py.
 function(troupe_test_page name page bin_dir)
   add_test(NAME ${name} COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run_page.py" "${bin_dir}" "${page}")
-  set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
 endfunction()
 
 set(tutorial "${PROJECT_SOURCE_DIR}/framework/docs/getting-started/tutorial.md")

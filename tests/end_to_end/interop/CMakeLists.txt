@@ -14,7 +14,6 @@ find_program(system_python python3 HINTS /usr/bin)
 function(troupe_add_interop_test name script)
   add_test(NAME interop_${name} COMMAND "${system_python}" -B "${CMAKE_CURRENT_SOURCE_DIR}/${script}" ${ARGN})
   troupe_configure_test(interop_${name} LABEL cluster SECONDS 120 NEEDS interop_probe_server)
-  set_tests_properties(interop_${name} PROPERTIES SKIP_RETURN_CODE 77)
 endfunction()
 
 foreach(name proto curl grpcurl grpcio nginx failover imported)

@@ -8,7 +8,7 @@ if(chromium AND npm)
   add_test(NAME page
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run.sh" "$<TARGET_FILE:troupe_command>" "${CMAKE_CURRENT_BINARY_DIR}")
   troupe_configure_test(page LABEL cluster SECONDS 420 NEEDS page_test_library)
-  set_tests_properties(page PROPERTIES RUN_SERIAL ON SKIP_RETURN_CODE 77)
+  set_tests_properties(page PROPERTIES RUN_SERIAL ON)
 else()
   troupe_skip_test(page cluster "chromium or npm is not installed (tools/test --all installs them)")
 endif()

@@ -1,5 +1,5 @@
 # Network partition tests. They are sensitive to timing, so they run serially. If network namespaces are not available,
-# they print the reason and pass.
+# they print the reason and are skipped.
 troupe_add_test(partition
   SOURCES
     partition_test.cpp

@@ -15,6 +15,7 @@
 
 #include "end_to_end/partition/private_network.hpp"
 #include "net/security/key.hpp"
+#include "support/skip.hpp"
 
 namespace {
 
@@ -97,13 +98,6 @@ class networked_cluster {
   std::vector<std::unique_ptr<troupe::node>> nodes_;
 };
 
-/// Returns true if network namespaces are available, and otherwise prints why the test is skipped.
-bool can_run() {
-  const auto reason = private_network::unavailable_reason();
-  if (reason) std::printf("skipped: network namespaces are not available: %s\n", reason->c_str());
-  return !reason;
-}
-
 double seconds_since(clock_type::time_point start) {
   return std::chrono::duration<double>(clock_type::now() - start).count();
 }
@@ -111,7 +105,8 @@ double seconds_since(clock_type::time_point start) {
 }  // namespace
 
 TEST_CASE("the two halves of a cluster merge by themselves after a partition heals") {
-  if (!can_run()) return;
+  const auto reason = private_network::unavailable_reason();
+  SKIP_UNLESS(!reason, "network namespaces: " + *reason);
   const networked_cluster cluster(6);
   cluster.network().split_from(3);
   REQUIRE(networked_cluster::eventually(30s, [&] {
@@ -126,7 +121,8 @@ TEST_CASE("the two halves of a cluster merge by themselves after a partition hea
 }
 
 TEST_CASE("a node that receives no packets is the only one declared dead and later rejoins") {
-  if (!can_run()) return;
+  const auto reason = private_network::unavailable_reason();
+  SKIP_UNLESS(!reason, "network namespaces: " + *reason);
   const networked_cluster cluster(6);
   cluster.network().set_packet_loss(5, private_network::direction::to_host, 1);
   const auto loss_started_at = clock_type::now();
@@ -143,7 +139,8 @@ TEST_CASE("a node that receives no packets is the only one declared dead and lat
 }
 
 TEST_CASE("a node cannot join from another host with a loopback address or one that no host has") {
-  if (!can_run()) return;
+  const auto reason = private_network::unavailable_reason();
+  SKIP_UNLESS(!reason, "network namespaces: " + *reason);
   const networked_cluster cluster(2);
   for (const auto& address : {std::string("127.0.0.1:0"), private_network::address_of(99) + ":0"}) {
     CAPTURE(address);
@@ -158,7 +155,8 @@ TEST_CASE("a node cannot join from another host with a loopback address or one t
 }
 
 TEST_CASE("no node is declared dead when one node loses a fifth of its packets") {
-  if (!can_run()) return;
+  const auto reason = private_network::unavailable_reason();
+  SKIP_UNLESS(!reason, "network namespaces: " + *reason);
   const networked_cluster cluster(6);
   cluster.network().set_packet_loss(5, private_network::direction::to_host, .2);
   cluster.network().set_packet_loss(5, private_network::direction::from_host, .2);

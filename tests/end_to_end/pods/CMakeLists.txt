@@ -8,7 +8,6 @@ find_program(system_python python3 HINTS /usr/bin)
 function(troupe_add_pod_test name script)
   add_test(NAME pods_${name} COMMAND "${system_python}" -B "${CMAKE_CURRENT_SOURCE_DIR}/${script}" ${ARGN})
   troupe_configure_test(pods_${name} LABEL cluster SECONDS 180 ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tools/dev/lib")
-  set_tests_properties(pods_${name} PROPERTIES SKIP_RETURN_CODE 77)
 endfunction()
 
 troupe_add_pod_test(joining faults_test.py Joining)

@@ -3,4 +3,5 @@
 troupe_add_test(openapi
   SOURCES conformance_test.cpp document_test.cpp
   LINKS troupe_test_schemas troupe_static_gateway troupe_test_random_schema nlohmann_json::nlohmann_json
-  SECONDS 120)
+  SECONDS 120
+  SUITES jsonschema)

@@ -17,6 +17,7 @@
 #include "gateway/http/reply.hpp"
 #include "reflection/schema_text.hpp"
 #include "support/scratch_directory.hpp"
+#include "support/skip.hpp"
 
 using namespace troupe;
 using json = nlohmann::json;
@@ -72,11 +73,9 @@ result<void> decode_request(const reflection::method_view& method, const json& r
 
 }  // namespace
 
-TEST_CASE("every response is valid by the OpenAPI document, and every valid request is accepted") {
-  if (std::system("/usr/bin/python3 -c 'import jsonschema' 2> /dev/null") != 0) {
-    MESSAGE("skipped: python3-jsonschema is not installed; tools/test installs it");
-    return;
-  }
+TEST_CASE("every response is valid by the OpenAPI document, and every valid request is accepted" *
+          doctest::test_suite("jsonschema")) {
+  SKIP_UNLESS(std::system("/usr/bin/python3 -c 'import jsonschema' 2> /dev/null") == 0, "python3-jsonschema");
   // All services are in one document. Their types have the same names and ids, but different fields.
   constexpr std::uint64_t first_seed = 1, service_count = 8;
   std::map<std::string, gateway::service_ptr> services_by_name;

@@ -21,7 +21,7 @@ troupe_skip_optimization(troupe_test_legacy_proto)
 
 find_program(protoc protoc)
 if(NOT protoc)
-  message(STATUS "Skipping the comparison of .proto files with their descriptors: it needs protoc")
+  troupe_skip_test(protobuf_protoc unit "the comparison of .proto files with their descriptors needs protoc")
 endif()
 target_compile_definitions(troupe_test_protobuf PRIVATE
   PROTOC_PATH="$<$<BOOL:${protoc}>:${protoc}>" EXAMPLE_DIR="${CMAKE_CURRENT_SOURCE_DIR}"

@@ -8,6 +8,6 @@ troupe_add_test(simulated_actors
     ownership_test.cpp
     store_health_test.cpp
   LINKS troupe_static_testing troupe_static_virtual_actors
-  SECONDS 300)
+  SECONDS 300 LOOPS)
 troupe_add_idl(troupe_test_simulated_actors keyed.capnp tally.capnp ../cell.capnp ../../testing/lifecycle.capnp
   ../../../core/api/interceptors/kiosk.capnp)

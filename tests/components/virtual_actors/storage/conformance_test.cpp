@@ -6,6 +6,7 @@
 
 #include "store_calls.hpp"
 #include "support/scratch_directory.hpp"
+#include "support/skip.hpp"
 #include "virtual_actors/storage/backends.hpp"
 
 namespace {
@@ -256,6 +257,7 @@ TEST_CASE("SQLite conforms to the store interface") {
   check_conformance(directory.path() / "a.db");
 }
 
-TEST_CASE("PostgreSQL conforms to the store interface") {
-  if (has_postgres()) check_conformance(test::postgres_fixture().uri());
+TEST_CASE("PostgreSQL conforms to the store interface" * doctest::test_suite("postgres")) {
+  SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");
+  check_conformance(test::postgres_fixture().uri());
 }

@@ -22,6 +22,7 @@ class postgres_fixture {
       if (exists(entry.path() / "bin/initdb")) return entry.path() / "bin";
     return "";
   }
+  static bool is_available() { return !bin_directory().empty(); }
 
   /// Starts a server, as a standby of `primary` if that is not null. Throws `std::runtime_error` on failure,
   /// as do `start`, `stop`, `promote`, `execute` and `run`.

@@ -7,6 +7,7 @@
 #include <troupe/time.hpp>
 
 #include "store_calls.hpp"
+#include "support/skip.hpp"
 
 namespace {
 
@@ -102,8 +103,9 @@ void save_eventually(store& backend, const row& next) {
 
 }  // namespace
 
-TEST_CASE("every PostgreSQL connection follows a switchover while the old primary keeps running") {
-  if (!has_postgres()) return;
+TEST_CASE("every PostgreSQL connection follows a switchover while the old primary keeps running" *
+          doctest::test_suite("postgres")) {
+  SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");
   const replicated_pair servers;
   const auto backend = value_or_fail(open(servers.uri()));
   CHECK(save(*backend, {"s", "ann", 1}) == save_result::ok);
@@ -117,8 +119,9 @@ TEST_CASE("every PostgreSQL connection follows a switchover while the old primar
   }
 }
 
-TEST_CASE("without its synchronous standby, the store acknowledges nothing new and opens no connections") {
-  if (!has_postgres()) return;
+TEST_CASE("without its synchronous standby, the store acknowledges nothing new and opens no connections" *
+          doctest::test_suite("postgres")) {
+  SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");
   const replicated_pair servers;
   const auto patient = value_or_fail(open(servers.uri() + "&application_name=patient"));
   for (const auto* key : {"ann", "bob", "cy"}) CHECK(save(*patient, {"s", key, 1}) == save_result::ok);
@@ -157,12 +160,10 @@ TEST_CASE("without its synchronous standby, the store acknowledges nothing new a
   CHECK(load(*patient, {"s", "ann"}).version == 2);
 }
 
-TEST_CASE("the store works through PgBouncer in transaction mode and leaves nothing in the session") {
-  if (!has_postgres()) return;
-  if (!std::filesystem::exists(pgbouncer_fixture::program)) {
-    MESSAGE("skipped because PgBouncer is not installed; tools/test --all installs it");
-    return;
-  }
+TEST_CASE("the store works through PgBouncer in transaction mode and leaves nothing in the session" *
+          doctest::test_suite("pgbouncer")) {
+  SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");
+  SKIP_UNLESS(std::filesystem::exists(pgbouncer_fixture::program), "PgBouncer");
   const postgres_fixture server;
   server.execute("ALTER ROLE troupe SET synchronous_commit = off");
   const pgbouncer_fixture pooler(server);
@@ -192,8 +193,8 @@ TEST_CASE("the store works through PgBouncer in transaction mode and leaves noth
   CHECK(neighbor.query("SELECT pg_backend_pid()") == server_process);
 }
 
-TEST_CASE("a locked PostgreSQL row delays only the saves of its own key") {
-  if (!has_postgres()) return;
+TEST_CASE("a locked PostgreSQL row delays only the saves of its own key" * doctest::test_suite("postgres")) {
+  SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");
   const postgres_fixture server;
   const auto backend = value_or_fail(open(server.uri() + "&request_timeout=60s&pool_size=2"));
   const auto impatient = value_or_fail(open(server.uri() + "&request_timeout=300ms"));
@@ -224,8 +225,9 @@ TEST_CASE("a locked PostgreSQL row delays only the saves of its own key") {
   save_eventually(*impatient, {"s", "locked", 3});
 }
 
-TEST_CASE("a node waits for PostgreSQL at startup, unless waiting cannot help") {
-  if (!has_postgres()) return;
+TEST_CASE("a node waits for PostgreSQL at startup, unless waiting cannot help" *
+          doctest::test_suite("postgres")) {
+  SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");
   const postgres_fixture server;
   std::vector<std::string> messages;
   const auto record = [&](const std::string& message) { messages.push_back(message); };
@@ -245,8 +247,9 @@ TEST_CASE("a node waits for PostgreSQL at startup, unless waiting cannot help") 
   CHECK(save(*backend, {"s", "ann", 1}) == save_result::ok);
 }
 
-TEST_CASE("PostgreSQL commits are durable whatever the server's defaults, unless durability is relaxed") {
-  if (!has_postgres()) return;
+TEST_CASE("PostgreSQL commits are durable whatever the server's defaults, unless durability is relaxed" *
+          doctest::test_suite("postgres")) {
+  SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");
   const postgres_fixture server;
   CHECK(open(server.uri()));
   const sql_session operator_session(server.uri());
@@ -274,8 +277,9 @@ TEST_CASE("PostgreSQL commits are durable whatever the server's defaults, unless
   CHECK(save(*value_or_fail(open(server.uri() + "&durability=relaxed")), {"s", "bob", 1}) == save_result::ok);
 }
 
-TEST_CASE("a request to a frozen PostgreSQL process fails, and the store reconnects") {
-  if (!has_postgres()) return;
+TEST_CASE("a request to a frozen PostgreSQL process fails, and the store reconnects" *
+          doctest::test_suite("postgres")) {
+  SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");
   const postgres_fixture server;
   CHECK(open(server.uri() + "&application_name=setup"));
   const auto backend = value_or_fail(open(server.uri() + "&request_timeout=300ms&pool_size=2"));
@@ -290,8 +294,8 @@ TEST_CASE("a request to a frozen PostgreSQL process fails, and the store reconne
   save_eventually(*backend, {"s", "bob", 1});
 }
 
-TEST_CASE("PostgreSQL survives a crash and a failover") {
-  if (!has_postgres()) return;
+TEST_CASE("PostgreSQL survives a crash and a failover" * doctest::test_suite("postgres")) {
+  SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");
   const postgres_fixture primary;
   CHECK(open(primary.uri(), if_missing::fail).error().code == code::not_found);
   CHECK(open(primary.uri()));
@@ -318,8 +322,9 @@ TEST_CASE("PostgreSQL survives a crash and a failover") {
   CHECK(open(standby.uri()).error().code == code::failed_precondition);
 }
 
-TEST_CASE("a PostgreSQL save that meets a locked row or entry writes nothing until the lock is released") {
-  if (!has_postgres()) return;
+TEST_CASE("a PostgreSQL save that meets a locked row or entry writes nothing until the lock is released" *
+          doctest::test_suite("postgres")) {
+  SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");
   const postgres_fixture server;
   const auto backend = value_or_fail(open(server.uri() + "&request_timeout=60s"));
   const auto start = [&](const std::string& key, std::uint64_t version) {
@@ -351,8 +356,9 @@ TEST_CASE("a PostgreSQL save that meets a locked row or entry writes nothing unt
   check_version(2);
 }
 
-TEST_CASE("PostgreSQL plans that were made for empty tables stay fast when the tables grow") {
-  if (!has_postgres()) return;
+TEST_CASE("PostgreSQL plans that were made for empty tables stay fast when the tables grow" *
+          doctest::test_suite("postgres")) {
+  SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");
   const postgres_fixture server;
   // Behind the function calls, only these counters show how much of a table the server has read.
   const auto count_tuples_read = [&] {

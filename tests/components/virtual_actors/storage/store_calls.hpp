@@ -70,10 +70,4 @@ inline std::string names_of(const entry_page& page) {
   return names;
 }
 
-inline bool has_postgres() {
-  if (postgres_fixture::bin_directory().empty())
-    MESSAGE("skipped because PostgreSQL is not installed; tools/test --all installs it");
-  return !postgres_fixture::bin_directory().empty();
-}
-
 }  // namespace troupe::test::store_calls

@@ -35,5 +35,4 @@ troupe_add_test(swim
     sync_test.cpp
     tombstones_test.cpp
     failure_detector_test.cpp
-    ../codec/gossip_codec_test.cpp
   LINKS troupe_membership_codec)

@@ -1,4 +1,3 @@
 # Tests how tools/dev/lib/build.bash uses apt. tools/dev/packaging/test_debian tests the same on a real system.
 add_test(NAME setup COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/setup_test.sh")
 troupe_configure_test(setup LABEL style)
-set_tests_properties(setup PROPERTIES SKIP_RETURN_CODE 77)

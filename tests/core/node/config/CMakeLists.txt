@@ -1,0 +1,9 @@
+troupe_add_test(config
+  SOURCES
+    help_test.cpp
+    options_test.cpp
+    otel_variables_test.cpp
+    program_options_test.cpp
+    registry_test.cpp
+    traffic_policy_file_test.cpp
+  LINKS troupe_test_schemas troupe_static_troupe)
