@@ -17,24 +17,25 @@ troupe_add_modules("${CMAKE_CURRENT_SOURCE_DIR}/layers.txt")
 troupe_optimize_fully(troupe_admission troupe_api troupe_balancing troupe_net troupe_router troupe_router_calls
   troupe_server troupe_wire)
 # These modules are not on the hot path of a call.
-troupe_optimize_lightly(troupe_node_admin troupe_node_admin_cluster_view troupe_node_config troupe_membership troupe_membership_codec troupe_membership_encryption
-  troupe_membership_swim troupe_node troupe_base_os troupe_net_security troupe_node_logging)
+troupe_optimize_lightly(troupe_base_os troupe_net_security troupe_membership troupe_membership_codec
+  troupe_membership_encryption troupe_membership_swim troupe_node troupe_node_admin troupe_node_admin_cluster_view
+  troupe_node_config troupe_node_logging troupe_virtual_actors_hosting troupe_virtual_actors_storage troupe_monitoring
+  troupe_dashboard_core)
 
-# The modules share a precompiled header. A compiler accepts it only with the same definitions and optimization level.
+# Most of a module's compile time is spent on headers. The modules that see a whole node also share the node's headers.
 if(CMAKE_UNITY_BUILD)
-  set(precompiled_libraries CapnProto::capnp spdlog::spdlog)
-  troupe_add_precompiled(troupe_dependencies
-    HEADERS <capnp/capability.h> <capnp/dynamic.h> <capnp/message.h> <spdlog/logger.h> <algorithm> <charconv> <deque>
-      <filesystem> <fstream> <future> <list> <map> <optional> <random> <ranges> <set> <span> <unordered_set> <variant>
-    LINKS ${precompiled_libraries})
-  get_directory_property(modules TROUPE_ALL_MODULES)
-  foreach(module IN LISTS modules)
-    get_target_property(options ${module} COMPILE_OPTIONS)
-    if(NOT options MATCHES "-O[13]")
-      target_link_libraries(${module} PRIVATE ${precompiled_libraries})
-      target_precompile_headers(${module} REUSE_FROM troupe_dependencies)
-    endif()
-  endforeach()
+  set(headers <capnp/capability.h> <capnp/dynamic.h> <capnp/message.h> <spdlog/logger.h> <algorithm> <charconv> <deque>
+    <filesystem> <fstream> <future> <list> <map> <optional> <random> <ranges> <set> <span> <unordered_set> <variant>)
+  troupe_add_precompiled(troupe_dependency_headers HEADERS ${headers} LINKS CapnProto::capnp spdlog::spdlog)
+  troupe_add_precompiled(troupe_node_headers
+    HEADERS ${headers} <troupe/troupe.hpp> core/node/admin/managed_node.hpp LINKS troupe_node_config troupe_api)
+  set(upper_modules node_admin node virtual_actors virtual_actors_hosting reflection http_port monitoring gateway
+    dashboard testing)
+  list(TRANSFORM upper_modules PREPEND troupe_)
+  get_directory_property(lower_modules TROUPE_ALL_MODULES)
+  list(REMOVE_ITEM lower_modules ${upper_modules})
+  troupe_use_precompiled(troupe_dependency_headers ${lower_modules})
+  troupe_use_precompiled(troupe_node_headers ${upper_modules})
 endif()
 
 # Adds the outputs of a custom command to a module. The command gets a target of its own, because it would otherwise
@@ -73,7 +74,6 @@ if(TARGET troupe_virtual_actors_hosting)
   troupe_add_builtin_service(troupe_virtual_actors_hosting job troupe.hpp troupe.cpp capnp.h capnp.c++)
   troupe_add_builtin_service(troupe_virtual_actors topics troupe.hpp troupe.cpp capnp.h capnp.c++)
   list(APPEND public_stubs topics.troupe.hpp topics.capnp.h)
-  troupe_optimize_lightly(troupe_virtual_actors_hosting troupe_virtual_actors_storage)
 endif()
 list(TRANSFORM public_stubs PREPEND "${generated_root}/troupe/")
 troupe_install(FILES ${public_stubs} DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
@@ -98,10 +98,6 @@ if(TARGET troupe_dashboard)
   # A change to the page then recompiles only this file.
   set_source_files_properties("${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cpp" PROPERTIES
     SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
-  troupe_optimize_lightly(troupe_dashboard_core)
-endif()
-if(TARGET troupe_monitoring)
-  troupe_optimize_lightly(troupe_monitoring)
 endif()
 
 troupe_add_component(reflection MODULES reflection)

@@ -1,7 +1,6 @@
 # The schema compiler plugin, the troupe command, the simulator, the benchmarks and the demo.
 
-# As in framework/, targets are unity builds by default. Most of a tool's compile time is spent on the headers of CLI11,
-# nlohmann/json and toml++.
+# As in framework/, targets are unity builds by default, and share a precompiled header.
 if(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
 endif()
@@ -31,4 +30,13 @@ if(TROUPE_BENCHMARKS)
 endif()
 if(TROUPE_EXAMPLES)
   add_subdirectory(dev/demo)
+endif()
+
+if(CMAKE_UNITY_BUILD AND TARGET local_cluster)
+  troupe_add_precompiled(troupe_tool_headers
+    HEADERS <CLI/CLI.hpp> <capnp/capability.h> <capnp/dynamic.h> <nlohmann/json.hpp> <troupe/troupe.hpp>
+    LINKS troupe_static_troupe CLI11::CLI11 nlohmann_json::nlohmann_json)
+  troupe_optimize_lightly(troupe_tool_headers)
+  troupe_use_precompiled(troupe_tool_headers local_cluster troupe_load troupe_traffic idl_check troupe_cli troupe_command
+    troupe-gateway troupe-idl troupe-store troupe-demo)
 endif()

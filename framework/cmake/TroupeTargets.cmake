@@ -58,24 +58,47 @@ endfunction()
 
 # troupe_add_precompiled(<target> HEADERS <header>... [LINKS <target>...])
 #
-# Adds a precompiled header that other targets reuse through REUSE_FROM. The compiler accepts it only if the compile
-# definitions and warning flags match, so LINKS must list every library that adds definitions to those targets.
+# Adds a precompiled header for troupe_use_precompiled. LINKS are the libraries of those headers.
 function(troupe_add_precompiled target)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "HEADERS;LINKS")
   file(CONFIGURE OUTPUT "${CMAKE_CURRENT_BINARY_DIR}/${target}.cpp" CONTENT "")
-  add_library(${target} OBJECT "${CMAKE_CURRENT_BINARY_DIR}/${target}.cpp")
+  add_library(${target} OBJECT EXCLUDE_FROM_ALL "${CMAKE_CURRENT_BINARY_DIR}/${target}.cpp")
   target_link_libraries(${target} PRIVATE ${arg_LINKS})
   target_precompile_headers(${target} PRIVATE ${arg_HEADERS})
   troupe_set_warnings(${target})
 endfunction()
 
+# troupe_use_precompiled(<precompiled header> <target>...)
+#
+# A compiler accepts a precompiled header only with the same definitions and optimization level. This function therefore
+# links the header's libraries, and ignores a target with another level, or one that does not exist in this build.
+function(troupe_use_precompiled header)
+  get_target_property(libraries ${header} LINK_LIBRARIES)
+  _troupe_optimization_of(${header} header_level)
+  foreach(target IN LISTS ARGN)
+    if(TARGET ${target})
+      _troupe_optimization_of(${target} level)
+      if(level STREQUAL header_level)
+        target_link_libraries(${target} PRIVATE ${libraries})
+        target_precompile_headers(${target} REUSE_FROM ${header})
+      endif()
+    endif()
+  endforeach()
+endfunction()
+
+function(_troupe_optimization_of target result)
+  get_target_property(options ${target} COMPILE_OPTIONS)
+  string(REGEX MATCH "-O[0-3]" level "${options} ${CMAKE_CXX_FLAGS_RELWITHDEBINFO}")
+  set(${result} "${level}" PARENT_SCOPE)
+endfunction()
+
 # troupe_optimize_lightly(<target>...)
 #
 # Uses -O1 instead of -O2, to reduce the compile time of code that is not performance-critical. Does nothing if the
-# build already uses a lower level.
+# build already uses a lower level, and ignores a target that does not exist in this build.
 function(troupe_optimize_lightly)
   foreach(target IN LISTS ARGN)
-    if(CMAKE_CXX_FLAGS_RELWITHDEBINFO MATCHES "-O[23]")
+    if(TARGET ${target} AND CMAKE_CXX_FLAGS_RELWITHDEBINFO MATCHES "-O[23]")
       target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
     endif()
   endforeach()
@@ -106,11 +129,11 @@ endfunction()
 
 # troupe_skip_optimization(<target>...)
 #
-# Compiles the targets as fast as possible, for code whose speed does not matter. Sanitizer builds keep their level,
-# because GCC takes longer to instrument unoptimized code.
+# Compiles the targets as fast as possible, for code whose speed does not matter. GCC's sanitizer builds keep their
+# level, because it takes longer to instrument unoptimized code.
 function(troupe_skip_optimization)
   foreach(target IN LISTS ARGN)
-    if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+    if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
       target_compile_options(${target} PRIVATE -O0)
     endif()
   endforeach()
