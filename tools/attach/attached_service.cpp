@@ -30,8 +30,7 @@ task<> attached_service::on_start(context& ctx) {
   log_dropped_metadata_.emplace(ctx.log().clone(ctx.log().name()), std::string(interface().service),
                                 spdlog::level::warn);
   ctx.spawn([this](context& own) { return follow_status(own); });
-  auto checked = is_checked_.wait();
-  co_await checked;
+  co_await is_checked_.wait();
 }
 
 task<> attached_service::follow_status(context& ctx) {
@@ -68,8 +67,7 @@ task<> attached_service::dispatch(context& ctx, std::uint64_t /*interface_id*/, 
   forwarded_call call(ctx, *method, *metadata, channel_, status_, *log_dropped_metadata_);
   // A call that cannot be retried loses nothing by waiting, so it gives a paused server more time.
   const auto& give_up = view.info.traits.idempotency == rpc::idempotency::none ? is_lost_ : is_unresponsive_;
-  auto race = when_any(run_and_measure(ctx, call), give_up.wait());
-  const auto first = co_await std::move(race);
+  const auto first = co_await when_any(run_and_measure(ctx, call), give_up.wait());
   if (first.index() == 1) request.abandon("the gRPC server has stopped responding");
 }
 

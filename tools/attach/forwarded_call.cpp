@@ -98,54 +98,46 @@ task<> forwarded_call::run_stream() {
     detail::context_access::request(ctx_).results().initAs<capnp::DynamicStruct>(method_.results);
     responses_.emplace(ctx_);
   }
-  auto race = when_any(receive_responses(), send_requests(), open_silent_stream());
-  (void)co_await std::move(race);
+  (void)co_await when_any(receive_responses(), send_requests(), open_silent_stream());
 }
 
 // A server may send nothing for longer than the method's timeout, not even headers. Opening its stream at
 // once would make a deadlocked server look fast.
 task<> forwarded_call::open_silent_stream() {
-  auto pause = sleep(std::min(ctx_.remaining() / 2, max_silence_before_opening));
-  co_await pause;
+  co_await sleep(std::min(ctx_.remaining() / 2, max_silence_before_opening));
   ctx_.open_stream();
   co_await std::suspend_always();
 }
 
 task<> forwarded_call::send_requests() {
   for (bool is_open = requests_.has_value(); is_open;) {
-    auto next = requests_->next();
-    auto received = co_await next;
+    auto received = co_await requests_->next();
     if (!received) {
       (void)call_.close_send();
       break;
     }
     const auto bytes = received.message_bytes();
     auto item = std::make_shared<const stream_item<capnp::AnyPointer>>(std::move(received));
-    auto encoding = convert<std::string>(bytes, [&mapping = mapping_, item = std::move(item)] {
+    auto message = co_await convert<std::string>(bytes, [&mapping = mapping_, item = std::move(item)] {
       return mapping.encode_request_item(**item, max_protobuf_bytes);
     });
-    auto message = co_await std::move(encoding);
-    const auto written = call_.write(std::exchange(message, {}));
-    is_open = co_await written;
+    is_open = co_await call_.write(std::exchange(message, {}));
   }
   co_await std::suspend_always();  // The server ends the call.
 }
 
 task<> forwarded_call::receive_responses() {
-  const auto received = call_.read_headers();
-  (void)co_await received;
+  (void)co_await call_.read_headers();
   const auto headers = call_.headers();
   copy_metadata(headers, &context::add_header);
   if (!headers.empty()) ctx_.send_headers();
-  auto race = when_any(receive_messages(), send_headers_soon());
-  (void)co_await std::move(race);
+  (void)co_await when_any(receive_messages(), send_headers_soon());
 }
 
 // gRPC also reports empty headers if the call has ended without any. The end then follows at once, and must
 // not be preceded by headers, after which a client would not retry.
 task<> forwarded_call::send_headers_soon() {
-  auto pause = sleep(5ms);
-  co_await pause;
+  co_await sleep(5ms);
   ctx_.send_headers();
   co_await std::suspend_always();
 }
@@ -165,23 +157,21 @@ task<> forwarded_call::forward_message() {
     throw application_error(code::internal, "the server sent several responses, but the method has only one");
   const auto decode = responses_ ? &protobuf::method_mapping::decode_response_item
                                  : &protobuf::method_mapping::decode_results;
-  auto decoding =
-      convert<message_ptr>(call_.message().size(),
-                           [&mapping = mapping_, decode, bytes = call_.message()]() -> result<message_ptr> {
-                             auto message = std::make_shared<capnp::MallocMessageBuilder>(
-                                 static_cast<capnp::uint>(bytes.size() / sizeof(capnp::word) + 64));
-                             if (auto decoded = (mapping.*decode)(upstream_call::text_of(bytes),
-                                                                  message->getRoot<capnp::AnyPointer>());
-                                 !decoded)
-                               return decoded.error();
-                             return message;
-                           });
-  const auto message = co_await std::move(decoding);
+  const auto message = co_await convert<message_ptr>(
+      call_.message().size(),
+      [&mapping = mapping_, decode, bytes = call_.message()]() -> result<message_ptr> {
+        auto message = std::make_shared<capnp::MallocMessageBuilder>(
+            static_cast<capnp::uint>(bytes.size() / sizeof(capnp::word) + 64));
+        if (auto decoded =
+                (mapping.*decode)(upstream_call::text_of(bytes), message->getRoot<capnp::AnyPointer>());
+            !decoded)
+          return decoded.error();
+        return message;
+      });
   const auto root = message->getRoot<capnp::AnyPointer>().asReader();
   has_results_ = !responses_;
   if (has_results_) co_return detail::context_access::request(ctx_).results().set(root);
-  auto sending = responses_->send(root);
-  co_await sending;
+  co_await responses_->send(root);
 }
 
 void forwarded_call::copy_metadata(const metadata_list& entries,

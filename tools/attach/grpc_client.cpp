@@ -107,15 +107,13 @@ oneshot<bool> upstream_channel::wait_for_change(grpc::Channel& channel, grpc_con
 
 task<> upstream_channel::wait_until_connected(std::shared_ptr<grpc::Channel> channel) const {
   for (auto state = channel->GetState(true); state != GRPC_CHANNEL_READY; state = channel->GetState(true)) {
-    const auto change = wait_for_change(*channel, state);
-    (void)co_await change;
+    (void)co_await wait_for_change(*channel, state);
   }
 }
 
 task<> upstream_channel::wait_until_disconnected() const {
   for (bool has_changed = false; !has_changed;) {
-    const auto change = wait_for_change(*channel_, GRPC_CHANNEL_READY);
-    has_changed = co_await change;
+    has_changed = co_await wait_for_change(*channel_, GRPC_CHANNEL_READY);
   }
 }
 
@@ -153,8 +151,7 @@ oneshot<bool> upstream_call::run(const std::function<void(void* tag)>& begin) {
 // The headers travel without the request, because only then does a failure prove that the server has received
 // nothing.
 task<> upstream_call::start() {
-  const auto started = run([this](void* tag) { state_->stream->StartCall(tag); });
-  was_sent_ = co_await started;
+  was_sent_ = co_await run([this](void* tag) { state_->stream->StartCall(tag); });
   if (!was_sent_) co_await finish();
 }
 
@@ -194,8 +191,7 @@ task<bool> upstream_call::read() {
 }
 
 task<> upstream_call::finish() {
-  const auto finished = run([this](void* tag) { state_->stream->Finish(&state_->status, tag); });
-  (void)co_await finished;
+  (void)co_await run([this](void* tag) { state_->stream->Finish(&state_->status, tag); });
   has_finished_ = true;
 }
 

@@ -23,8 +23,7 @@ task<result<std::string>> query_server(upstream_channel& channel, const char* ve
   upstream_call call(channel,
                      std::string("/grpc.reflection.") + version + ".ServerReflection/ServerReflectionInfo",
                      runtime::now() + 10s);
-  auto exchange = call.exchange(protobuf::message_with_string(static_cast<int>(kind), argument));
-  (void)co_await std::move(exchange);
+  (void)co_await call.exchange(protobuf::message_with_string(static_cast<int>(kind), argument));
   if (call.status().code != code::ok) co_return call.status();
   co_return std::string(call.message_text());
 }
@@ -35,8 +34,7 @@ task<result<reflected_files>> fetch_by_reflection(upstream_channel& channel, con
   result<std::string> listed = std::string();
   const char* version = "v1";
   for (;; version = "v1alpha") {
-    auto listing = query_server(channel, version, query::services, "*");
-    listed = co_await std::move(listing);
+    listed = co_await query_server(channel, version, query::services, "*");
     if (listed) break;
     if (listed.error().code != code::unimplemented || version != std::string_view("v1"))
       co_return listed.error();
@@ -50,8 +48,7 @@ task<result<reflected_files>> fetch_by_reflection(upstream_channel& channel, con
   std::set<std::string> received, requested;
   for (std::size_t i = 0; i < pending.size(); ++i) {
     if (pending[i].first == query::file_by_name && received.contains(pending[i].second)) continue;
-    auto fetching = query_server(channel, version, pending[i].first, pending[i].second);
-    const auto response = co_await std::move(fetching);
+    const auto response = co_await query_server(channel, version, pending[i].first, pending[i].second);
     if (!response) co_return response.error();
     // A file that the server lacks may define only options. The importer reports it if it is needed.
     for (auto& descriptor :

@@ -60,10 +60,8 @@ bool is_transient(code status) {
 task<> server_monitor::run(context& ctx) {
   try {
     for (;;) {
-      auto connecting = when_any(channel_.wait_until_connected(), report_outage());
-      (void)co_await std::move(connecting);
-      auto connected = when_any(channel_.wait_until_disconnected(), follow_connection(ctx));
-      (void)co_await std::move(connected);
+      (void)co_await when_any(channel_.wait_until_connected(), report_outage());
+      (void)co_await when_any(channel_.wait_until_disconnected(), follow_connection(ctx));
     }
   } catch (const std::exception& failure) {
     node_.request_shutdown(std::string("cannot monitor the gRPC server: ") + failure.what());
@@ -97,8 +95,7 @@ task<> server_monitor::follow_connection(context& ctx) {
     const auto services = co_await load_schema(ctx);
     if (services) {
       has_attached_ = true;
-      auto following = when_all(follow_health(*services), poll_load());
-      (void)co_await std::move(following);
+      (void)co_await when_all(follow_health(*services), poll_load());
     }
     const auto reason =
         "cannot use the schema of the gRPC server at " + config_.address + ": " + services.error().message;
@@ -125,14 +122,11 @@ task<result<std::vector<std::string>>> server_monitor::load_schema(context& ctx)
                       "server reflection failed with " + fetched.error().describe() +
                           "; enable it, or pass the server's .proto files with --proto"};
   }
-  auto reading = on_thread(read_server_schema, std::cref(config_), reflected);
-  const auto schema = co_await std::move(reading);
+  const auto schema = co_await on_thread(read_server_schema, std::cref(config_), reflected);
   if (!schema) co_return schema.error();
-  auto fetching = fetch_replica_schemas(ctx, schema->services);
-  auto replicas = co_await std::move(fetching);
-  auto updating =
-      on_thread(&service_host::update, &host_, schema->protos, schema->services, std::move(replicas));
-  const auto updated = co_await std::move(updating);
+  auto replicas = co_await fetch_replica_schemas(ctx, schema->services);
+  const auto updated = co_await on_thread(&service_host::update, &host_, schema->protos, schema->services,
+                                          std::move(replicas));
   if (!updated) co_return updated.error();
   co_return schema->services;
 }
@@ -141,9 +135,8 @@ task<std::vector<reflection::interface_view>> server_monitor::fetch_replica_sche
     context& ctx, std::vector<std::string> services) {
   membership::gossip_actor::report cluster;
   for (;;) {
-    const auto inspected = http::await_callback<membership::gossip_actor::report>(
+    cluster = co_await http::await_callback<membership::gossip_actor::report>(
         [this](auto on_result) { node_.gossip().inspect(on_result); });
-    cluster = co_await inspected;
     if (cluster.joined || runtime::now() - node_.started() > join_timeout) break;
     co_await sleep(20ms);
   }
@@ -159,8 +152,7 @@ task<std::vector<reflection::interface_view>> server_monitor::fetch_replica_sche
           std::ranges::count(services, entry.name) > 0 &&
           std::ranges::count(asked, entry.name) < static_cast<std::ptrdiff_t>(max_replicas_asked))
         calls.push_back(admin.describe(asked.emplace_back(entry.name)).to_node(member.id.node).timeout(1s));
-  auto asking = when_all(std::move(calls));
-  const auto replies = co_await std::move(asking);
+  const auto replies = co_await when_all(std::move(calls));
   std::vector<reflection::interface_view> schemas;
   for (std::size_t i = 0; i < replies.size(); ++i) {
     if (!replies[i]) continue;
@@ -175,8 +167,7 @@ task<std::vector<reflection::interface_view>> server_monitor::fetch_replica_sche
 
 task<> server_monitor::follow_health(std::vector<std::string> services) {
   for (;;) {
-    auto round = when_any(check_health(services), watch_for_silence());
-    (void)co_await std::move(round);
+    (void)co_await when_any(check_health(services), watch_for_silence());
     co_await sleep(check_interval);
   }
 }
@@ -198,16 +189,14 @@ task<> server_monitor::check_health(const std::vector<std::string>& services) {
 // The call has no deadline, so that checks do not pile up in a busy server.
 task<health> server_monitor::ask_for_health(std::string service) {
   upstream_call call(channel_, health_check_path, never);
-  auto exchange = call.exchange(protobuf::message_with_string(1, service));
-  (void)co_await std::move(exchange);
+  (void)co_await call.exchange(protobuf::message_with_string(1, service));
   co_return parse_health(call.status().code, call.message_text());
 }
 
 task<> server_monitor::watch_for_silence() {
   for (duration delay = check_interval / 2;; delay = check_interval) {
     co_await sleep(delay);
-    auto probing = when_any(channel_.probe(), report_silence());
-    (void)co_await std::move(probing);
+    (void)co_await when_any(channel_.probe(), report_silence());
     status_.update(&server_status::on_response);
   }
 }

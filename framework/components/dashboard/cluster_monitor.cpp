@@ -56,14 +56,13 @@ task<result<std::string>> cluster_monitor::render(std::string view,
                                                   std::map<std::string, std::string> parameters) {
   // Skip the work if the client has gone meanwhile, so that cancelled requests cannot keep the loop busy.
   const auto is_awaited = std::make_shared<const bool>(true);
-  const auto rendering = http::await_callback<result<std::string>>([&](auto on_done) {
+  co_return co_await http::await_callback<result<std::string>>([&](auto on_done) {
     loop_.post([this, view, parameters, on_done, awaited = std::weak_ptr(is_awaited)] {
       if (awaited.expired()) return;
       on_done(render_view({history_, problems_, runtime::now(), clock_offset_, cluster_, node_.name}, view,
                           parameters));
     });
   });
-  co_return co_await rendering;
 }
 
 void cluster_monitor::record_drain(std::string name) {
@@ -87,12 +86,10 @@ task<> cluster_monitor::poll_forever() {
 }
 
 task<poll_result> cluster_monitor::read_membership() {
-  const auto reading_events = http::await_callback<membership::gossip_actor::event_page>(
+  auto page = co_await http::await_callback<membership::gossip_actor::event_page>(
       [this](auto on_done) { node_.read_membership_events(last_event_, std::move(on_done)); });
-  auto page = co_await reading_events;
   last_event_ = page.last_sequence;
-  const auto inspecting = http::await_callback<membership::gossip_actor::report>(node_.inspect_membership);
-  auto report = co_await inspecting;
+  auto report = co_await http::await_callback<membership::gossip_actor::report>(node_.inspect_membership);
   cluster_ = report.cluster;
   poll_result poll;
   poll.time = runtime::now();
@@ -117,8 +114,7 @@ task<> cluster_monitor::poll_cluster() {
     names.push_back(member.name);
     requests.push_back(fetch_status(member.id.node));
   }
-  auto all_requests = when_all(std::move(requests));
-  auto statuses = co_await std::move(all_requests);
+  auto statuses = co_await when_all(std::move(requests));
   for (std::size_t i = 0; i < names.size(); ++i) poll.statuses.emplace(names[i], std::move(statuses[i]));
 
   // Follow only real changes of the wall clock, so that the page can identify an entry by its time.

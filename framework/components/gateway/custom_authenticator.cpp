@@ -33,8 +33,7 @@ authenticator_outcome classify(error failure) {
 /// One run of the authenticator, on the node's task runner.
 struct authenticator_task {
   task<> operator()(context& ctx) const {
-    auto running = run(ctx);
-    auto outcome = co_await std::move(running);
+    auto outcome = co_await run(ctx);
     on_done(std::move(outcome));
   }
 
@@ -42,8 +41,7 @@ struct authenticator_task {
     try {
       // A task that waited in the queue for its whole time limit is not worth starting.
       if (ctx.remaining() <= duration::zero()) co_return authenticator_timed_out(limit);
-      auto limited = with_timeout(ctx.remaining(), implementation->authenticate(ctx, request));
-      auto outcome = co_await std::move(limited);
+      auto outcome = co_await with_timeout(ctx.remaining(), implementation->authenticate(ctx, request));
       if (!outcome) co_return authenticator_timed_out(limit);
       if (!*outcome) co_return classify(outcome->error());
       if ((*outcome)->user)
@@ -79,8 +77,7 @@ task<result<authentication>> custom_authenticator::authenticate(authentication_r
         limit);
   });
   // The task cannot enforce its own time limit if the authenticator blocks its thread.
-  auto limited = with_timeout(limit, finished);
-  auto outcome = co_await std::move(limited);
+  auto outcome = co_await with_timeout(limit, finished);
   if (outcome && *outcome) co_return std::move(**outcome);
   const auto fault = outcome ? outcome->error() : authenticator_timed_out(limit);
   log_fault_("the authenticator " + escape_log_entry(fault.message));

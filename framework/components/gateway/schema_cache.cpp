@@ -59,8 +59,7 @@ service_ptr schema_cache::find_fresh(const std::string& service) const {
 }
 
 task<service_result> schema_cache::find(std::string service, error_filter errors) {
-  auto lookup = find_any(service);
-  auto found = co_await std::move(lookup);
+  auto found = co_await find_any(service);
   if (has_exposed_methods(found)) co_return found;
   if (!found && found.error().code != code::not_found) co_return errors.apply(found.error());
   if (found)
@@ -73,8 +72,7 @@ task<service_result> schema_cache::find(std::string service, error_filter errors
 }
 
 task<service_result> schema_cache::find_anonymous(std::string service, error_filter errors) {
-  auto lookup = find_any(std::move(service));
-  auto found = co_await std::move(lookup);
+  auto found = co_await find_any(std::move(service));
   if (!found && found.error().code == code::unavailable) co_return errors.apply(found.error());
   if (found && std::ranges::any_of((*found)->methods(), &reflection::method_view::allows_anonymous))
     co_return found;
@@ -111,8 +109,7 @@ task<service_result> schema_cache::find_any(std::string service) {
     co_await std::move(fetched);
     co_return *cached.fetch->outcome;
   }
-  auto refreshed = with_timeout(refresh_timeout, std::move(fetched));
-  const auto in_time = co_await std::move(refreshed);
+  const auto in_time = co_await with_timeout(refresh_timeout, std::move(fetched));
   if (in_time && *cached.fetch->outcome) co_return *cached.fetch->outcome;
   co_return cached.schema;
 }
@@ -125,8 +122,7 @@ std::shared_ptr<schema_cache::pending_fetch> schema_cache::start_fetch(const std
 }
 
 task<> schema_cache::complete_fetch(std::string service, std::shared_ptr<pending_fetch> pending) {
-  auto fetching = fetch(service);
-  auto outcome = co_await std::move(fetching);
+  auto outcome = co_await fetch(service);
   pending->outcome = std::move(outcome);
   const std::lock_guard lock(mutex_);
   fetches_.erase(service);
@@ -136,9 +132,8 @@ task<> schema_cache::complete_fetch(std::string service, std::shared_ptr<pending
 task<service_result> schema_cache::fetch(std::string service) {
   while (true) {
     const auto version = node_.membership_version();
-    const auto lookup =
-        http::await_callback<interface_result>([&](auto on_done) { node_.find_interface(service, on_done); });
-    const auto found = co_await lookup;
+    const auto found = co_await http::await_callback<interface_result>(
+        [&](auto on_done) { node_.find_interface(service, on_done); });
     if (found) {
       auto schema = std::make_shared<const exposed_service>(found->schema, config_.expose, found->replica,
                                                             config_.is_outbound);
@@ -154,8 +149,7 @@ task<service_result> schema_cache::fetch(std::string service) {
 }
 
 task<bool> schema_cache::is_exposed(std::string service) {
-  auto lookup = find_any(std::move(service));
-  const auto found = co_await std::move(lookup);
+  const auto found = co_await find_any(std::move(service));
   co_return has_exposed_methods(found);
 }
 
@@ -163,8 +157,7 @@ task<std::vector<service_ptr>> schema_cache::find_all() {
   const auto names = co_await http::await_callback<std::vector<std::string>>(node_.list_services);
   std::vector<task<service_result>> lookups;
   for (const auto& name : names) lookups.push_back(find_any(name));
-  auto all_lookups = when_all(std::move(lookups));
-  const auto outcomes = co_await std::move(all_lookups);
+  const auto outcomes = co_await when_all(std::move(lookups));
   std::vector<service_ptr> schemas;
   for (const auto& outcome : outcomes)
     if (has_exposed_methods(outcome)) schemas.push_back(*outcome);

@@ -111,8 +111,7 @@ task<> activation::run_hook(const char* subject, task_function hook) {
   co_await use_context{ctx.get()};
   const auto* const outer = std::exchange(detail::handler_scope::current, ctx.get());
   KJ_DEFER(if (detail::handler_scope::current == ctx.get()) detail::handler_scope::current = outer);
-  auto run = run_within(limit, hook(*ctx), subject, "hosting.actors.turn_timeout");
-  co_await std::move(run);
+  co_await run_within(limit, hook(*ctx), subject, "hosting.actors.turn_timeout");
 }
 
 task<result<void>> activation::load() {
@@ -130,8 +129,7 @@ task<> activation::activate() {
   object_ = runtime().actors.make(key(), *this);
   object_->activation_ = this;
   ++storage_.counters().activations;
-  auto hook = run_hook("on_activate()", [this](context& ctx) { return object_->on_activate(ctx); });
-  co_await std::move(hook);
+  co_await run_hook("on_activate()", [this](context& ctx) { return object_->on_activate(ctx); });
   co_await commit_turn();
   is_active_ = true;
   notify_update();
@@ -141,8 +139,7 @@ task<> activation::deactivate() {
   std::exception_ptr thrown;
   try {
     if (object_ && !end_reason()) {
-      auto hook = run_hook("on_deactivate()", [this](context& ctx) { return object_->on_deactivate(ctx); });
-      co_await std::move(hook);
+      co_await run_hook("on_deactivate()", [this](context& ctx) { return object_->on_deactivate(ctx); });
       co_await commit_turn();
     }
   } catch (...) {
@@ -284,8 +281,7 @@ task<> activation::complete_call(capnp::AnyPointer::Reader results) {
   if (!has_changes() && !call_->may_be_repetition()) co_return unsaved_.add(*call_, std::move(call.results));
   if (const auto storable = check_storable(call.results, "results"); !storable)
     throw framework_error(storable.error().code, name() + ": " + storable.error().message);
-  auto recording = record_call(storage_, std::move(call));
-  co_await std::move(recording);
+  co_await record_call(storage_, std::move(call));
 }
 
 task<> activation::fail_call() {
@@ -293,8 +289,7 @@ task<> activation::fail_call() {
   if (end_reason()) co_return;
   if (suspect_ != 0) storage_.stage().head.suspects.finish(suspect_);
   if (call_ != nullptr && call_->may_be_repetition() && !has_committed_early_) {
-    auto recording = record_call(storage_, {*call_, call_outcome::no_effect});
-    co_await std::move(recording);
+    co_await record_call(storage_, {*call_, call_outcome::no_effect});
   }
   co_await commit_turn();
 }
@@ -316,8 +311,7 @@ void activation::roll_back() {
 task<> activation::commit() {
   (void)changes();
   if (call_ != nullptr) {
-    auto recording = record_call(storage_, {*call_, call_outcome::partial});
-    co_await std::move(recording);
+    co_await record_call(storage_, {*call_, call_outcome::partial});
   }
   co_await resolve_changes();
   if (is_delivery_) messages().record_early_commit();
@@ -514,8 +508,7 @@ task<> activation::fire_timer() {
   const bool should_fire = timers.at(name).should_fire(now);
   if (!timers.at(name).advance(now)) timers.erase(name);
   if (!should_fire) co_return;
-  auto hook = run_hook("on_timer()", [&](context& ctx) { return object_->on_timer(ctx, name); });
-  co_await std::move(hook);
+  co_await run_hook("on_timer()", [&](context& ctx) { return object_->on_timer(ctx, name); });
 }
 
 task<> activation::run_due_entry() {
@@ -648,8 +641,7 @@ task<> activation::run_reminder_hook(const std::string& name, scheduled_timer ti
     counters.reminder_lateness.record_duration(
         std::chrono::microseconds(std::max(runtime().reminder_time(), timer.due) - timer.due));
   const reminder firing{name.substr(1), timer.payload, timer.retry.attempts};
-  auto hook = run_hook("on_reminder()", [&](context& ctx) { return object_->on_reminder(ctx, firing); });
-  co_await std::move(hook);
+  co_await run_hook("on_reminder()", [&](context& ctx) { return object_->on_reminder(ctx, firing); });
   if (is_firing_unchanged()) advance_reminder(storage_, name, std::move(timer), now);
   co_await commit_turn();
 }

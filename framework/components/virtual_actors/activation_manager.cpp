@@ -128,8 +128,7 @@ task<turn_outcome> activation_manager::run_turn(const turn& request, time_point 
   if (must_wait && request.mean_duration != nullptr)
     *request.mean_duration += (runtime_.now() - now - *request.mean_duration) / 4;
 
-  auto finishing = finish(actor, request, must_restart);
-  auto outcome = co_await std::move(finishing);
+  auto outcome = co_await finish(actor, request, must_restart);
   if (thrown && std::holds_alternative<done>(outcome)) std::rethrow_exception(thrown);
   co_return outcome;
 }
@@ -381,8 +380,7 @@ task<bool> activation_manager::lend_to_delivery(activation& actor, time_point de
   deadline = std::min(deadline, runtime_.now() + max_wait);
   while (!actor.scheduling.is_delivery_queued) {
     if (actor.end_reason() || runtime_.now() >= deadline) co_return false;
-    auto waiting = with_timeout(deadline - runtime_.now(), actor.wait_for_update());
-    (void)co_await std::move(waiting);
+    (void)co_await with_timeout(deadline - runtime_.now(), actor.wait_for_update());
   }
   if (actor.end_reason()) co_return false;
   actor.scheduling.waiters.wake_one();
@@ -486,9 +484,8 @@ task<turn_outcome> activation_manager::run_interleaved(const turn& request, bool
   try {
     // The watchers start first, so that they are also woken before the handler.
     auto lease_watcher = wait_for_event(is_stream ? lease_expired_ : async_event());
-    auto race = when_any(wait_until_stale(*actor, is_stream), std::move(lease_watcher),
-                         finish_durably(*actor, request));
-    const auto first = co_await std::move(race);
+    const auto first = co_await when_any(wait_until_stale(*actor, is_stream), std::move(lease_watcher),
+                                         finish_durably(*actor, request));
     if (first.index() != 2)
       co_return abandoned{actor->name() + ": " +
                           (actor->end_reason() ? *actor->end_reason() : expired_lease_reason)};

@@ -127,8 +127,7 @@ std::optional<entry_cache::value> actor_storage::peek(const std::string& name, r
 task<entry_cache::value> actor_storage::get(std::string name, read_view view) {
   if (auto known = peek(name, view)) co_return std::move(*known);
   storage::entry_query query{.range = {.first = name, .end = name + '\0'}, .limit = 1};
-  auto reading = read(std::move(query), 1, read_view::finished_turns);
-  auto page = co_await std::move(reading);
+  auto page = co_await read(std::move(query), 1, read_view::finished_turns);
   entry_cache::value found;
   if (!page.entries.empty()) found = std::move(page.entries.front().bytes);
   if (!cache_) cache_ = std::make_unique<entry_cache>();
@@ -154,8 +153,7 @@ task<storage::entry_page> actor_storage::read(storage::entry_query query, std::u
     while ((uncommitted != nullptr && uncommitted->skip_erased(next)) ||
            std::ranges::any_of(batches, [&](const auto& pending) { return pending->own.skip_erased(next); }))
       continue;
-    auto fetching = fetch_page(next, oldest, batches);
-    auto page = co_await std::move(fetching);
+    auto page = co_await fetch_page(next, oldest, batches);
     merged.is_full = page.is_full;
     storage::entry last;
     if (page.is_full) last = {.name = page.entries.back().name, .due = page.entries.back().due};

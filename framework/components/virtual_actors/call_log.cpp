@@ -109,8 +109,7 @@ void put_call(actor_storage& stored, std::string name, std::uint64_t due, const 
 }
 
 task<std::uint64_t> usage_of(actor_storage& stored, std::uint64_t account) {
-  auto reading = stored.get(usage_name(account));
-  const auto bytes = co_await std::move(reading);
+  const auto bytes = co_await stored.get(usage_name(account));
   co_return bytes ? decode_number(*bytes) : 0;
 }
 
@@ -143,8 +142,7 @@ task<call_history> find_history(actor_storage& stored, const call_identity& atte
   if (caller) {
     history.is_outdated |= attempt.sequence < caller->oldest_open;
     if (!history.earlier && attempt.sequence <= caller->highest_sequence) {
-      auto reading = get_call(stored, call_name(attempt, attempt.sequence));
-      history.earlier = co_await std::move(reading);
+      history.earlier = co_await get_call(stored, call_name(attempt, attempt.sequence));
     }
     const auto charged = caller->bytes;
     caller->acknowledge(attempt.oldest_open);
@@ -198,8 +196,7 @@ task<result<std::optional<flat_struct>>> check_call(actor_storage& stored, const
   auto history = co_await find_history(stored, attempt, has_entries);
   if (history.is_outdated) co_return outdated_error();
   if (has_key) {
-    auto reading = get_call(stored, key_name(attempt));
-    auto keyed = co_await std::move(reading);
+    auto keyed = co_await get_call(stored, key_name(attempt));
     if (keyed && now <= keyed->identity.keep_until) {
       if (keyed->identity.fingerprint != attempt.fingerprint ||
           keyed->identity.idempotency_key != attempt.idempotency_key)

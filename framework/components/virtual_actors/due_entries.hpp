@@ -40,8 +40,7 @@ class due_entries {
     storage::entry_query query{.order = storage::entry_order::by_due,
                                .limit = is_behind_ ? long_page : short_page};
     next_due_ = 0;
-    auto reading = stored.read(std::move(query), 1);
-    auto page = co_await std::move(reading);
+    auto page = co_await stored.read(std::move(query), 1);
     const auto now = stored.runtime().reminder_time();
     is_behind_ = page.is_full && page.entries.back().due <= now;
     if (is_behind_) expect(now);

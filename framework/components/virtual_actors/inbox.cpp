@@ -78,8 +78,7 @@ task<> inbox::advance() {
     may_have_messages_ = false;
     read_at_ = stored_.runtime().reminder_time();
     storage::entry_query query{.order = storage::entry_order::by_due, .limit = messages_per_page};
-    auto reading = stored_.read_inbox(std::move(query));
-    auto page = co_await std::move(reading);
+    auto page = co_await stored_.read_inbox(std::move(query));
     may_have_messages_ |= page.is_full;
     std::ranges::move(page.entries, std::back_inserter(page_));
     pages_read_ += !page_.empty();
@@ -116,14 +115,12 @@ task<> inbox::start_next() {
     retry.crashes = 1;
   const bool commits_attempt =
       retry.crashes > 0 || retry.attempts > 0 || (is_first && sent_at + to_micros(suspicious_age) < read_at_);
-  auto starting = start(std::move(*found), commits_attempt);
-  co_await std::move(starting);
+  co_await start(std::move(*found), commits_attempt);
 }
 
 task<bool> inbox::passes_hold(const located_message& found) {
   if (stored_.head().held_senders == 0) co_return true;
-  auto reading = stored_.get(hold_name(found.message.sender));
-  const auto hold = co_await std::move(reading);
+  const auto hold = co_await stored_.get(hold_name(found.message.sender));
   if (!hold || found.message.number <= decode_number(*hold)) co_return true;
   remove_message(stored_, found);
   stored_.stage().own.put(found.message.name_as(entry_kind::waiting_message),
@@ -135,8 +132,7 @@ task<> inbox::run_due(storage::entry due) {
   if (kind_of_entry(due.name) == entry_kind::hold) co_return co_await release_hold(due);
   auto found = parse(std::move(due), false);
   if (!found) co_return;
-  auto starting = start(std::move(*found), true);
-  co_await std::move(starting);
+  co_await start(std::move(*found), true);
 }
 
 void inbox::update_in_place(const located_message& found) {
@@ -151,8 +147,7 @@ task<> inbox::start(located_message found, bool commits_attempt) {
   const auto& runtime = stored_.runtime();
   auto permit = found.message.retry.begin_attempt(runtime.attempt_now(), found.message.id());
   if (!permit) {
-    auto postponing = set_aside(std::move(found));
-    co_return co_await std::move(postponing);
+    co_return co_await set_aside(std::move(found));
   }
   if (commits_attempt) {
     update_in_place(found);
@@ -263,8 +258,7 @@ task<> inbox::set_aside(located_message found) {
 task<> inbox::release_hold(const storage::entry& hold) {
   auto names = name_range::starting_with(entry_name(entry_kind::waiting_message, hold.name.substr(1)));
   storage::entry_query query{.range = {.first = names.first, .end = names.end}, .limit = messages_per_page};
-  auto reading = stored_.read(std::move(query), 1);
-  auto page = co_await std::move(reading);
+  auto page = co_await stored_.read(std::move(query), 1);
   auto& changes = stored_.stage();
   auto released_number = decode_number(hold.bytes);
   if (page.is_full) names.end = page.entries.back().name + '\0';

@@ -265,8 +265,7 @@ task<result<void>> run_operator_command(activation_manager& manager, const inter
   }
   const bool may_be_damaged = failure.code == code::data_loss || failure.code == code::failed_precondition;
   if (command.action != operator_command::kind::delete_actor || !may_be_damaged) co_return failure;
-  auto deletion = delete_damaged_actor(runtime, *target, failure);
-  co_return co_await std::move(deletion);
+  co_return co_await delete_damaged_actor(runtime, *target, failure);
 }
 
 }  // namespace troupe::virtual_actors

@@ -27,8 +27,7 @@ struct join_task {
 task<> finish_turn(const runtime_context& runtime, activation& actor, task<>& work,
                    std::optional<duration> limit) {
   if (!limit) co_return co_await join_task{&work};
-  auto limited = with_timeout(*limit, join_task{&work});
-  const auto finished = co_await std::move(limited);
+  const auto finished = co_await with_timeout(*limit, join_task{&work});
   if (finished) co_return;
   work = {};
   const auto message = "a handler of " + actor.name() + " did not finish within " + format_duration(*limit) +

@@ -45,8 +45,7 @@ task<> run_timer(context& ctx, const timer_plan& plan, const background_tasks& o
     if (ctx.cancelled()) co_return;
     plan.state->deadline = time_after(plan.timeout);
     try {
-      auto run = run_within(plan.timeout, plan.work(ctx), "the run", "timer_options::timeout");
-      co_await std::move(run);
+      co_await run_within(plan.timeout, plan.work(ctx), "the run", "timer_options::timeout");
     } catch (const operation_cancelled&) {
       if (!ctx.cancelled()) owner.report_failure(plan.state->name);
     } catch (...) {

@@ -65,8 +65,7 @@ task<> interceptor_chain::run_from(std::size_t position) {
   }
   stage current(*this, position);
   try {
-    auto race = when_any(run_interceptor(current), current.detect_hang());
-    const auto first = co_await std::move(race);
+    const auto first = co_await when_any(run_interceptor(current), current.detect_hang());
     if (first.index() == 1) report_hang(current);
   } catch (...) {
     report_exception(current);

@@ -118,9 +118,8 @@ task<async_semaphore::permit> acquire_permit(std::shared_ptr<runtime::semaphore>
   if (auto free_permit = source->try_acquire()) co_return async_semaphore::permit(std::move(free_permit));
   const oneshot<runtime::semaphore::permit> granted;
   permit_consumer deliver = [granted](auto permit) { granted.set(std::move(permit)); };
-  auto wait = wait_for_permit(*source, std::move(deliver), "an async_mutex or async_semaphore",
-                              std::numeric_limits<std::size_t>::max());
-  co_await std::move(wait);
+  co_await wait_for_permit(*source, std::move(deliver), "an async_mutex or async_semaphore",
+                           std::numeric_limits<std::size_t>::max());
   co_return async_semaphore::permit(co_await granted);
 }
 
@@ -148,9 +147,8 @@ task<> detail::start_job(pool_kind pool, offloaded_job job) {
       job(std::make_exception_ptr(framework_error(submitted.error().code, submitted.error().message)));
   };
   if (auto thread = target->threads->try_acquire()) co_return start(std::move(thread));
-  auto wait = wait_for_permit(*target->threads, std::move(start), "a thread of on_thread or on_pool",
-                              target->max_queue_size);
-  co_await std::move(wait);
+  co_await wait_for_permit(*target->threads, std::move(start), "a thread of on_thread or on_pool",
+                           target->max_queue_size);
 }
 
 }  // namespace troupe

@@ -96,9 +96,8 @@ task<> server_interceptors::chain::run_target() {
     co_return ctx_.reject(code::cancelled, "the caller cancelled the request before its handler started");
   has_run_handler_ = true;
   try {
-    auto handler =
-        instance.dispatch(ctx_, method.interface_id, method.ordinal, request.params(), request.results());
-    co_await std::move(handler);
+    co_await instance.dispatch(ctx_, method.interface_id, method.ordinal, request.params(),
+                               request.results());
   } catch (...) {
     owner_.errors_.fail_with_exception(ctx_, std::current_exception());
   }

@@ -26,8 +26,7 @@ task<> service_hooks::run_start_hook(context& ctx) {
   // Let the actor finish its construction first. From then on, it counts the hook's work as a normal turn.
   if (options_.has_start_hook) co_await sleep(0s);
   try {
-    auto hook = run_within(options_.timeout, service_.on_start(ctx), "the hook", "hosting.start_timeout");
-    co_await std::move(hook);
+    co_await run_within(options_.timeout, service_.on_start(ctx), "the hook", "hosting.start_timeout");
   } catch (...) {
     if (ctx.cancelled()) throw;  // The node is stopping, so there is nothing to restart.
     throw restart_service("on_start() " + describe_current_exception());
@@ -63,8 +62,7 @@ task<> service_hooks::run_stop_sequence(time_point deadline) {
   context ctx(state, channel_, host_);
   try {
     const auto time_left = std::max<duration>(ctx.remaining(), 0s);
-    auto hook = run_within(time_left, service_.on_stop(ctx), "the hook", "the rest of drain_timeout");
-    co_await std::move(hook);
+    co_await run_within(time_left, service_.on_stop(ctx), "the hook", "the rest of drain_timeout");
   } catch (...) {
     host_.log().error("{}: on_stop() {}", service_name_, describe_current_exception());
   }

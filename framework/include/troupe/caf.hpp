@@ -127,8 +127,7 @@ task<caf_result<Values...>> await_request(const context& ctx, Handle receiver, M
   const oneshot<caf_result<Values...>> done;
   caf::actor_system& system = receiver->home_system();
   const requester_guard guard(system.spawn<requester<Values...>>(done, receiver, std::move(message)));
-  auto wait = with_timeout(limit, done);
-  auto outcome = co_await std::move(wait);
+  auto outcome = co_await with_timeout(limit, done);
   if (!outcome) co_return caf_timeout_error(limit);
   co_return std::move(*outcome);
 }

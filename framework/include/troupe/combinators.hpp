@@ -262,8 +262,7 @@ template <class T>
 task<result<T>> race_with_timer(duration limit, task<T> operation) {
   // Only the operation reacts to a cancellation. If it is uninterruptible, the time limit still applies.
   auto timer = ignore_cancellation(as_task(sleep(limit)));
-  auto race_task = race(std::move(operation), std::move(timer));
-  auto first = co_await std::move(race_task);
+  auto first = co_await race(std::move(operation), std::move(timer));
   if (first.index() == 1)
     co_return error{code::deadline_exceeded, "the operation did not finish within " + format_duration(limit)};
   if constexpr (std::is_void_v<T>)

@@ -168,8 +168,7 @@ task<std::invoke_result_t<Work&>> offload(Work work, pool_kind pool) {
     done.set(failure ? typename outcome::outcome_type(std::in_place_index<0>, std::move(failure))
                      : outcome::run(*shared_work));
   };
-  auto started = start_job(pool, std::move(job));
-  co_await std::move(started);
+  co_await start_job(pool, std::move(job));
   // The job cannot be stopped, and the handler may hold a lock on its behalf, so wait for it to end.
   co_await detach_from_cancellation();
   co_return outcome::unwrap(co_await done);

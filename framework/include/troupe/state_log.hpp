@@ -79,9 +79,8 @@ class state_log : detail::collection {
 
   static task<std::vector<item>> read_from(state_log log, std::uint64_t position, std::uint32_t limit,
                                            view seen) {
-    auto reading =
-        log.activation_->read_items(log.id_, {detail::encode_key(position), {}}, limit, false, seen);
-    auto found = co_await std::move(reading);
+    auto found =
+        co_await log.activation_->read_items(log.id_, {detail::encode_key(position), {}}, limit, false, seen);
     std::vector<item> items;
     for (auto& stored : found)
       items.push_back({detail::decode_key<std::uint64_t>(stored.key), detail::read_item<T>(stored.value)});

@@ -99,15 +99,13 @@ class state_map : detail::collection {
   // The coroutines take a copy of the map, which is only a handle, so that a temporary map can be used.
 
   static task<std::optional<T>> find(state_map map, Key key, view seen) {
-    auto reading = map.activation_->read_items(map.id_, only(std::move(key)), 1, false, seen);
-    auto found = co_await std::move(reading);
+    auto found = co_await map.activation_->read_items(map.id_, only(std::move(key)), 1, false, seen);
     if (found.empty()) co_return std::nullopt;
     co_return detail::read_item<T>(found.front().value);
   }
   static task<std::vector<item>> read(state_map map, range selected, view seen) {
-    auto reading =
-        map.activation_->read_items(map.id_, keys_of(selected), selected.limit, selected.is_descending, seen);
-    auto found = co_await std::move(reading);
+    auto found = co_await map.activation_->read_items(map.id_, keys_of(selected), selected.limit,
+                                                      selected.is_descending, seen);
     std::vector<item> items;
     for (auto& stored : found)
       items.push_back({detail::decode_key<Key>(stored.key), detail::read_item<T>(stored.value)});

@@ -169,8 +169,7 @@ class framed_protocol final : public call_protocol {
       size = size << 8 | static_cast<unsigned char>(byte);
     auto message = co_await body_.read_exactly(size);
     if (flags == compressed_flag && size > 0) {
-      auto decompressing = body_.decompress(std::move(message));
-      message = co_await std::move(decompressing);
+      message = co_await body_.decompress(std::move(message));
     }
     co_return std::make_shared<const std::string>(std::move(message));
   }

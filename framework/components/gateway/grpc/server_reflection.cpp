@@ -59,8 +59,7 @@ task<> serve_server_reflection(http::client_request& request, call_protocol& pro
     auto work = [query = std::move(query), services = std::move(services)] {
       return answer_query(query, services);
     };
-    auto answering = request.run_on_pool(std::move(work));
-    auto answer = co_await std::move(answering);
+    auto answer = co_await request.run_on_pool(std::move(work));
     succeed_or_fail(http::reserve(*request.memory(), answer.size(), stream_cancelled));
     protocol.write(protocol.framing().apply(std::move(answer)));
     co_await request.wait_for_output();

@@ -67,10 +67,9 @@ task<std::string> query_member(http::client_request& request, const call_spec& s
       spec.cluster_client.start(spec.codec->method(), params).to_node(member.id).timeout(fan_out_timeout));
   const auto outcome = co_await sending;
   if (!outcome) co_return name + R"({"error": )" + error_reply(outcome.error(), std::nullopt).body + "}";
-  auto encoding = request.convert(outcome.message_bytes(), [codec = spec.codec, outcome] {
+  const auto json = co_await request.convert(outcome.message_bytes(), [codec = spec.codec, outcome] {
     return codec->encode_results(*outcome, max_encoded_bytes);
   });
-  const auto json = co_await std::move(encoding);
   co_return name + (json ? *json : R"({"error": )" + error_reply(json.error()).body + "}");
 }
 
@@ -82,8 +81,7 @@ task<> query_all_members(http::client_request& request, const call_spec& spec,
   std::vector<task<std::string>> queries;
   for (const auto& member : members)
     queries.push_back(query_member(request, spec, params.asReader(), member));
-  auto all_queries = when_all(std::move(queries));
-  const auto entries = co_await std::move(all_queries);
+  const auto entries = co_await when_all(std::move(queries));
   std::string json;
   for (const auto& entry : entries) json.append(json.empty() ? "{" : ",\n").append(entry);
   auto sending = request.compress_and_send({200, json.empty() ? "{}" : json + "}"});
@@ -149,18 +147,15 @@ task<> admin_api::serve_dashboard_view(http::client_request& request, std::strin
     throw request_failure(405,
                           {code::unimplemented, "the dashboard's views accept only GET and HEAD requests"});
   const auto query = value_or_fail(http::parse_query(request.head().target));
-  auto rendering = dashboard_->render(std::move(view), {query.begin(), query.end()});
-  auto json = co_await std::move(rendering);
-  auto sending = request.compress_and_send({200, value_or_fail(std::move(json))});
-  co_await std::move(sending);
+  auto json = co_await dashboard_->render(std::move(view), {query.begin(), query.end()});
+  co_await request.compress_and_send({200, value_or_fail(std::move(json))});
 }
 
 task<> admin_api::serve(http::client_request& request, call_protocol& protocol, std::string_view path,
                         const std::string& principal) {
   if (!request.admit(http::slot::other)) co_return request.refuse();
   if (path.starts_with(dashboard_view_prefix)) {
-    auto serving = serve_dashboard_view(request, std::string(path.substr(dashboard_view_prefix.size())));
-    co_return co_await std::move(serving);
+    co_return co_await serve_dashboard_view(request, std::string(path.substr(dashboard_view_prefix.size())));
   }
   const auto& method = find_method(request, path, principal);
   std::string target, message;
@@ -174,8 +169,7 @@ task<> admin_api::serve(http::client_request& request, call_protocol& protocol, 
       .errors = error_filter::none(),
       .stream_slot = http::slot::watch,
       .params = std::make_shared<const std::string>(std::move(message))};
-  const auto listing = http::await_callback<std::vector<named_node>>(node_.list_members);
-  const auto members = co_await listing;
+  const auto members = co_await http::await_callback<std::vector<named_node>>(node_.list_members);
   if (target == "*" && !method.result_item_type) co_return co_await query_all_members(request, spec, members);
   const auto member = value_or_fail(resolve_target(target, members));
   succeed_or_fail(check_serves(member, method));

@@ -70,8 +70,7 @@ time_point body_reader::next_deadline() const { return runtime::now() + config_.
 task<bool> body_reader::wait_for_input(time_point deadline) {
   while (peek().empty()) {
     if (request_.exchange().is_body_complete()) co_return false;
-    auto limited = with_timeout(deadline - runtime::now(), request_.body_arrived.wait());
-    const auto arrived = co_await std::move(limited);
+    const auto arrived = co_await with_timeout(deadline - runtime::now(), request_.body_arrived.wait());
     if (!arrived)
       throw request_failure(408, {code::deadline_exceeded, "the request body did not arrive within " +
                                                                format_duration(config_.body_timeout)});
@@ -175,10 +174,9 @@ task<result<std::string>> body_reader::decompress_within(message_ptr compressed,
   const auto bytes = compressed->size() + max_bytes;
   co_await reserve_message(bytes);
   co_await request_.yield_if_busy();
-  auto decompressing = request_.convert(bytes, [compressed, max_bytes, reserved = request_.memory()] {
+  co_return co_await request_.convert(bytes, [compressed, max_bytes, reserved = request_.memory()] {
     return http::gunzip(*compressed, max_bytes);
   });
-  co_return co_await std::move(decompressing);
 }
 
 task<std::string> body_reader::decompress(std::string compressed) {
@@ -187,8 +185,7 @@ task<std::string> body_reader::decompress(std::string compressed) {
   // The size that the data declares is wrong if the data is forged, or consists of several gzip members.
   for (auto max_bytes = std::min(http::declared_gunzip_size(*input), max_message_bytes_);;
        max_bytes = max_message_bytes_) {
-    auto decompressing = decompress_within(input, max_bytes);
-    auto message = co_await std::move(decompressing);
+    auto message = co_await decompress_within(input, max_bytes);
     if (message || message.error().code != code::resource_exhausted)
       co_return value_or_fail(std::move(message));
     if (max_bytes == max_message_bytes_) throw too_large();

@@ -90,8 +90,7 @@ task<message_ptr> json_protocol::read_query_message() {
     message = *std::move(bytes);
   }
   if (is_compressed && !message.empty()) {
-    auto decompressing = body_.decompress(std::move(message));
-    message = co_await std::move(decompressing);
+    message = co_await body_.decompress(std::move(message));
   }
   co_return std::make_shared<const std::string>(std::move(message));
 }
@@ -112,8 +111,7 @@ task<message_ptr> json_protocol::read_request() {
   body_.expect_one_message();
   auto message = co_await body_.read_all();
   if (is_compressed && !message.empty()) {
-    auto decompressing = body_.decompress(std::move(message));
-    message = co_await std::move(decompressing);
+    message = co_await body_.decompress(std::move(message));
   }
   co_return std::make_shared<const std::string>(std::move(message));
 }

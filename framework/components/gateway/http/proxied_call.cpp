@@ -28,8 +28,7 @@ task<> fail_at(time_point time, code status, const char* message) {
 }
 
 task<> fail_when_draining(const async_event& draining) {
-  auto is_set = draining.wait();
-  co_await is_set;
+  co_await draining.wait();
   throw request_failure(
       error{code::unavailable, "this gateway is shutting down; resume the stream at another gateway"});
 }
@@ -72,12 +71,11 @@ task<proxied_call::decoded_ptr> proxied_call::read_params() {
   co_await request_.yield_if_busy();
   auto params = std::make_shared<decoded_message>();
   const auto root = params->builder.initRoot<capnp::DynamicStruct>(method_.params);
-  auto decoding =
-      request_.convert(protocol_.body().decoding_cost(*message),
-                       [codec = spec_.codec, message, params, root, reserved = request_.memory()] {
-                         return codec->decode_params(*message, root);
-                       });
-  const auto decoded = co_await std::move(decoding);
+  const auto decoded =
+      co_await request_.convert(protocol_.body().decoding_cost(*message),
+                                [codec = spec_.codec, message, params, root, reserved = request_.memory()] {
+                                  return codec->decode_params(*message, root);
+                                });
   succeed_or_fail(decoded);
   if (method_.resume_fields && !spec_.options.last_event_id.empty())
     succeed_or_fail(reflection::fill_position(method_, spec_.options.last_event_id, root));
@@ -119,14 +117,13 @@ task<response_message> proxied_call::encode_message(std::size_t message_bytes, e
     co_await request_.yield_if_busy();
     if (auto small = encode(2 * http::max_bytes_on_event_loop)) co_return framing.apply(*std::move(small));
   }
-  auto job = request_.run_on_pool(
+  auto large = co_await request_.run_on_pool(
       [framing, encode = std::move(encode), message_bytes]() -> result<response_message> {
         os::release_free_memory_before_copying(message_bytes);
         auto encoded = encode(max_encoded_bytes);
         if (!encoded) return encoded.error();
         return framing.apply(*std::move(encoded));
       });
-  auto large = co_await std::move(job);
   if (!large) throw request_failure(spec_.errors.apply(large.error()));
   co_return *std::move(large);
 }
@@ -134,12 +131,11 @@ task<response_message> proxied_call::encode_message(std::size_t message_bytes, e
 task<> proxied_call::respond(raw_response outcome) {
   copy_metadata(outcome);
   if (!outcome) co_return protocol_.fail(to_failure(outcome.error()));
-  auto encoding =
-      encode_message(outcome.message_bytes(),
-                     [codec = spec_.codec, outcome, reserved = request_.memory()](std::size_t max_bytes) {
-                       return codec->encode_results(*outcome, max_bytes);
-                     });
-  auto message = co_await std::move(encoding);
+  auto message = co_await encode_message(
+      outcome.message_bytes(),
+      [codec = spec_.codec, outcome, reserved = request_.memory()](std::size_t max_bytes) {
+        return codec->encode_results(*outcome, max_bytes);
+      });
   succeed_or_fail(http::reserve(*request_.memory(), message.bytes.size(), http::response_dropped));
   protocol_.respond(std::move(message));
 }
@@ -155,8 +151,7 @@ task<> proxied_call::run_unary() {
   params = nullptr;
   auto outcome = co_await std::move(sending);
   if (!outcome) co_return protocol_.fail(outcome.error());
-  auto responding = respond(*std::move(outcome));
-  co_await std::move(responding);
+  co_await respond(*std::move(outcome));
 }
 
 // --- Streams -------------------------------------------------------------------------------------------
@@ -165,8 +160,7 @@ task<> proxied_call::run_stream() {
   succeed_or_fail(request_.admit(spec_.stream_slot));
   auto tasks = watch_stream();
   tasks.push_back(open_and_forward_streams());
-  auto first_to_end = when_any(std::move(tasks));
-  (void)co_await std::move(first_to_end);
+  (void)co_await when_any(std::move(tasks));
 }
 
 std::vector<task<>> proxied_call::watch_stream() {
@@ -223,14 +217,12 @@ task<> proxied_call::run_upload(decoded_ptr params) {
           .limit_memory(admit));
   params = nullptr;
   auto stream = co_await opening;
-  auto first_to_end =
-      when_any(stream.receive_response(), forward_early_headers(stream), forward_request_items(stream));
-  auto outcome = co_await std::move(first_to_end);
+  auto outcome = co_await when_any(stream.receive_response(), forward_early_headers(stream),
+                                   forward_request_items(stream));
   response_memory->resize(0);
   request_.renew_memory();
   succeed_or_fail(reserve_response(*request_.memory(), std::get<0>(outcome).message_bytes()));
-  auto responding = respond(std::get<0>(std::move(outcome)));
-  co_await std::move(responding);
+  co_await respond(std::get<0>(std::move(outcome)));
 }
 
 task<> proxied_call::run_server_stream(decoded_ptr params) {
@@ -242,8 +234,7 @@ task<> proxied_call::run_server_stream(decoded_ptr params) {
                                .limit_memory(memory->partial_admission()));
   params = nullptr;
   auto stream = co_await opening;
-  auto forwarding = forward_response(stream, memory);
-  co_await std::move(forwarding);
+  co_await forward_response(stream, memory);
 }
 
 task<> proxied_call::run_bidi(decoded_ptr params) {
@@ -254,8 +245,7 @@ task<> proxied_call::run_bidi(decoded_ptr params) {
           .limit_memory(memory->partial_admission()));
   params = nullptr;
   auto stream = co_await opening;
-  auto first_to_end = when_any(forward_response(stream, memory), forward_request_items(stream));
-  (void)co_await std::move(first_to_end);
+  (void)co_await when_any(forward_response(stream, memory), forward_request_items(stream));
 }
 
 template <class Stream>
@@ -267,12 +257,11 @@ task<> proxied_call::forward_request_items(Stream& stream) {
     if (!message) break;
     co_await request_.yield_if_busy();
     const auto item = std::make_shared<decoded_message>();
-    auto decoding = request_.convert(
+    auto has_item = co_await request_.convert(
         protocol_.body().decoding_cost(*message),
         [codec = spec_.codec, message, is_first, item, reserved = request_.memory()] {
           return codec->decode_item(*message, is_first, item->builder.getRoot<capnp::AnyPointer>());
         });
-    auto has_item = co_await std::move(decoding);
     if (!value_or_fail(std::move(has_item))) continue;
     // The router keeps the items, for a retry, until they fill the first window.
     const bool keeps_all = method_.info.traits.idempotency != rpc::idempotency::none &&
@@ -280,8 +269,7 @@ task<> proxied_call::forward_request_items(Stream& stream) {
     const auto bytes = (keeps_all ? sent_bytes : 0) + item->bytes();
     succeed_or_fail(http::reserve(memory, bytes, stream_cancelled));
     sent_bytes += item->bytes();
-    auto sending = stream.send(item->root());
-    is_open = co_await sending;
+    is_open = co_await stream.send(item->root());
     if (!keeps_all) memory.resize(0);
   }
   stream.close_send();
@@ -299,8 +287,7 @@ task<> proxied_call::forward_early_headers(upload<capnp::AnyPointer, capnp::AnyP
 task<> proxied_call::forward_response(item_stream& stream, std::shared_ptr<stream_memory> memory) {
   std::optional<request_failure> failure;
   try {
-    auto forwarding = forward_response_items(stream, std::move(memory));
-    co_await std::move(forwarding);
+    co_await forward_response_items(stream, std::move(memory));
   } catch (const call_failed& failed) {
     failure = to_failure(failed.error());
   }
@@ -322,25 +309,22 @@ task<> proxied_call::forward_response_items(item_stream& stream, std::shared_ptr
   protocol_.start_stream();
   request_.exchange().allow_stalls(true);
   if (method_.has_result_values()) {
-    auto writing =
-        write_message(*memory, head_bytes, head_bytes,
-                      [codec = spec_.codec, head = raw_response(static_cast<const raw_response&>(stream)),
-                       memory](std::size_t max_bytes) { return codec->encode_results(*head, max_bytes); });
-    co_await std::move(writing);
+    co_await write_message(
+        *memory, head_bytes, head_bytes,
+        [codec = spec_.codec, head = raw_response(static_cast<const raw_response&>(stream)),
+         memory](std::size_t max_bytes) { return codec->encode_results(*head, max_bytes); });
   }
   while (request_.head().method != "HEAD") {
     co_await request_.wait_for_output();
     (void)memory->try_resize_output(head_bytes);  // shrinking always succeeds
-    auto next = stream.next();
-    auto received = co_await next;
+    auto received = co_await stream.next();
     if (!received) break;
     const auto bytes = received.message_bytes();
-    auto writing =
-        write_message(*memory, head_bytes, bytes,
-                      [codec = spec_.codec,
-                       item = std::make_shared<const stream_item<capnp::AnyPointer>>(std::move(received)),
-                       memory](std::size_t max_bytes) { return codec->encode_item(**item, max_bytes); });
-    co_await std::move(writing);
+    co_await write_message(
+        *memory, head_bytes, bytes,
+        [codec = spec_.codec,
+         item = std::make_shared<const stream_item<capnp::AnyPointer>>(std::move(received)),
+         memory](std::size_t max_bytes) { return codec->encode_item(**item, max_bytes); });
     memory->release_item(bytes);
   }
 }
@@ -352,8 +336,7 @@ task<> proxied_call::write_message(stream_memory& memory, std::size_t retained_b
       throw request_failure(http::buffers_full_error(bytes, stream_cancelled));
   };
   reserve_output(message_bytes);  // avoids encoding a message that cannot fit
-  auto encoding = encode_message(message_bytes, std::move(encode));
-  auto message = co_await std::move(encoding);
+  auto message = co_await encode_message(message_bytes, std::move(encode));
   reserve_output(message.bytes.size());
   protocol_.write(std::move(message));
 }

@@ -171,8 +171,8 @@ task<> call_routes::serve_protected(http::client_request& request, call_protocol
     co_return protocol.fail(charged.error());
   auto serving = serve_authenticated(request, protocol, path, *caller);
   if (!authenticator_.is_revocable(presented, *caller)) co_return co_await std::move(serving);
-  auto first_to_end = when_any(std::move(serving), authenticator_.wait_until_revoked(presented, *caller));
-  const auto ended = co_await std::move(first_to_end);
+  const auto ended =
+      co_await when_any(std::move(serving), authenticator_.wait_until_revoked(presented, *caller));
   if (ended.index() == 1)
     throw request_failure(error{code::unauthenticated, "the request's token was revoked"});
 }
@@ -194,8 +194,7 @@ task<> call_routes::serve_unauthenticated(http::client_request& request, call_pr
   if (config_.access_log) request.outcome().principal = caller.principal;
   auto serving = serve_call(request, protocol, path, caller, service);
   if (method->param_item_type || method->result_item_type) co_return co_await std::move(serving);
-  auto limited = with_timeout(config_.unauthenticated_timeout, std::move(serving));
-  const auto in_time = co_await std::move(limited);
+  const auto in_time = co_await with_timeout(config_.unauthenticated_timeout, std::move(serving));
   if (!in_time)
     protocol.fail(error{code::deadline_exceeded, "a call without credentials must end within " +
                                                      format_duration(config_.unauthenticated_timeout) +
@@ -226,17 +225,15 @@ task<> call_routes::serve_openapi(http::client_request& request) {
   auto generate = [services = std::move(services), described] {
     return generate_openapi(services, described);
   };
-  auto generating = request.run_on_pool(std::move(generate));
-  auto document = co_await std::move(generating);
-  auto sending = request.compress_and_send({200, std::move(document)});
-  co_await std::move(sending);
+  auto document = co_await request.run_on_pool(std::move(generate));
+  co_await request.compress_and_send({200, std::move(document)});
 }
 
 task<> call_routes::serve_reflection(http::client_request& request, call_protocol& protocol) {
   succeed_or_fail(request.admit(http::slot::stream));
   // Tools keep the stream open for as long as they run, which must not delay a shutdown.
-  auto first_to_end = when_any(draining_.wait(), serve_server_reflection(request, protocol, schemas_));
-  const auto ended = co_await std::move(first_to_end);
+  const auto ended =
+      co_await when_any(draining_.wait(), serve_server_reflection(request, protocol, schemas_));
   if (ended.index() == 0) throw request_failure(shutting_down_error());
 }
 
@@ -267,8 +264,7 @@ task<> call_routes::serve_call(http::client_request& request, call_protocol& pro
   const std::string service_name(target->service);
   if (!service) service = schemas_.find_fresh(service_name);
   if (!service) {
-    auto lookup = schemas_.find(service_name, errors);
-    auto found = co_await std::move(lookup);
+    auto found = co_await schemas_.find(service_name, errors);
     if (!found && found.error().code == code::not_found)
       throw request_failure(error{unknown_method_code(is_protobuf), found.error().message});
     if (!found && found.error().code == code::unavailable && dashboard_ != nullptr)

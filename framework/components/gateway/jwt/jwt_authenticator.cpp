@@ -62,8 +62,7 @@ task<> jwt_authenticator::run() {
     record_load(install_keys(text));
     load.finished.set();
     co_await sleep(min_key_load_interval);
-    auto pause = with_timeout(reload_delay() - min_key_load_interval, next_load().requested.wait());
-    (void)co_await std::move(pause);
+    (void)co_await with_timeout(reload_delay() - min_key_load_interval, next_load().requested.wait());
   }
 }
 
@@ -96,8 +95,7 @@ task<result<std::string>> jwt_authenticator::fetch_keys() {
   std::stop_source cancellation;
   KJ_DEFER(cancellation.request_stop());  // A stopping node waits for its threads.
   try {
-    auto downloading = on_thread(download_keys, *client_, config_.jwks, cancellation.get_token());
-    co_return co_await std::move(downloading);
+    co_return co_await on_thread(download_keys, *client_, config_.jwks, cancellation.get_token());
   } catch (const application_error& no_thread) {
     co_return error{no_thread.code(), no_thread.what()};
   }

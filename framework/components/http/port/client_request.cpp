@@ -147,9 +147,9 @@ task<> client_request::compress_and_send(reply content) {
   const auto bytes = content.body.size();
   if (bytes >= min_compressed_bytes && accepts_gzip(header("accept-encoding")) &&
       memory()->try_resize(counted_bytes(bytes))) {
-    auto compressing = convert(bytes, [body = std::make_shared<const std::string>(std::move(content.body)),
-                                       reserved = memory_] { return gzip(*body); });
-    content.body = co_await std::move(compressing);
+    content.body =
+        co_await convert(bytes, [body = std::make_shared<const std::string>(std::move(content.body)),
+                                 reserved = memory_] { return gzip(*body); });
     headers.add("content-encoding", "gzip");
   }
   send(std::move(content), std::move(headers));

@@ -148,18 +148,15 @@ class client_request {
   /// so it must own what it uses, including the permit for its memory.
   template <class Work>
   task<std::invoke_result_t<Work&>> run_on_pool(Work work) {
-    auto acquiring = account().pool_jobs.acquire();
-    auto granted = co_await std::move(acquiring);
-    auto running = on_pool([](Work& job, async_semaphore::permit&) { return job(); }, std::move(work),
-                           std::move(granted));
-    co_return co_await std::move(running);
+    auto granted = co_await account().pool_jobs.acquire();
+    co_return co_await on_pool([](Work& job, async_semaphore::permit&) { return job(); }, std::move(work),
+                               std::move(granted));
   }
   /// Returns the result of `work`, which processes `bytes` of data. Large inputs go to `run_on_pool`.
   template <class Work>
   task<std::invoke_result_t<Work&>> convert(std::size_t bytes, Work work) {
     if (bytes <= max_bytes_on_event_loop) co_return work();
-    auto running = run_on_pool(std::move(work));
-    co_return co_await std::move(running);
+    co_return co_await run_on_pool(std::move(work));
   }
 
   /// Gives access to the request body; see `body_reader`.

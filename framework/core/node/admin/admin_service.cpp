@@ -137,23 +137,21 @@ task<> admin_service::explain(context& ctx, ExplainParams::Reader params, Explai
     method = method_id{params.getInterfaceId(), params.getMethod()};
   std::optional<std::uint64_t> key;
   if (params.getKeyed()) key = params.getKey();
-  auto pending = await_callback<result<router::router_actor::service_view>>(
+  const auto explanation = co_await await_callback<result<router::router_actor::service_view>>(
       [this, method, key, service = text_of(params.getService()),
        declared_policy = text_of(params.getDeclaredPolicy())](auto on_result) {
         node_.router().explain(service, method, key, declared_policy, std::move(on_result));
       });
-  const auto explanation = co_await pending;
   if (!explanation) co_return ctx.fail(explanation.error());
   write_explanation(results.initExplanation(), *explanation, runtime::now());
 }
 
 task<> admin_service::explainCall(context& ctx, ExplainCallParams::Reader params,
                                   ExplainCallResults::Builder results) {
-  auto pending =
-      await_callback<result<router::recent_call>>([this, name = text_of(params.getCall())](auto on_result) {
+  const auto call = co_await await_callback<result<router::recent_call>>(
+      [this, name = text_of(params.getCall())](auto on_result) {
         node_.router().find_call(name, std::move(on_result));
       });
-  const auto call = co_await pending;
   if (!call) co_return ctx.fail(call.error());
   write_call(results.initCall(), *call, node_.shared->self, runtime::now());
 }
@@ -168,10 +166,10 @@ task<> admin_service::calls(context&, CallsParams::Reader params, CallsResults::
   const auto select_calls = [filter, limit](const router::recent_calls& history) {
     return history.list(filter, limit);
   };
-  auto pending = await_callback<std::vector<router::recent_call>>([this, select_calls](auto on_result) {
-    node_.router().list_calls(select_calls, std::move(on_result));
-  });
-  auto recent = co_await pending;
+  auto recent =
+      co_await await_callback<std::vector<router::recent_call>>([this, select_calls](auto on_result) {
+        node_.router().list_calls(select_calls, std::move(on_result));
+      });
   std::ranges::reverse(recent);
   if (recent.size() > limit) recent.resize(limit);
   write_calls(results.initCalls(static_cast<capnp::uint>(recent.size())), recent);
@@ -186,10 +184,10 @@ task<> admin_service::trace(context& ctx, TraceParams::Reader params, TraceResul
   const auto select_calls = [trace_id](const router::recent_calls& history) {
     return history.find_by_trace(*trace_id);
   };
-  auto pending = await_callback<std::vector<router::recent_call>>([this, select_calls](auto on_result) {
-    node_.router().list_calls(select_calls, std::move(on_result));
-  });
-  const auto recent = co_await pending;
+  const auto recent =
+      co_await await_callback<std::vector<router::recent_call>>([this, select_calls](auto on_result) {
+        node_.router().list_calls(select_calls, std::move(on_result));
+      });
   write_calls(results.initCalls(static_cast<capnp::uint>(recent.size())), recent);
   const auto lines = node_.call_logs->find_by_trace(*trace_id);
   auto list = results.initLogLines(static_cast<capnp::uint>(lines.size()));
@@ -203,11 +201,10 @@ void admin_service::write_calls(capnp::List<admin::RecentCall>::Builder list,
 }
 
 task<> admin_service::events(context&, EventsParams::Reader params, EventsResults::Builder results) {
-  auto pending =
-      await_callback<membership::gossip_actor::event_page>([this, after = params.getAfter()](auto on_result) {
+  const auto history = co_await await_callback<membership::gossip_actor::event_page>(
+      [this, after = params.getAfter()](auto on_result) {
         node_.gossip().history(after, std::move(on_result));
       });
-  const auto history = co_await pending;
   auto list = results.initEvents(static_cast<capnp::uint>(history.events.size()));
   const auto now = runtime::now();
   for (capnp::uint i = 0; i < list.size(); ++i) write_event(list[i], history.events[i], now);
@@ -223,9 +220,8 @@ task<> admin_service::watch(context& ctx, WatchParams::Reader, WatchResults::Bui
   auto streams = watch_streams_by_caller_[ctx.caller()].lock();
   if (!streams) watch_streams_by_caller_[ctx.caller()] = streams = std::make_shared<const bool>();
   for (std::uint64_t last = 0; !ctx.cancelled();) {
-    auto pending = await_callback<membership::gossip_actor::event_page>(
+    const auto history = co_await await_callback<membership::gossip_actor::event_page>(
         [this, last](auto on_result) { node_.gossip().history(last, std::move(on_result)); });
-    const auto history = co_await pending;
     for (const auto& event : history.events) {
       co_await events.send(
           [&](admin::MemberEvent::Builder builder) { write_event(builder, event, runtime::now()); });
@@ -287,11 +283,10 @@ task<> admin_service::updateKeyring(context& ctx, UpdateKeyringParams::Reader pa
   audit(ctx, "updateKeyring");
   const auto command = params.getCommand();
   const auto* const first = reinterpret_cast<const std::byte*>(command.begin());
-  auto pending = await_callback<result<std::string>>(
+  const auto outcome = co_await await_callback<result<std::string>>(
       [this, bytes = std::vector<std::byte>(first, first + command.size())](auto on_result) {
         node_.gossip().run_keyring_command(bytes, std::move(on_result));
       });
-  const auto outcome = co_await pending;
   if (!outcome) co_return ctx.fail(outcome.error());
   results.setMessage(*outcome);
   node_.actions.record("", "changed the keyring");
@@ -327,11 +322,10 @@ task<> admin_service::fault(context& ctx, FaultParams::Reader params, FaultResul
   const admission::injected_fault fault{.delay = fault_delay(params.getDelayMicros()),
                                         .reject_percent = params.getRejectPercent(),
                                         .fail_percent = params.getFailPercent()};
-  auto pending =
-      await_callback<result<void>>([this, fault, service = text_of(params.getService())](auto on_result) {
+  const auto applied = co_await await_callback<result<void>>(
+      [this, fault, service = text_of(params.getService())](auto on_result) {
         node_.server().set_fault(service, fault, std::move(on_result));
       });
-  const auto applied = co_await pending;
   if (!applied) co_return ctx.fail(applied.error());
   node_.actions.record(text_of(params.getService()), describe_fault(text_of(params.getService()), fault));
 }
@@ -414,11 +408,10 @@ task<> admin_service::status(context&, StatusParams::Reader, StatusResults::Buil
 
 task<> admin_service::trafficPolicies(context&, TrafficPoliciesParams::Reader params,
                                       TrafficPoliciesResults::Builder results) {
-  auto pending = await_callback<std::vector<membership::policy_revision>>(
+  const auto revisions = co_await await_callback<std::vector<membership::policy_revision>>(
       [this, service = text_of(params.getService())](auto on_result) {
         node_.gossip().list_policies(service, std::move(on_result));
       });
-  const auto revisions = co_await pending;
   auto list = results.initRevisions(static_cast<capnp::uint>(revisions.size()));
   for (capnp::uint i = 0; i < list.size(); ++i) write_revision(list[i], revisions[i]);
 }
@@ -442,9 +435,8 @@ task<> admin_service::applyTrafficPolicies(context& ctx, ApplyTrafficPoliciesPar
     if (!table) co_return ctx.fail(table.error());
     revisions.push_back({name, change.getBaseVersion() + 1, runtime::wall_micros(), author, table->text});
   }
-  auto pending = await_callback<result<void>>(
+  const auto added = co_await await_callback<result<void>>(
       [this, &revisions](auto on_result) { node_.gossip().add_policies(revisions, std::move(on_result)); });
-  const auto added = co_await pending;
   if (!added) co_return ctx.fail(added.error());
   // Only this node records the change, so it appears once on the dashboard.
   for (const auto& revision : revisions)
