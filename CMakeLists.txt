@@ -34,13 +34,13 @@ find_package(spdlog 1.10 REQUIRED)
 find_package(tomlplusplus 3.3 REQUIRED)
 find_package(CLI11 2.1 REQUIRED)
 find_package(nlohmann_json 3.11 REQUIRED)
-find_package(tsl-robin-map REQUIRED)
 if(CapnProto_VERSION VERSION_LESS 0.10)
   set(TROUPE_KJ_OPERATORS troupe/detail/kj_operators.hpp)
   add_compile_options("-include${PROJECT_SOURCE_DIR}/framework/include/${TROUPE_KJ_OPERATORS}")
 endif()
 
 # Dependencies of the optional components.
+find_package(tsl-robin-map QUIET)
 find_package(prometheus-cpp QUIET)
 find_package(cjose QUIET)
 file(GLOB unpacked_boost build/unpacked/libboost*-dev/usr)  # See tools/dev/lib/build.bash.

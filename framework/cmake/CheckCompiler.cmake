@@ -5,5 +5,5 @@ if((CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_
     "Troupe needs GCC 13, Clang 19 or a later version, because older compilers miscompile coroutines. "
     "${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}. On Debian 12, run:\n"
     "  sudo apt install clang-19\n"
-    "  CXX=clang++-19 cmake --fresh -S \"${CMAKE_SOURCE_DIR}\" -B \"${CMAKE_BINARY_DIR}\"\n")
+    "  CXX=clang++-19 cmake --fresh -G \"${CMAKE_GENERATOR}\" -S \"${CMAKE_SOURCE_DIR}\" -B \"${CMAKE_BINARY_DIR}\"\n")
 endif()

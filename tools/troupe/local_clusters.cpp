@@ -72,10 +72,11 @@ bool exposes_all_methods(const local::local_cluster& cluster) {
 /// Adds a node that runs the HTTP gateway, if its program exists.
 void add_gateway_if_available(local::cluster_file& file) {
   if (const auto program = local::find_program(gateway_program.name))
-    local::add_gateway(file, *program);
-  else if (std::ranges::any_of(file.options, [](const auto& flag) { return flag.starts_with("--gateway."); }))
+    return void(local::add_gateway(file, *program));
+  if (std::ranges::any_of(file.options, [](const auto& flag) { return flag.starts_with("--gateway."); }))
     print_warning("the cluster file configures a gateway, but none is started: " +
                   describe_missing(gateway_program));
+  (void)local::take_gateway_address(file);
 }
 
 /// Returns the gateway's listen address, such as "127.0.0.1:8080", or an empty string if no node is

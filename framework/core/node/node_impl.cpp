@@ -4,7 +4,6 @@
 #include <array>
 #include <memory>
 #include <random>
-#include <ranges>
 #include <string>
 #include <utility>
 #include <variant>
@@ -553,7 +552,7 @@ std::size_t node_impl::stop(stop_mode mode) {
       unfinished = drain_and_leave();
     } else {
       server().close_connections();
-      for (const auto& extension : extensions_ | std::views::reverse) extension->stop(0s);
+      stop_extensions(runtime::now());
     }
     if (outbound_gateway_) outbound_gateway_->stop(0s);
     stop_actors();
@@ -581,8 +580,13 @@ std::size_t node_impl::drain_and_leave() {
   for (const auto& extension : extensions_) extension->before_leaving();
   wait_for_actor([this](auto on_done) { gossip().leave(std::move(on_done)); });
   // The extensions stop last, so that health checks, metrics and trace export work throughout the drain.
-  for (const auto& extension : extensions_ | std::views::reverse) extension->stop(time_until(stop_deadline));
+  stop_extensions(stop_deadline);
   return unfinished;
+}
+
+void node_impl::stop_extensions(time_point deadline) {
+  std::for_each(extensions_.rbegin(), extensions_.rend(),
+                [&](const auto& extension) { extension->stop(time_until(deadline)); });
 }
 
 void node_impl::wind_down_services(time_point deadline) {

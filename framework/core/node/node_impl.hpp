@@ -101,6 +101,8 @@ class node_impl final : public managed_node {
   /// Ends the services' background work and runs their `on_stop` hooks. Blocks until about `deadline` at
   /// most.
   void wind_down_services(time_point deadline);
+  /// Stops the extensions in the reverse order of their start.
+  void stop_extensions(time_point deadline);
   void stop_actors();
   void create_gossip(net::owned_fd socket, security::keyring keys,
                      std::vector<membership::policy_revision> initial_policies);

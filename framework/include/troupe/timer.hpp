@@ -1,5 +1,5 @@
 // Waiting and periodic work: `sleep`, the timers that `context::every` and `context::after` start, and the
-// jobs of `node::host_singleton_job`.
+// jobs of `host_singleton_job`.
 //
 //   co_await troupe::sleep(20ms);
 //   refresh_ = ctx.every(30s, [this](troupe::context& run) { return reload(run); }, {.name = "reload"});

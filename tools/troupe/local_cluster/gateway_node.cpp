@@ -21,16 +21,22 @@ void add_development_defaults(std::vector<std::string>& arguments) {
 
 }  // namespace
 
+std::optional<endpoint> take_gateway_address(cluster_file& file) {
+  std::optional<endpoint> address;
+  for (const auto& flag : std::vector(file.options)) {
+    if (!flag.starts_with("--gateway.listen=")) continue;
+    for (auto& group : file.groups) std::erase(group.arguments, flag);
+    std::erase(file.options, flag);
+    address = parse_endpoint(flag.substr(flag.find('=') + 1)).value();
+  }
+  return address;
+}
+
 endpoint add_gateway(cluster_file& file, const std::filesystem::path& program) {
   endpoint address = parse_endpoint(default_gateway_address).value();
   if (const auto is_free = net::listen_tcp(address); !is_free) address.port = 0;
+  address = take_gateway_address(file).value_or(address);
   auto options = file.options;
-  for (const auto& flag : file.options) {
-    if (!flag.starts_with("--gateway.listen=")) continue;
-    for (auto& group : file.groups) std::erase(group.arguments, flag);  // Only one process can use the port.
-    std::erase(options, flag);
-    address = parse_endpoint(flag.substr(flag.find('=') + 1)).value();
-  }
   if (address.port == 0)
     if (const auto free_ports = find_free_ports(1)) address.port = free_ports->front();
   add_development_defaults(options);

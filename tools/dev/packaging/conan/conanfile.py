@@ -55,7 +55,7 @@ class TroupeRecipe(ConanFile):
         toolchain.cache_variables.update(TROUPE_TESTS=False, TROUPE_EXAMPLES=False, TROUPE_TOOLS=False,
                                          TROUPE_HIDE_SYMBOLS=True)
         # Without this, CMake would omit a component whose dependency is missing, under the same package ID.
-        for package in "Boost", "prometheus-cpp", "cjose", "nghttp2", "Protobuf", "ZLIB", "SQLite3", "PostgreSQL":
+        for package in "Boost prometheus-cpp cjose nghttp2 Protobuf ZLIB SQLite3 PostgreSQL tsl-robin-map".split():
             toolchain.cache_variables[f"CMAKE_REQUIRE_FIND_PACKAGE_{package}"] = True
         toolchain.generate()
 
