@@ -5,5 +5,5 @@ troupe_add_test(rides SOURCES "${rides}/unit_test.cpp" "${rides}/simulation_test
 troupe_add_idl(troupe_test_rides "${rides}/rides.capnp")
 
 set(inference "${PROJECT_SOURCE_DIR}/examples/inference")
-troupe_add_test(inference SOURCES "${inference}/simulation_test.cpp" LINKS troupe_static_testing)
+troupe_add_test(inference SOURCES "${inference}/simulation_test.cpp" LINKS troupe_static_testing LABEL slow)
 troupe_add_idl(troupe_test_inference "${inference}/inference.capnp")

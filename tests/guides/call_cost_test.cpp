@@ -106,7 +106,8 @@ TEST_CASE("call cost: a rate limit counts work") {
   }));
 }
 
-TEST_CASE("load metrics: callers avoid a lagging replica once the policy gives the metric a weight") {
+TEST_CASE("load metrics: callers avoid a lagging replica once the policy gives the metric a weight" *
+          doctest::test_suite("slow")) {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     auto& databases = sim.make_fixture<std::array<database, 3>>();
     databases[0].lag = 30;

@@ -98,7 +98,7 @@ TEST_CASE("singleton job: runs overlap if the owner is paused, and the token fen
   CHECK(result);
 }
 
-TEST_CASE("singleton job: only the majority side of a partition runs the job") {
+TEST_CASE("singleton job: only the majority side of a partition runs the job" * doctest::test_suite("slow")) {
   const auto result = troupe::testing::simulate(3, [](simulation& sim) {
     const auto& runs = start_cluster(sim, 10ms);
     sim.wait(1s);

@@ -182,8 +182,8 @@ TEST_CASE("traffic policy: nothing changes if one of several policies is invalid
   });
 }
 
-TEST_CASE(
-    "traffic policy: after conflicting changes in a partition, all nodes and clients use the same one") {
+TEST_CASE("traffic policy: after conflicting changes in a partition, all nodes and clients use the same one" *
+          doctest::test_suite("slow")) {
   check_seeds(20, [](simulation& sim) {
     const auto stock = host_stock(sim, 4);
     sim.partition({0, 1}, {2, 3});

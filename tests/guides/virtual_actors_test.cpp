@@ -169,7 +169,8 @@ TEST_CASE("virtual actors: a service passes its caller's idempotency key on") {
   });
 }
 
-TEST_CASE("virtual actors: an idempotency key joins separate calls for a limited time") {
+TEST_CASE("virtual actors: an idempotency key joins separate calls for a limited time" *
+          doctest::test_suite("slow")) {
   run_simulation(1, [](simulation& sim) {
     sim.add("node", 2, [store = store_of(sim)](troupe::node& node) {
       troupe::host_virtual<counter>(node, {.actors = {.idempotency_window = 1min}}, store);

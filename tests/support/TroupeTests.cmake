@@ -40,9 +40,9 @@ troupe_skip_optimization(troupe_module_test_headers troupe_component_test_header
 # for CPU-heavy tests. Include shared fixtures by their path relative to tests/.
 #
 # Each of the doctest SUITES becomes the test <name>_<suite>. Use one for the cases that need another program, so that
-# only they are reported as skipped (see support/skip.hpp). The suite `slow` also gets the label `slow`.
+# only they are reported as skipped (see support/skip.hpp). The suite `slow` gets the label `slow` and 10 minutes.
 #
-# LOOPS runs the other cases a second time, as <name>_4_loops, with four event loops in each node. To run any test in
+# LOOPS runs the cases a second time, as <name>_4_loops, with four event loops in each node. To run any test in
 # that way, set the environment variable TROUPE_EVENT_LOOPS.
 function(troupe_add_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "SERIAL;OPTIMIZED;LOOPS" "LABEL;SECONDS" "SOURCES;LINKS;SUITES")
@@ -69,21 +69,24 @@ function(troupe_add_test name)
     elseif(suites)
       set(filter --test-suite-exclude=${suites})
     endif()
+    set(seconds ${arg_SECONDS})
     if(suite STREQUAL "slow")
       set(label slow)
+      set(seconds 600)
     endif()
     add_test(NAME ${test} COMMAND ${target} ${filter})
-    troupe_configure_test(${test} LABEL ${label} SECONDS ${arg_SECONDS} NEEDS ${target})
+    troupe_configure_test(${test} LABEL ${label} SECONDS ${seconds} NEEDS ${target})
     set_tests_properties(${test} PROPERTIES RUN_SERIAL ${arg_SERIAL})
     # tools/test runs two tests for each core. A CPU-heavy test counts as two.
-    if(arg_OPTIMIZED OR label MATCHES "long|slow")
+    if(arg_OPTIMIZED OR label STREQUAL "long")
       set_tests_properties(${test} PROPERTIES PROCESSORS 2)
     endif()
-    if(arg_LOOPS AND suite STREQUAL "")
-      add_test(NAME ${name}_4_loops COMMAND ${target} ${filter})
-      troupe_configure_test(${name}_4_loops LABEL loops SECONDS 240 NEEDS ${target} ENVIRONMENT TROUPE_EVENT_LOOPS=4)
-    endif()
   endforeach()
+  if(arg_LOOPS)
+    # The random schedules of virtual actors take long, and use no event loop.
+    add_test(NAME ${name}_4_loops COMMAND ${target} "--source-file-exclude=*/virtual_actors/schedule_test.cpp")
+    troupe_configure_test(${name}_4_loops LABEL loops SECONDS 300 NEEDS ${target} ENVIRONMENT TROUPE_EVENT_LOOPS=4)
+  endif()
 endfunction()
 
 # troupe_configure_test(<name> [LABEL <label>] [SECONDS <limit>] [NEEDS <target>...] [ENVIRONMENT <name=value>...])

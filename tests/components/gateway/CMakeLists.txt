@@ -27,7 +27,7 @@ troupe_add_test(gateway
   LINKS troupe_test_schemas troupe_static_dashboard troupe_static_sqlite
     nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL nghttp2::nghttp2
   SECONDS 180 LOOPS
-  SUITES curl pyjwt)
+  SUITES slow curl pyjwt)
 troupe_add_idl(troupe_test_gateway
   ../../guides/authentication.capnp ../../guides/metadata.capnp portal.capnp public_api.capnp)
 

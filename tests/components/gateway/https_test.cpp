@@ -145,7 +145,8 @@ TEST_CASE_FIXTURE(https_gateway, "HTTPS requires TLS 1.2 or later and transfers 
   }
 }
 
-TEST_CASE_FIXTURE(https_gateway, "an HTTPS connection is closed when an intermediate certificate expires") {
+TEST_CASE_FIXTURE(https_gateway, "an HTTPS connection is closed when an intermediate certificate expires" *
+                                     doctest::test_suite("slow")) {
   const auto& gateway = start();
   https_client long_lived(gateway, {ann_cert});
   const auto issuer = ca.issue({.common_name = "issuer", .validity_seconds = 4, .is_ca = true});

@@ -127,7 +127,8 @@ TEST_CASE_FIXTURE(tracing_fixture, "a call that waits for a store does not expor
   CHECK(!ids.empty());
 }
 
-TEST_CASE_FIXTURE(tracing_fixture, "every span is either exported or counted in a warning") {
+TEST_CASE_FIXTURE(tracing_fixture,
+                  "every span is either exported or counted in a warning" * doctest::test_suite("slow")) {
   std::size_t call_count = 10;
   SUBCASE("the buffers hold all spans") {}
   SUBCASE("the buffers overflow") { call_count = 2500; }

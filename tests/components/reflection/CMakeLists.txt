@@ -27,7 +27,8 @@ set(options "${PROJECT_BINARY_DIR}/tests/core/wire/values/compiler_options.txt")
 troupe_add_test(values_random
   SOURCES values/older_schema.cpp values/random_schema_test.cpp
   LINKS troupe_test_random_schema troupe_static_reflection
-  SECONDS 120)
+  SECONDS 120
+  LABEL slow)
 add_dependencies(troupe_test_values_random capnpc-troupe)
 set(libraries troupe_wire_values troupe_base CapnProto::capnp CapnProto::kj fmt::fmt)
 list(TRANSFORM libraries REPLACE ".+" "'$<TARGET_FILE:\\0>'")

@@ -146,7 +146,7 @@ TEST_CASE("encoding fails if the JSON expands beyond its limit but plain text an
   CHECK((reflection::to_json_text(box.asReader(), 10 * limit).value() == unlimited));
   const auto limited = reflection::to_json_text(box.asReader(), limit);
   REQUIRE(static_cast<bool>(limited) == fits);
-  if (!fits) CHECK(limited.error().message.find("use the binary encoding") != std::string::npos);
+  if (!fits) CHECK(limited.error().message.find("use a binary encoding") != std::string::npos);
 }
 
 TEST_CASE("large strings and data are encoded like small ones") {

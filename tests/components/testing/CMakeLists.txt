@@ -13,7 +13,8 @@ troupe_add_test(testing
     planted_bugs_test.cpp
     simulation_test.cpp
   LINKS troupe_tested_shop troupe_static_testing
-  SECONDS 300 LOOPS)
+  SECONDS 300 LOOPS
+  SUITES slow)
 troupe_add_idl(troupe_test_testing bottleneck.capnp lifecycle.capnp)
 
 # Tests the integration with a third-party test framework if it is installed. `tools/test --all` installs them.

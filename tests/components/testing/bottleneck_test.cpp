@@ -141,7 +141,7 @@ cluster_view::hosted_service fetch_stats(simulation& sim, std::size_t index) {
 
 }  // namespace
 
-TEST_CASE("goodput under overload is at least 85% wherever the handlers wait") {
+TEST_CASE("goodput under overload is at least 85% wherever the handlers wait" * doctest::test_suite("slow")) {
   for (const auto waits :
        {style::semaphore, style::then_slow_call, style::nested_call, style::external_server})
     for (const double load : {1.5, 3.})

@@ -196,7 +196,8 @@ void follow_flag(script& plan, const bool& is_ready) {
   };
 }
 
-TEST_CASE("a replica that is not ready executes nothing, and leaves load balancing until it is ready") {
+TEST_CASE("a replica that is not ready executes nothing, and leaves load balancing until it is ready" *
+          doctest::test_suite("slow")) {
   check_simulation([](simulation& sim) {
     auto &steady = sim.make_fixture<script>(), &plan = sim.make_fixture<script>();
     auto& is_ready = sim.make_fixture<bool>(true);

@@ -149,7 +149,8 @@ TEST_CASE("the simulator finds an update that is lost across a co_await") {
                         "sold or in stock");
 }
 
-TEST_CASE("the simulator finds a retried non-idempotent call and shrinks the fault schedule") {
+TEST_CASE("the simulator finds a retried non-idempotent call and shrinks the fault schedule" *
+          doctest::test_suite("slow")) {
   const auto found =
       find_and_replay(audit_charges<retrying_cart>, audit_charges<shop::cart_service>, "charged twice");
   CHECK(!found.run.faults.empty());
@@ -157,7 +158,7 @@ TEST_CASE("the simulator finds a retried non-idempotent call and shrinks the fau
         testing::replay(std::to_string(found.seeds_run), audit_charges<retrying_cart>).run.faults.size());
 }
 
-TEST_CASE("the simulator finds a deadlock between two services") {
+TEST_CASE("the simulator finds a deadlock between two services" * doctest::test_suite("slow")) {
   (void)find_and_replay(reserve_and_reprice<call_mode::locked>, reserve_and_reprice<call_mode::unlocked>,
                         "until its deadline");
 }

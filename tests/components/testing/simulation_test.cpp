@@ -36,7 +36,9 @@ std::string failure_of(const scripted_risk::script& handler) {
 
 }  // namespace
 
-TEST_CASE("the shop recovers from random faults") { CHECK(testing::simulate(20, run_shop_with_faults)); }
+TEST_CASE("the shop recovers from random faults" * doctest::test_suite("slow")) {
+  CHECK(testing::simulate(20, run_shop_with_faults));
+}
 
 TEST_CASE("the same seed produces an identical trace and another seed produces a different one") {
   const auto first_run = testing::replay("7", run_shop_with_faults).run,
@@ -49,7 +51,7 @@ TEST_CASE("the same seed produces an identical trace and another seed produces a
   CHECK_THROWS_AS((void)testing::replay("7:x", run_shop_with_faults), std::invalid_argument);
 }
 
-TEST_CASE("sleeps and offloaded work run in simulated time") {
+TEST_CASE("sleeps and offloaded work run in simulated time" * doctest::test_suite("slow")) {
   CHECK(failure_of([](context& ctx, std::uint64_t) -> task<> {
           co_await ctx.sleep(10min);
           co_await on_thread([] {});

@@ -13,5 +13,5 @@ troupe_add_test(virtual_actors
     world_fixture.cpp
   LINKS troupe_test_schemas troupe_static_sqlite troupe_static_postgres
   OPTIMIZED SECONDS 480 LOOPS
-  SUITES postgres)
+  SUITES slow postgres)
 troupe_add_idl(troupe_test_virtual_actors cell.capnp journal.capnp)

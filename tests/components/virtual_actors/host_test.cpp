@@ -75,7 +75,8 @@ std::uint64_t value_of(const client<cells::Cell>& cell_client, std::int64_t key)
 
 }  // namespace
 
-TEST_CASE("a rolling replacement of all nodes fails no call and neither loses nor repeats a write") {
+TEST_CASE("a rolling replacement of all nodes fails no call and neither loses nor repeats a write" *
+          doctest::test_suite("slow")) {
   host_fixture cluster;
   SUBCASE("actors run on the worker pool with fencing") {}
   SUBCASE("actors run on four threads with leases") {

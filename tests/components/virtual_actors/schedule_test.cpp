@@ -247,15 +247,17 @@ bool some_schedule_fails(schedule_plan plan) {
 
 }  // namespace
 
-TEST_CASE("random faults keep writes and leased reads linearizable and all keys recover") {
+TEST_CASE("random faults keep writes and leased reads linearizable and all keys recover" *
+          doctest::test_suite("slow")) {
   run_schedules(is_sanitized ? 50 : 1000);
 }
 
-TEST_CASE("random faults keep histories linearizable with instances that pause and restart independently") {
+TEST_CASE("random faults keep histories linearizable with instances that pause and restart independently" *
+          doctest::test_suite("slow")) {
   run_schedules(is_sanitized ? 15 : 200, nullptr, 3);
 }
 
-TEST_CASE("random faults keep histories linearizable on SQLite") {
+TEST_CASE("random faults keep histories linearizable on SQLite" * doctest::test_suite("slow")) {
   const scratch_directory directory;
   run_schedules(6, *storage::open((directory.path() / "cells.db?durability=relaxed").string()));
 }
@@ -268,7 +270,7 @@ TEST_CASE("random faults keep histories linearizable on PostgreSQL" * doctest::t
 
 // This case tests the checker, and needs hundreds of schedules, which take minutes with a sanitizer.
 TEST_CASE("random schedules detect stale reads without leases and two owners under extreme clock drift" *
-          doctest::skip(is_sanitized)) {
+          doctest::test_suite("slow") * doctest::skip(is_sanitized)) {
   CHECK(some_schedule_fails({.mode = consistency::fence, .checks_reads = true}));
   CHECK(some_schedule_fails({.max_clock_rate = 3}));
 }

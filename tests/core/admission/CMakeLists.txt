@@ -9,4 +9,5 @@ troupe_add_test(admission
     sample_window_test.cpp
     request_times_test.cpp
     stuck_detector_test.cpp
-  LINKS troupe_admission)
+  LINKS troupe_admission
+  SUITES slow)

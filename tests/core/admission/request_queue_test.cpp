@@ -165,7 +165,8 @@ class worker {
 
 }  // namespace
 
-TEST_CASE("requests with ample time start in arrival order regardless of priority") {
+TEST_CASE("requests with ample time start in arrival order regardless of priority" *
+          doctest::test_suite("slow")) {
   worker replica;
   replica.add_burst(2000, {.timeout = 60s, .criticality = criticality::sheddable});
   replica.add_burst(10,
@@ -242,7 +243,7 @@ TEST_CASE("under overload goodput stays high and requests with a low shedding pr
   CHECK(out_of_order < 30);
 }
 
-TEST_CASE("goodput stays high if handlers await first and compute afterward") {
+TEST_CASE("goodput stays high if handlers await first and compute afterward" * doctest::test_suite("slow")) {
   for (const duration await_time : {5ms, 50ms, 200ms, 500ms})
     for (const double per_second : {150.0, 300.0, 1000.0}) {
       CAPTURE(to_millis(await_time));
@@ -256,7 +257,8 @@ TEST_CASE("goodput stays high if handlers await first and compute afterward") {
     }
 }
 
-TEST_CASE("calls that miss their deadline do not cause rejections in a batch whose first calls were slow") {
+TEST_CASE("calls that miss their deadline do not cause rejections in a batch whose first calls were slow" *
+          doctest::test_suite("slow")) {
   worker replica;
   replica.add_burst(20, {.work = 100ms, .timeout = 30s});
   replica.add_burst(3000, {.work = 1ms, .timeout = 30s});
@@ -282,7 +284,8 @@ TEST_CASE("a greedy caller causes no failures for critical calls or for a low-vo
   CHECK(count_failures({.fair_queuing = false}, {.flow = 2}) > 50);
 }
 
-TEST_CASE("calls with short deadlines overtake a batch without causing failures in the batch") {
+TEST_CASE("calls with short deadlines overtake a batch without causing failures in the batch" *
+          doctest::test_suite("slow")) {
   worker replica;
   replica.add_burst(2000, {.timeout = 60s});
   replica.add_stream(5, 20s, {.arrival_time = 100ms, .timeout = 200ms});
@@ -362,7 +365,7 @@ TEST_CASE("a rejection message includes the measurements that caused it") {
         "or add replicas");
 }
 
-TEST_CASE("a modest flow does not wait behind one that surges") {
+TEST_CASE("a modest flow does not wait behind one that surges" * doctest::test_suite("slow")) {
   for (const double modest_rate : {5.0, 20.0, 40.0}) {
     CAPTURE(modest_rate);
     worker replica;

@@ -20,7 +20,8 @@ troupe_add_test(api
     when_all_test.cpp
     zero_copy_test.cpp
   LINKS troupe_test_schemas troupe_static_testing
-  SECONDS 120 LOOPS)
+  SECONDS 120 LOOPS
+  SUITES slow)
 include(annotation_combinations.cmake)
 write_annotation_combinations("${CMAKE_CURRENT_BINARY_DIR}/combinations.capnp")
 troupe_add_idl(troupe_test_api feed.capnp grown.capnp odd_names.capnp ring.capnp waits.capnp

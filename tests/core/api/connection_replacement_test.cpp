@@ -202,7 +202,8 @@ TEST_CASE("a connection with open streams is replaced at its maximum age without
   }));
 }
 
-TEST_CASE("a connection is replaced after a certificate renewal and never outlives its certificate") {
+TEST_CASE("a connection is replaced after a certificate renewal and never outlives its certificate" *
+          doctest::test_suite("slow")) {
   constexpr duration short_validity = 6s;
   const test::test_pki files;
   const auto root = test::make_root();

@@ -164,7 +164,7 @@ TEST_CASE_FIXTURE(misuse_fixture, "invalid use of a task or client or oneshot or
   CHECK_THROWS_AS(troupe::detail::checked_size(std::size_t{1} << 29), std::length_error);
 }
 
-TEST_CASE_FIXTURE(misuse_fixture, "misusing a stream fails the handler") {
+TEST_CASE_FIXTURE(misuse_fixture, "misusing a stream fails the handler" * doctest::test_suite("slow")) {
   check_fails("past the end of a stream", [](context& ctx, misuse_fixture& test) -> task<> {
     const auto zero_copy_files = test.server.client<store::zero_copy::Store>();
     auto lines = co_await zero_copy_files.talk(ctx, "");

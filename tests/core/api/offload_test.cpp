@@ -123,7 +123,8 @@ TEST_CASE("a oneshot runs its cancel callback if it is destroyed before it is aw
   CHECK(fixture.bench.relay("void").wait());
 }
 
-TEST_CASE("a oneshot can be set from any thread and is cancelled when its service stops") {
+TEST_CASE("a oneshot can be set from any thread and is cancelled when its service stops" *
+          doctest::test_suite("slow")) {
   offload_fixture fixture;
   auto callback = [&] {
     const std::lock_guard lock(fixture.state->mutex);

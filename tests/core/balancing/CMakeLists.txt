@@ -21,6 +21,7 @@ troupe_add_test(balancing
     replica_set_test.cpp
     lowest_score_test.cpp
     score_cache_test.cpp
-  LINKS troupe_balancing)
+  LINKS troupe_balancing
+  SUITES slow)
 # allocation_test.cpp replaces the global operator new, so it is compiled separately.
 set_source_files_properties(allocation_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -57,7 +57,8 @@ std::size_t count_allocations(replica_set_fixture& fixture, int rounds) {
 
 }  // namespace
 
-TEST_CASE("picks and responses do not allocate after the first call to a method") {
+TEST_CASE("picks and responses do not allocate after the first call to a method" *
+          doctest::test_suite("slow")) {
   for (const std::uint32_t count : {10u, 1000u}) {
     CAPTURE(count);
     replica_set_fixture fixture(count);

@@ -84,7 +84,8 @@ TEST_CASE("every replica is used by at least one router and the router counts di
   }
 }
 
-TEST_CASE("removing a replica adds or drops at most two other replicas in any window") {
+TEST_CASE("removing a replica adds or drops at most two other replicas in any window" *
+          doctest::test_suite("slow")) {
   for (const auto& shape : make_topologies()) {
     if (shape.replicas < 2) continue;
     CAPTURE(shape.replicas);

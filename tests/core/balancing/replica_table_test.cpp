@@ -136,7 +136,8 @@ TEST_CASE("removing a replica moves only its keys and adding it back restores th
   for (std::uint64_t key = 0; key < 20'000; ++key) REQUIRE(table.owner_of(key) == before.owner_of(key));
 }
 
-TEST_CASE("keys spread evenly over few or many replicas with consecutive or random node ids") {
+TEST_CASE("keys spread evenly over few or many replicas with consecutive or random node ids" *
+          doctest::test_suite("slow")) {
   struct sample {
     std::uint64_t replicas, id_sets, keys_per_replica;
   };

@@ -159,27 +159,27 @@ TEST_CASE("the seed list drops duplicates and keeps the newest seeds if it is fu
 }
 
 TEST_CASE("seed names are resolved at the normal period unless contact with the cluster is lost") {
-  const time_point start{};
+  const time_point started{};
   // Never having had contact with another member, as in a single-node cluster, does not count as losing it.
   for (const bool has_contact : {true, false}) {
     membership::resolve_schedule schedule;
     CHECK(schedule.next(1s, 30s) == never);
-    schedule.lookup_finished(false, start);
-    CHECK(schedule.next(1s, 30s) == start + 1s);
-    schedule.set_contact(has_contact, start);
+    schedule.lookup_finished(false, started);
+    CHECK(schedule.next(1s, 30s) == started + 1s);
+    schedule.set_contact(has_contact, started);
     schedule.lookup_started();
     CHECK(schedule.next(1s, 30s) == never);
-    schedule.lookup_finished(true, start + 1s);
-    CHECK(schedule.next(1s, 30s) == start + 31s);
+    schedule.lookup_finished(true, started + 1s);
+    CHECK(schedule.next(1s, 30s) == started + 31s);
   }
 }
 
 TEST_CASE("seed names are resolved immediately after contact with all members is lost") {
   membership::resolve_schedule schedule;
-  const time_point start{};
-  schedule.set_contact(true, start);
-  schedule.lookup_finished(true, start);
-  auto now = start + 10s;
+  const time_point started{};
+  schedule.set_contact(true, started);
+  schedule.lookup_finished(true, started);
+  auto now = started + 10s;
   schedule.set_contact(false, now);
   CHECK(schedule.next(1s, 30s) <= now);
   schedule.lookup_finished(true, now);

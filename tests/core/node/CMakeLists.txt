@@ -13,7 +13,7 @@ troupe_add_test(node
     trust_test.cpp
   LINKS troupe_test_schemas troupe_static_troupe OpenSSL::Crypto
   SECONDS 240 LOOPS
-  SUITES namespaces)
+  SUITES slow namespaces)
 
 # Runs the tests with misbehaving peers again over TLS, with a cluster key that the nodes and the peers share. The
 # excluded cases send unencrypted gossip, which a node with a key rejects.

@@ -230,7 +230,8 @@ TEST_CASE("a handler sees the origin of the call chain as reported by the interm
   CHECK(reply->facts.first_caller == "spiffe://lab/client/web");
 }
 
-TEST_CASE("a client needs no cluster key and is identified by its certificate until that expires") {
+TEST_CASE("a client needs no cluster key and is identified by its certificate until that expires" *
+          doctest::test_suite("slow")) {
   const test_pki pki;
   const auto root = make_root();
   node server(pki.options("", pki.issue(root, node_named("n0"))));

@@ -82,7 +82,7 @@ TEST_CASE("a drain waits for a slow caller to read a large response until the dr
   CHECK(stopped.get() == 0);
 }
 
-TEST_CASE("the memory for partial frames is bounded across all connections") {
+TEST_CASE("the memory for partial frames is bounded across all connections" * doctest::test_suite("slow")) {
   server_fixture fixture([](auto& options) {
     options.server.max_memory_bytes = 12u << 20;
     tune(options).server.max_peer_bytes = 224u << 20;

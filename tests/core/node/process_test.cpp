@@ -74,7 +74,7 @@ class forking_service final : public lab::AideService {
 
 }  // namespace
 
-TEST_CASE("SIGTERM stops the process even if a handler never returns") {
+TEST_CASE("SIGTERM stops the process even if a handler never returns" * doctest::test_suite("slow")) {
   for (const auto runs_on : {placement::pool, placement::event_loop}) {
     auto options = lab::options_of("stuck");
     options.drain_timeout = 10ms;

@@ -7,4 +7,5 @@ troupe_add_test(router
     shared_budgets_test.cpp
     upload_test.cpp
   LINKS troupe_router spdlog::spdlog
-  SECONDS 120)
+  SECONDS 120
+  SUITES slow)

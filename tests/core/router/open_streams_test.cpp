@@ -379,7 +379,8 @@ class stream_simulation {
 
 }  // namespace
 
-TEST_CASE("a stream delivers each item exactly once and in order despite random replica failures") {
+TEST_CASE("a stream delivers each item exactly once and in order despite random replica failures" *
+          doctest::test_suite("slow")) {
   for (std::uint64_t seed = 1; seed <= 10'000; ++seed) {
     CAPTURE(seed);
     stream_simulation fixture(seed);

@@ -163,7 +163,8 @@ class upload_simulation {
 
 TEST_CASE(
     "the last replica to read a client stream receives every item exactly once and in order despite "
-    "connection losses") {
+    "connection losses" *
+    doctest::test_suite("slow")) {
   int completed = 0;
   for (std::uint64_t seed = 1; seed <= 3'000; ++seed) {
     CAPTURE(seed);

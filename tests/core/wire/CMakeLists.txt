@@ -16,7 +16,8 @@ troupe_add_test(wire
     stream_test.cpp
     validation_test.cpp
   LINKS troupe_wire
-  OPTIMIZED SECONDS 120)
+  OPTIMIZED SECONDS 120
+  SUITES slow)
 target_compile_definitions(troupe_test_wire PRIVATE TROUPE_IDL="${PROJECT_SOURCE_DIR}/idl/troupe")
 # call_test.cpp replaces the global operator new, so it is compiled separately.
 set_source_files_properties(call_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

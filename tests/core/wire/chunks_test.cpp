@@ -310,7 +310,7 @@ TEST_CASE("an invalid chunk is a connection error") {
   CHECK_FALSE(before_handshake.commit(bytes.size(), frames));
 }
 
-TEST_CASE("random mixtures of large and small messages arrive intact") {
+TEST_CASE("random mixtures of large and small messages arrive intact" * doctest::test_suite("slow")) {
   for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
     CAPTURE(seed);
     random_source random(seed);

@@ -168,7 +168,8 @@ void exhaust_descriptors(const exposed_node& node) {
 
 }  // namespace
 
-TEST_CASE("every port keeps serving after resets and half-closes and file descriptor exhaustion") {
+TEST_CASE("every port keeps serving after resets and half-closes and file descriptor exhaustion" *
+          doctest::test_suite("curl")) {
   SKIP_UNLESS(std::system("command -v curl > /dev/null && command -v openssl > /dev/null") == 0,
               "curl and openssl");
   for (const bool uses_tls : {false, true}) {

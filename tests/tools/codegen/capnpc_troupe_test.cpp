@@ -231,7 +231,7 @@ TEST_CASE("input that is not a CodeGeneratorRequest is rejected") {
   }
 }
 
-TEST_CASE("a schema with thousands of structs and methods compiles") {
+TEST_CASE("a schema with thousands of structs and methods compiles" * doctest::test_suite("slow")) {
   constexpr int interfaces = 300;
   std::string text;
   for (int i = 0; i < interfaces; ++i) {

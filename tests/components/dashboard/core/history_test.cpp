@@ -124,7 +124,8 @@ TEST_CASE("a change to a member is not listed if it would repeat that member's p
   CHECK(timeline.membership_events().size() == 3);
 }
 
-TEST_CASE("nodes and services that come and go cannot fill the gateway's memory") {
+TEST_CASE("nodes and services that come and go cannot fill the gateway's memory" *
+          doctest::test_suite("slow")) {
   fake_cluster cluster;
   for (int round = 0; round < 30; ++round) {
     const auto group = "pod" + std::to_string(round);

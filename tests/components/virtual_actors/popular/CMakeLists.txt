@@ -5,5 +5,6 @@ troupe_add_test(popular
     messages_test.cpp
     room_test.cpp
   LINKS troupe_static_testing troupe_static_virtual_actors
-  OPTIMIZED SECONDS 360)
+  OPTIMIZED SECONDS 360
+  SUITES slow)
 troupe_add_idl(troupe_test_popular popular.capnp)

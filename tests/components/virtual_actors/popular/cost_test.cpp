@@ -112,7 +112,7 @@ void check_step_is_flat(const puppet_script::mapped_type& step) {
 
 }  // namespace
 
-TEST_CASE("the cost of an operation does not grow with the items of a map") {
+TEST_CASE("the cost of an operation does not grow with the items of a map" * doctest::test_suite("slow")) {
   check_step_is_flat([](puppet& self, context&, std::uint64_t number) -> task<> {
     const auto found = co_await self.items.get(number);
     auto item = found.value_or(Tally());
@@ -121,13 +121,13 @@ TEST_CASE("the cost of an operation does not grow with the items of a map") {
   });
 }
 
-TEST_CASE("the cost of an operation does not grow with the reminders") {
+TEST_CASE("the cost of an operation does not grow with the reminders" * doctest::test_suite("slow")) {
   check_step_is_flat([](puppet& self, context&, std::uint64_t number) -> task<> {
     co_return self.set_reminder(std::to_string(number), {.delay = 24h});
   });
 }
 
-TEST_CASE("the cost of an operation does not grow with the idempotency keys") {
+TEST_CASE("the cost of an operation does not grow with the idempotency keys" * doctest::test_suite("slow")) {
   simulate(1, [](simulation& sim) {
     auto& store = count_traffic(sim);
     const puppet_cluster cluster(sim, 1);
@@ -140,7 +140,7 @@ TEST_CASE("the cost of an operation does not grow with the idempotency keys") {
   });
 }
 
-TEST_CASE("the cost of an operation does not grow with the senders") {
+TEST_CASE("the cost of an operation does not grow with the senders" * doctest::test_suite("slow")) {
   simulate(1, [](simulation& sim) {
     auto& store = count_traffic(sim);
     const puppet_cluster cluster(sim, 1);
@@ -153,7 +153,8 @@ TEST_CASE("the cost of an operation does not grow with the senders") {
   });
 }
 
-TEST_CASE("the cost of an operation does not grow with the retained messages of a topic") {
+TEST_CASE("the cost of an operation does not grow with the retained messages of a topic" *
+          doctest::test_suite("slow")) {
   simulate(1, [](simulation& sim) {
     auto& store = count_traffic(sim);
     sim.add("host", 1, [shared = store_of(sim)](troupe::node& node) { troupe::host_topics(node, shared); });
@@ -194,7 +195,8 @@ TEST_CASE(
   });
 }
 
-TEST_CASE("a simple actor writes one row for a turn and reads no entry, and an idle one does nothing") {
+TEST_CASE("a simple actor writes one row for a turn and reads no entry, and an idle one does nothing" *
+          doctest::test_suite("slow")) {
   simulate(1, [](simulation& sim) {
     auto& store = count_traffic(sim);
     const puppet_cluster cluster(sim, 1);

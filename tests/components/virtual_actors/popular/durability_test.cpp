@@ -77,7 +77,8 @@ task<> write(const puppet_cluster& cluster, observations& seen, std::size_t user
 
 }  // namespace
 
-TEST_CASE("no response, stream item or outgoing call shows state that is later lost") {
+TEST_CASE("no response, stream item or outgoing call shows state that is later lost" *
+          doctest::test_suite("slow")) {
   using troupe::testing::fault;
   simulate(10, [](simulation& sim) {
     const puppet_cluster cluster(sim, 2);

@@ -82,7 +82,8 @@ TEST_CASE("a message arrives without waiting for a scan, also at another node") 
   });
 }
 
-TEST_CASE("a busy receiver has a longer inbox, and its messages use up no attempts") {
+TEST_CASE("a busy receiver has a longer inbox, and its messages use up no attempts" *
+          doctest::test_suite("slow")) {
   simulate(1, [](simulation& sim) {
     const puppet_cluster cluster(sim, 1, {.actors = {.max_attempts = 1}});
     cluster.script["send many"] = [](puppet& self, context& ctx, std::uint64_t) -> task<> {
@@ -209,7 +210,8 @@ TEST_CASE("a message is not repeated after its handler has committed") {
   });
 }
 
-TEST_CASE("messages take effect once and in order under random faults, while some attempts fail") {
+TEST_CASE("messages take effect once and in order under random faults, while some attempts fail" *
+          doctest::test_suite("slow")) {
   simulate(8, [](simulation& sim) {
     const puppet_cluster cluster(sim, 3, {.actors = {.max_attempts = 0, .max_backoff = 1s}});
     auto& attempts = sim.make_fixture<int>(0);
@@ -242,7 +244,8 @@ TEST_CASE("messages take effect once and in order under random faults, while som
   });
 }
 
-TEST_CASE("a message that crashes nodes becomes a dead letter after three crashes, and no other does") {
+TEST_CASE("a message that crashes nodes becomes a dead letter after three crashes, and no other does" *
+          doctest::test_suite("slow")) {
   simulate(4, [](simulation& sim) {
     const puppet_cluster cluster(sim, 3);
     crash_watcher crashes(cluster);
@@ -264,7 +267,8 @@ TEST_CASE("a message that crashes nodes becomes a dead letter after three crashe
   });
 }
 
-TEST_CASE("a call that crashes nodes is not retried after two crashes, and is quarantined after three") {
+TEST_CASE("a call that crashes nodes is not retried after two crashes, and is quarantined after three" *
+          doctest::test_suite("slow")) {
   simulate(3, [](simulation& sim) {
     const puppet_cluster cluster(sim, 3);
     crash_watcher crashes(cluster);

@@ -4,5 +4,6 @@ troupe_add_test(push
     topic_test.cpp
     typed_topic_test.cpp
   LINKS troupe_static_testing troupe_static_virtual_actors
-  SECONDS 240)
+  SECONDS 240
+  SUITES slow)
 troupe_add_idl(troupe_test_push push.capnp)

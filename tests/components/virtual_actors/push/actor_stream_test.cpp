@@ -64,7 +64,7 @@ TEST_CASE("an interleaved method does not wait for the turn that activates the a
   });
 }
 
-TEST_CASE("a stream resumes after its owner is drained or killed") {
+TEST_CASE("a stream resumes after its owner is drained or killed" * doctest::test_suite("slow")) {
   simulate_streams(2, [](simulation& sim) {
     const auto& probe = host_matches(sim);
     const auto matches = sim.client<Match>();
@@ -82,7 +82,8 @@ TEST_CASE("a stream resumes after its owner is drained or killed") {
   });
 }
 
-TEST_CASE("a stream leaves an owner that has been cut off from the other nodes") {
+TEST_CASE("a stream leaves an owner that has been cut off from the other nodes" *
+          doctest::test_suite("slow")) {
   for (const auto mode : {troupe::consistency::fence, troupe::consistency::lease})
     simulate_streams(1, [mode](simulation& sim) {
       troupe::service_config config;
@@ -99,7 +100,8 @@ TEST_CASE("a stream leaves an owner that has been cut off from the other nodes")
     });
 }
 
-TEST_CASE("a stream leaves an owner that has lost the store, and survives a store outage") {
+TEST_CASE("a stream leaves an owner that has lost the store, and survives a store outage" *
+          doctest::test_suite("slow")) {
   for (const auto mode : {troupe::consistency::fence, troupe::consistency::lease})
     simulate_streams(1, [mode](simulation& sim) {
       troupe::service_config config;

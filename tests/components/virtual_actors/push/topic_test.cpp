@@ -240,7 +240,8 @@ TEST_CASE("host_topics rejects an option that is out of range") {
   });
 }
 
-TEST_CASE("200 subscribers see every message once and in order while owners are killed and drained") {
+TEST_CASE("200 subscribers see every message once and in order while owners are killed and drained" *
+          doctest::test_suite("slow")) {
   simulate_topics(1, [](simulation& sim) {
     constexpr std::size_t subscribers = 200;
     constexpr int rounds = 6, messages_per_round = 3;

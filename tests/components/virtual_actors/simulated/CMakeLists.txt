@@ -8,6 +8,7 @@ troupe_add_test(simulated_actors
     ownership_test.cpp
     store_health_test.cpp
   LINKS troupe_static_testing troupe_static_virtual_actors
-  SECONDS 300 LOOPS)
+  SECONDS 300 LOOPS
+  SUITES slow)
 troupe_add_idl(troupe_test_simulated_actors keyed.capnp tally.capnp ../cell.capnp ../../testing/lifecycle.capnp
   ../../../core/api/interceptors/kiosk.capnp)

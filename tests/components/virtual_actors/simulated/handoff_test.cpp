@@ -63,7 +63,8 @@ void call_unrelated_keys(simulation& sim, const client<cells::Cell>& cell_client
   });
 }
 
-TEST_CASE("handoff: calls from on_deactivate are not lost and do not delay other keys") {
+TEST_CASE("handoff: calls from on_deactivate are not lost and do not delay other keys" *
+          doctest::test_suite("slow")) {
   for (const std::uint32_t instances : {1u, 3u}) {
     CAPTURE(instances);
     const auto outcome = testing::simulate(1, [instances](simulation& sim) {

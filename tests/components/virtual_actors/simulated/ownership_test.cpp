@@ -55,7 +55,7 @@ void heal_and_check(simulation& sim, std::size_t replicas) {
   sim.check(find_owners(sim, 0).size() == replicas, "all replicas own actors again");
 }
 
-TEST_CASE("ownership: any number of survivors take over") {
+TEST_CASE("ownership: any number of survivors take over" * doctest::test_suite("slow")) {
   for (const auto& sizes : {std::pair{3u, 1u}, {8u, 3u}, {6u, 1u}}) {
     CAPTURE(sizes.first);
     const auto outcome = testing::simulate(2, [sizes](simulation& sim) {
@@ -68,7 +68,8 @@ TEST_CASE("ownership: any number of survivors take over") {
   }
 }
 
-TEST_CASE("ownership: the side of a partition that has more members gets all actors") {
+TEST_CASE("ownership: the side of a partition that has more members gets all actors" *
+          doctest::test_suite("slow")) {
   struct split {
     std::size_t replicas = 0, callers = 0;
     simulation::nodes larger, smaller;
@@ -95,7 +96,8 @@ TEST_CASE("ownership: the side of a partition that has more members gets all act
   }
 }
 
-TEST_CASE("ownership: one side of an even partition keeps all actors until it crashes") {
+TEST_CASE("ownership: one side of an even partition keeps all actors until it crashes" *
+          doctest::test_suite("slow")) {
   const auto outcome = testing::simulate(3, [](simulation& sim) {
     add_cells(sim, 4);
     sim.partition({0, 1}, {2, 3});
@@ -110,7 +112,8 @@ TEST_CASE("ownership: one side of an even partition keeps all actors until it cr
   CHECK_MESSAGE(outcome, outcome);
 }
 
-TEST_CASE("ownership: a replica that receives nothing takes no shards from the others") {
+TEST_CASE("ownership: a replica that receives nothing takes no shards from the others" *
+          doctest::test_suite("slow")) {
   const auto outcome = testing::simulate(2, [](simulation& sim) {
     add_cells(sim, 5);
     for (std::size_t other = 1; other < 5; ++other) sim.cut(other, 0);
@@ -122,7 +125,8 @@ TEST_CASE("ownership: a replica that receives nothing takes no shards from the o
   CHECK_MESSAGE(outcome, outcome);
 }
 
-TEST_CASE("ownership: a replica that gossip reaches only indirectly hands off its actors") {
+TEST_CASE("ownership: a replica that gossip reaches only indirectly hands off its actors" *
+          doctest::test_suite("slow")) {
   const auto outcome = testing::simulate(2, [](simulation& sim) {
     add_cells(sim, 4, 3);
     for (const std::size_t other : {1u, 2u, 3u, 4u}) sim.cut(other, 0);
@@ -136,7 +140,7 @@ TEST_CASE("ownership: a replica that gossip reaches only indirectly hands off it
   CHECK_MESSAGE(outcome, outcome);
 }
 
-TEST_CASE("ownership: slow nodes and one broken link move no shards") {
+TEST_CASE("ownership: slow nodes and one broken link move no shards" * doctest::test_suite("slow")) {
   const auto outcome = testing::simulate(2, [](simulation& sim) {
     add_cells(sim, 5, 1);
     const auto version = directory_version(sim);
@@ -150,7 +154,7 @@ TEST_CASE("ownership: slow nodes and one broken link move no shards") {
   CHECK_MESSAGE(outcome, outcome);
 }
 
-TEST_CASE("no save of a virtual actor is lost under random faults") {
+TEST_CASE("no save of a virtual actor is lost under random faults" * doctest::test_suite("slow")) {
   CHECK(testing::simulate(5, [](testing::simulation& sim) {
     const auto cells = sim.host<test::cell>(4, testing::node_name);
     sim.start_faults();

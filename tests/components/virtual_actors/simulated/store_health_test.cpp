@@ -97,7 +97,8 @@ void check_one_rollback(testing::simulation& sim) {
 
 }  // namespace
 
-TEST_CASE("store health: a replica that is cut off from the store gives up its shards until it recovers") {
+TEST_CASE("store health: a replica that is cut off from the store gives up its shards until it recovers" *
+          doctest::test_suite("slow")) {
   simulate_cells(1, [](testing::simulation& sim, const cell_client& cells) {
     set_cells(sim, cells, 1);
     sim.impair_store(0, {.is_down = true});
@@ -160,7 +161,8 @@ TEST_CASE("store health: a new replica that can only read is never ready and get
   });
 }
 
-TEST_CASE("store health: calls outlast an outage of the whole store, and no shard moves") {
+TEST_CASE("store health: calls outlast an outage of the whole store, and no shard moves" *
+          doctest::test_suite("slow")) {
   simulate_cells(1, [](testing::simulation& sim, const cell_client& cells) {
     const auto directory_version = sum_of_versions(sim, "test.Cell/directory");
     for (const duration outage : {500ms, 2500ms, 8000ms}) {
@@ -219,7 +221,8 @@ TEST_CASE("store health: an idle replica writes once per second, and new replica
   });
 }
 
-TEST_CASE("store health: the death of members that host no actors does not stop the actors") {
+TEST_CASE("store health: the death of members that host no actors does not stop the actors" *
+          doctest::test_suite("slow")) {
   simulate_cells(1, [](testing::simulation& sim, const cell_client& cells) {
     const auto bystanders = sim.add("other", 8, [](node&) {});
     sim.wait(1s);
@@ -266,7 +269,8 @@ TEST_CASE("store health: nodes recover from a restore without internal rows and 
   });
 }
 
-TEST_CASE("store health: random faults raise no false alarm, and all keys recover") {
+TEST_CASE("store health: random faults raise no false alarm, and all keys recover" *
+          doctest::test_suite("slow")) {
   simulate_cells(3, [](testing::simulation& sim, const cell_client& cells) {
     sim.start_faults({.mean_interval = 1s});
     for (std::uint64_t round = 0; round < 40; ++round, sim.wait(500ms))

@@ -35,4 +35,5 @@ troupe_add_test(swim
     sync_test.cpp
     tombstones_test.cpp
     failure_detector_test.cpp
-  LINKS troupe_membership_codec)
+  LINKS troupe_membership_codec
+  SUITES slow)

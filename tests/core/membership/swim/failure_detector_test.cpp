@@ -200,7 +200,8 @@ TEST_CASE("an RPC response counts as an ack and keeps a suspect from being decla
   CHECK(env.state_of(2) == state::dead);
 }
 
-TEST_CASE("two survivors of a mass failure declare the others dead but a sole survivor waits a day") {
+TEST_CASE("two survivors of a mass failure declare the others dead but a sole survivor waits a day" *
+          doctest::test_suite("slow")) {
   swim_fixture env;
   env.add_peers(10);
   const auto responds = [](std::uint64_t peer) { return peer == 2; };

@@ -111,7 +111,8 @@ TEST_CASE("a subscriber gets the full list again only if it missed the departure
   }
 }
 
-TEST_CASE("a subscriber that reads at random times ends up with the member's list") {
+TEST_CASE("a subscriber that reads at random times ends up with the member's list" *
+          doctest::test_suite("slow")) {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     CAPTURE(seed);
     random_source random(seed);

@@ -6,4 +6,5 @@ troupe_add_test(config
     program_options_test.cpp
     registry_test.cpp
     traffic_policy_file_test.cpp
-  LINKS troupe_test_schemas troupe_static_troupe)
+  LINKS troupe_test_schemas troupe_static_troupe
+  SUITES slow)

@@ -114,7 +114,8 @@ std::string with_dashes(std::string name) {
 
 }  // namespace
 
-TEST_CASE("every option can be set from a file and from the command line in both spellings") {
+TEST_CASE("every option can be set from a file and from the command line in both spellings" *
+          doctest::test_suite("slow")) {
   REQUIRE(option_registry().size() > 80);
   for (const auto& registered : option_registry()) {
     CAPTURE(registered.name);

@@ -213,7 +213,8 @@ TEST_CASE("hosting a per_loop service fails only if its first constructor throws
   CHECK(eventually([&] { return third_fails.constructions == 5; }));
 }
 
-TEST_CASE("a blocked event loop makes the node's services not ready until it runs again") {
+TEST_CASE("a blocked event loop makes the node's services not ready until it runs again" *
+          doctest::test_suite("slow")) {
   auto options = make_options();
   options.server.stuck_timeout = 1s;
   two_nodes nodes({}, options);
@@ -241,7 +242,7 @@ TEST_CASE("graceful shutdown waits for the requests on all loops") {
   }
 }
 
-TEST_CASE("a simulation with several loops and faults is deterministic") {
+TEST_CASE("a simulation with several loops and faults is deterministic" * doctest::test_suite("slow")) {
   const auto test = [](testing::simulation& sim) {
     auto* const state = &sim.make_fixture<probe_state>();
     sim.options.event_loops = loop_count;

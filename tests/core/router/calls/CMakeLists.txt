@@ -33,4 +33,5 @@ troupe_add_test(router_core
     error_retry_test.cpp
     load_metrics_test.cpp
     traffic_split_test.cpp
-  LINKS troupe_router_calls troupe_admission)
+  LINKS troupe_router_calls troupe_admission
+  SUITES slow)

@@ -79,7 +79,8 @@ std::vector<std::vector<double>> follow_utilization(fleet& world, std::size_t de
   return shares;
 }
 
-TEST_CASE("twenty callers that follow a lagging metric do not move to one replica and back") {
+TEST_CASE("twenty callers that follow a lagging metric do not move to one replica and back" *
+          doctest::test_suite("slow")) {
   for (const std::size_t delay : {0u, 3u, 6u}) {
     CAPTURE(delay);
     fleet world(20, 3);

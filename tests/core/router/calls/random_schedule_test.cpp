@@ -362,7 +362,8 @@ class schedule {
 
 TEST_CASE(
     "in random schedules every call ends exactly once by its deadline and within its attempt limit without "
-    "unsafe retries") {
+    "unsafe retries" *
+    doctest::test_suite("slow")) {
   const std::uint64_t single_seed = integer_from_env("TROUPE_SEED", 0);
   const std::uint64_t last_seed = single_seed != 0 ? single_seed : integer_from_env("TROUPE_SEEDS", 200);
   schedule::coverage totals;

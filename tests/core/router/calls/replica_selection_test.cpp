@@ -172,7 +172,8 @@ TEST_CASE("a new replica soon gets its share if each replica has a hundred calls
   check_even_shares(cluster, 3, 6s, 8s);
 }
 
-TEST_CASE("a replica is rarely starved of calls after its backend has recovered") {
+TEST_CASE("a replica is rarely starved of calls after its backend has recovered" *
+          doctest::test_suite("slow")) {
   int starved = 0;
   for (std::uint64_t seed = 1; seed <= 30; ++seed) {
     virtual_cluster cluster(replicas_with({.wait_factor = 10, .end = 15s}, 3, 4), 1, {}, seed);

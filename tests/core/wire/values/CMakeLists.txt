@@ -13,7 +13,8 @@ troupe_add_test(values
     hostile_input_test.cpp
     kept_reader_test.cpp
     service_test.cpp
-  LINKS troupe_test_value_schemas troupe_static_testing)
+  LINKS troupe_test_value_schemas troupe_static_testing
+  SUITES slow)
 
 # The remaining tests run the compiler, with the options in this file.
 set(options "${CMAKE_CURRENT_BINARY_DIR}/compiler_options.txt")
@@ -36,8 +37,12 @@ function(add_compiler_test name)
 endfunction()
 
 add_compiler_test(import_cycle "${inputs}/check_import_cycle.sh" "$<TARGET_FILE:capnpc-troupe>" ${compiler})
-add_compiler_test(uncommitted_import
-  "${inputs}/check_uncommitted_import.sh" "$<TARGET_FILE:import-proto>" "$<TARGET_FILE:capnpc-troupe>" ${compiler})
-add_dependencies(troupe_test_value_schemas import-proto)
+if(TARGET import-proto)
+  add_compiler_test(uncommitted_import
+    "${inputs}/check_uncommitted_import.sh" "$<TARGET_FILE:import-proto>" "$<TARGET_FILE:capnpc-troupe>" ${compiler})
+  add_dependencies(troupe_test_value_schemas import-proto)
+else()
+  troupe_skip_test(values_uncommitted_import unit "it needs libprotobuf")
+endif()
 
 add_compiler_test(warnings ${compiler} -Wall -Wextra -Wshadow -Wconversion -Werror -fsyntax-only warnings.cpp)

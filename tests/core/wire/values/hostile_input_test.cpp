@@ -135,7 +135,8 @@ TEST_CASE("parameters or results that are too large to decode fail only their ow
   }));
 }
 
-TEST_CASE("decoded parameters count against the caller's memory budget until the handler returns") {
+TEST_CASE("decoded parameters count against the caller's memory budget until the handler returns" *
+          doctest::test_suite("slow")) {
   CHECK(troupe::testing::simulate(1, [](troupe::testing::simulation& cluster) {
     constexpr std::size_t budget_bytes = 32u << 20;
     cluster.options.server.max_memory_bytes = budget_bytes;
