@@ -32,8 +32,7 @@ task<T> convert(std::size_t bytes, std::function<result<T>()> conversion) {
   if (bytes <= max_inline_bytes) {
     converted.emplace(conversion());
   } else {
-    auto job = on_pool(conversion);
-    converted.emplace(co_await std::move(job));
+    converted.emplace(co_await on_pool(conversion));
   }
   if (!*converted) throw application_error(converted->error().code, converted->error().message);
   co_return **std::move(converted);
@@ -62,8 +61,7 @@ forwarded_call::forwarded_call(context& ctx, const service_schema::method& metho
       call_(channel, method.path, deadline_for_server(ctx, method_), metadata) {}
 
 task<> forwarded_call::run() {
-  auto running = is_streaming(method_) ? run_stream() : run_unary();
-  co_await std::move(running);
+  co_await (is_streaming(method_) ? run_stream() : run_unary());
   report_status();
 }
 
@@ -79,8 +77,7 @@ task<std::string> forwarded_call::encode_params() {
 
 task<> forwarded_call::run_unary() {
   auto request = co_await encode_params();
-  auto exchange = call_.exchange(std::move(request));
-  const bool has_response = co_await std::move(exchange);
+  const bool has_response = co_await call_.exchange(std::move(request));
   copy_metadata(call_.headers(), &context::add_header);
   if (has_response && call_.status().code == code::ok) co_await forward_message();
 }

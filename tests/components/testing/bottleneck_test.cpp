@@ -103,8 +103,7 @@ class work_service final : public bottleneck::WorkService {
 
   task<> use_permits_forever() {
     for (;;) {
-      auto using_permit = use_permit(100ms);
-      co_await std::move(using_permit);
+      co_await use_permit(100ms);
     }
   }
 

@@ -42,8 +42,7 @@ class ring_service final : public ring::RingService {
     co_await ctx.sleep(2ms);
     if (steps_left == 0)
       co_return {.chain = std::string(ctx.call_chain()), .age_micros = ctx.chain_age() / 1us};
-    auto next_call = make_call(steps_left - 1);
-    const auto reply = co_await std::move(next_call);
+    const auto reply = co_await make_call(steps_left - 1);
     co_return reply.value();
   }
 

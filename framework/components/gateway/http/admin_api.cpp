@@ -84,8 +84,7 @@ task<> query_all_members(http::client_request& request, const call_spec& spec,
   const auto entries = co_await when_all(std::move(queries));
   std::string json;
   for (const auto& entry : entries) json.append(json.empty() ? "{" : ",\n").append(entry);
-  auto sending = request.compress_and_send({200, json.empty() ? "{}" : json + "}"});
-  co_await std::move(sending);
+  co_await request.compress_and_send({200, json.empty() ? "{}" : json + "}"});
 }
 
 }  // namespace

@@ -46,9 +46,8 @@ task<result<http_caller>> http_authenticator::authenticate(http::client_request&
       co_return to_caller(*std::move(verified), presented);
   auto waiting = source.acquire(token.empty() ? http::slot::authentication : http::slot::key_load);
   if (!waiting) co_return waiting.error();
-  auto checking = token.empty() ? custom_.authenticate(std::move(request), *std::move(waiting))
-                                : jwt_->authenticate_after_key_load(token);
-  auto outcome = co_await std::move(checking);
+  auto outcome = co_await (token.empty() ? custom_.authenticate(std::move(request), *std::move(waiting))
+                                         : jwt_->authenticate_after_key_load(token));
   co_return to_caller(std::move(outcome), presented);
 }
 

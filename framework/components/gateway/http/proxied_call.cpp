@@ -63,8 +63,8 @@ proxied_call::proxied_call(http::client_request& request, call_protocol& protoco
 task<proxied_call::decoded_ptr> proxied_call::read_params() {
   auto message = spec_.params;
   if (!message) {
-    auto reading = method_.param_item_type ? protocol_.read_stream_params(method_) : protocol_.read_request();
-    message = co_await std::move(reading);
+    message =
+        co_await (method_.param_item_type ? protocol_.read_stream_params(method_) : protocol_.read_request());
   }
   // The items of a request stream are read only after a replica has authorized the call.
   protocol_.body().check_before_large_message(nullptr);
@@ -197,10 +197,9 @@ task<> proxied_call::open_and_forward_streams() {
   if (!method_.param_item_type) request_.memory()->resize(0);
   runtime::permit retained(request_.account().retained_memory);
   if (!retained.try_resize(bytes)) throw request_failure(http::buffers_full_error(bytes, call_not_executed));
-  auto forwarding = !method_.result_item_type  ? run_upload(std::move(params))
-                    : !method_.param_item_type ? run_server_stream(std::move(params))
-                                               : run_bidi(std::move(params));
-  co_await std::move(forwarding);
+  co_await (!method_.result_item_type  ? run_upload(std::move(params))
+            : !method_.param_item_type ? run_server_stream(std::move(params))
+                                       : run_bidi(std::move(params)));
 }
 
 task<> proxied_call::run_upload(decoded_ptr params) {
@@ -277,8 +276,7 @@ task<> proxied_call::forward_request_items(Stream& stream) {
 }
 
 task<> proxied_call::forward_early_headers(upload<capnp::AnyPointer, capnp::AnyPointer>& stream) {
-  auto waiting = stream.wait_for_headers();
-  const bool has_headers = co_await waiting;
+  const bool has_headers = co_await stream.wait_for_headers();
   protocol_.metadata.headers = stream.headers();
   if (has_headers) protocol_.send_early_headers();
   co_await std::suspend_always();
@@ -299,11 +297,9 @@ task<> proxied_call::forward_response_items(item_stream& stream, std::shared_ptr
   if (!stream) throw call_failed(stream.error());
   const auto head_bytes = stream.message_bytes();
   memory->add_head(head_bytes);
-  auto waiting = stream.wait_for_headers();
-  const bool has_headers = co_await waiting;
+  const bool has_headers = co_await stream.wait_for_headers();
   if (!has_headers) {
-    auto end = stream.next();  // throws if the stream has failed, before the response has started
-    (void)co_await end;
+    (void)co_await stream.next();  // throws if the stream has failed, before the response has started
   }
   protocol_.metadata.headers = stream.headers();
   protocol_.start_stream();

@@ -184,9 +184,8 @@ task<> call_routes::serve_unauthenticated(http::client_request& request, call_pr
   const http_caller caller{std::string(principal_kind::anonymous)};
   auto looking_up = request.acquire(http::slot::authentication);
   if (!looking_up) co_return protocol.fail(looking_up.error());
-  auto lookup = schemas_.find_anonymous(std::string(target->service),
-                                        error_filter(config_, caller.principal, log_error_));
-  auto service = value_or_fail(co_await std::move(lookup));
+  auto service = value_or_fail(co_await schemas_.find_anonymous(
+      std::string(target->service), error_filter(config_, caller.principal, log_error_)));
   looking_up->resize(0);
   const auto* const method =
       service ? find_exposed(*service, target->method, protocol.protobuf_encoding().has_value()) : nullptr;

@@ -57,8 +57,7 @@ struct accounts_fixture {
 };
 
 task<> occupy_pool_thread(account_ptr account, int& running_jobs) {
-  auto acquiring = account->pool_jobs.acquire();
-  const auto granted = co_await std::move(acquiring);
+  const auto granted = co_await account->pool_jobs.acquire();
   ++running_jobs;
   co_await std::suspend_always();
 }

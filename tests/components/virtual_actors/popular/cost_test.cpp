@@ -76,8 +76,7 @@ void check_flat(simulation& sim, counting_store& store, const auto& operation) {
   const auto run_until = [&](std::uint64_t end, std::size_t in_flight) {
     sim.run(in_flight, [&](std::size_t) -> task<> {
       while (next < end) {
-        auto request = operation(next++);
-        const auto reply = co_await std::move(request);
+        const auto reply = co_await operation(next++);
         sim.check(reply, reply ? "" : reply.error().explain());
       }
     });
