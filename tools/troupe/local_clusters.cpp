@@ -73,9 +73,7 @@ bool exposes_all_methods(const local::local_cluster& cluster) {
 void add_gateway_if_available(local::cluster_file& file) {
   if (const auto program = local::find_program(gateway_program.name))
     return void(local::add_gateway(file, *program));
-  if (std::ranges::any_of(file.options, [](const auto& flag) { return flag.starts_with("--gateway."); }))
-    print_warning("the cluster file configures a gateway, but none is started: " +
-                  describe_missing(gateway_program));
+  print_warning("starting no gateway, as with --no-gateway: " + describe_missing(gateway_program));
   (void)local::take_gateway_address(file);
 }
 

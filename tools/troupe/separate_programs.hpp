@@ -26,10 +26,11 @@ inline constexpr separate_program attach_program{
     "install the package troupe-attach, or install libgrpc++-dev and protobuf-compiler-grpc and build Troupe "
     "again"};
 inline constexpr separate_program gateway_program{
-    "troupe-gateway", "install the dependencies of troupe::gateway, and build Troupe again"};
+    "troupe-gateway",
+    "install the package troupe, or install the dependencies of troupe::gateway and build Troupe again"};
 inline constexpr separate_program idl_program{"troupe-idl", gateway_program.remedy};
-inline constexpr separate_program store_program{"troupe-store",
-                                                "install libsqlite3-dev, and build Troupe again"};
+inline constexpr separate_program store_program{
+    "troupe-store", "install the package troupe, or install libsqlite3-dev and build Troupe again"};
 
 /// Returns the message for a program that `local::find_program` does not find.
 std::string describe_missing(const separate_program& program);
