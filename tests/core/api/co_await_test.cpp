@@ -110,9 +110,12 @@ TEST_CASE("co_await: a struct in braces is destroyed once") {
   CHECK(run(await_inside_struct()) == 7);
 }
 
+// GCC 13 stops with an internal compiler error here.
+#if defined(__clang__) || __GNUC__ >= 14
 task<int> pass_list() { co_return co_await sum_of({tracked(3), tracked(4)}); }
 
 TEST_CASE("co_await: the elements of a list in braces are destroyed once") { CHECK(run(pass_list()) == 7); }
+#endif
 
 task<int> pass_lambda() {
   const tracked number(7);
@@ -149,6 +152,8 @@ TEST_CASE("co_await: a condition works in a coroutine without local variables") 
   CHECK(run(await_in_switch(0)) == 2);
 }
 
+// GCC 13 and 14 reject this with "insufficient contextual information".
+#ifdef __clang__
 template <class T>
 task<int> use_member(int number) {
   const int dependent = (co_await make<T>(number)).value();
@@ -159,6 +164,7 @@ task<int> use_member(int number) {
 TEST_CASE("co_await: a template can use a member of an awaited value") {
   CHECK(run(use_member<tracked>(6)) == 7);
 }
+#endif
 
 task<int> pass_conditional(bool use_variable) {
   const tracked variable(1);

@@ -49,7 +49,7 @@ if [ ! -e build/cmake_install.cmake ]; then
   for file in "$troupe"/lib*/cmake/troupe/ChooseCompiler.cmake "$troupe"/lib/*/cmake/troupe/ChooseCompiler.cmake; do
     [ ! -e "$file" ] || choose_compiler=$file
   done
-  cmake --fresh -S . -B build -Dtroupe_ROOT="$troupe" -DCMAKE_EXPORT_COMPILE_COMMANDS=ON \
+  cmake -S . -B build -Dtroupe_ROOT="$troupe" -DCMAKE_EXPORT_COMPILE_COMMANDS=ON \
     -DCMAKE_PROJECT_TOP_LEVEL_INCLUDES="$choose_compiler"
 fi
 cmake --build build --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}")sh";
