@@ -183,7 +183,16 @@ task<int> load(int& loads) {
   co_return co_await read_copy(tracked(2));
 }
 
+#ifdef __clang__
 task<int> cached_or_loaded(bool is_cached, int& loads) { co_return is_cached ? 1 : co_await load(loads); }
+#else
+// GCC, up to version 16 at least, always evaluates that `co_await`. This is the form that the guide
+// recommends.
+task<int> cached_or_loaded(bool is_cached, int& loads) {
+  const int value = is_cached ? 1 : co_await load(loads);
+  co_return value;
+}
+#endif
 
 TEST_CASE("co_await: a conditional expression evaluates only the chosen branch") {
   int loads = 0;
