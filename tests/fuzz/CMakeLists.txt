@@ -1,5 +1,5 @@
-# Fuzzers for the code that parses untrusted input, enabled by TROUPE_FUZZ. Use tools/dev/checks/fuzz to build and run them.
-# They are not registered with CTest because they run until they are stopped.
+# Fuzzers for the code that parses untrusted input, enabled by TROUPE_FUZZ. Use tools/dev/checks/fuzz to build and run
+# them. They are not registered with CTest because they run until they are stopped.
 #
 # Some fuzzers compile sources of a module directly, because linking the module would pull in most other modules.
 add_custom_target(fuzzers)
@@ -9,7 +9,8 @@ add_custom_target(fuzzers)
 function(troupe_add_fuzzer name)
   troupe_add_tool(fuzz_${name}
     SOURCES ${name}_fuzz.cpp LINKS troupe_membership_codec troupe_membership_encryption ${ARGN})
-  target_include_directories(fuzz_${name} PRIVATE "${PROJECT_SOURCE_DIR}/framework/components" "${PROJECT_SOURCE_DIR}/tests")
+  target_include_directories(fuzz_${name}
+    PRIVATE "${PROJECT_SOURCE_DIR}/framework/components" "${PROJECT_SOURCE_DIR}/tests")
   target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
   add_dependencies(fuzzers fuzz_${name})
 endfunction()
@@ -42,7 +43,8 @@ endforeach()
 
 # The schemas have no services, so their code needs only the codec.
 troupe_add_fuzzer(value troupe_wire_values troupe_idl)
-troupe_add_idl(fuzz_value ../core/wire/values/schemas/common.capnp ../core/wire/values/schemas/legacy.capnp ../core/wire/values/schemas/sample.capnp)
+troupe_add_idl(fuzz_value ../core/wire/values/schemas/common.capnp ../core/wire/values/schemas/legacy.capnp
+  ../core/wire/values/schemas/sample.capnp)
 
 troupe_add_fuzzer(protobuf nlohmann_json::nlohmann_json spdlog::spdlog idl_import)
 file(GLOB protobuf_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/framework/components/gateway/protobuf/*.cpp")
@@ -54,7 +56,8 @@ foreach(part interface_view json_document json_mapping schema_node_validation sc
     schema_type_validation standard_forms)
   target_sources(fuzz_protobuf PRIVATE "${PROJECT_SOURCE_DIR}/framework/components/reflection/${part}.cpp")
 endforeach()
-target_sources(fuzz_protobuf PRIVATE ../components/reflection/random_schema.cpp ../components/reflection/random_value.cpp)
+target_sources(fuzz_protobuf
+  PRIVATE ../components/reflection/random_schema.cpp ../components/reflection/random_value.cpp)
 target_compile_definitions(fuzz_protobuf PRIVATE
   PROTOS_DIR="${PROJECT_SOURCE_DIR}/tests/components/gateway/protobuf/protos"
   TROUPE_IDL_DIR="${PROJECT_SOURCE_DIR}/idl" CAPNP_INCLUDE_DIRECTORY="${CAPNP_INCLUDE_DIRECTORY}")

@@ -1,5 +1,5 @@
-# The code that the guides in framework/docs show, with tests of what the guides claim about it. `tools/dev/check snippets`
-# compares each page with these files.
+# The code that the guides in framework/docs show, with tests of what the guides claim about it.
+# `tools/dev/check snippets` compares each page with these files.
 file(GLOB sources CONFIGURE_DEPENDS *_test.cpp)
 file(GLOB schemas CONFIGURE_DEPENDS *.capnp)
 

@@ -22,7 +22,8 @@ troupe_reported("binary data in JSON is decoded as zeros" reflection "a Data fie
 troupe_reported("reading a list in a loop exceeds the traversal limit" api "a response can be read repeatedly")
 troupe_reported("awaiting tasks in a loop overflows the stack" api "awaiting tasks that complete immediately")
 troupe_reported("only 186 of 300 services are discovered" node "hosting too many services fails")
-troupe_reported("a parameter named errno breaks the generated code" codegen "the generated code matches the golden files")
+troupe_reported("a parameter named errno breaks the generated code"
+  codegen "the generated code matches the golden files")
 troupe_reported("a handler that stops its node hangs" api "stopping a node from one of its own actors")
 troupe_reported("a continuation that throws stops its service" api "an exception in a continuation")
 troupe_reported("a node in static storage aborts at exit" node "a node in static storage is destroyed")

@@ -7,7 +7,8 @@ add_library(attach_core STATIC
   core/orca.cpp
   core/request_metadata.cpp
   core/server_status.cpp)
-target_include_directories(attach_core PUBLIC "${PROJECT_SOURCE_DIR}/tools" "${PROJECT_SOURCE_DIR}/framework/components")
+target_include_directories(attach_core
+  PUBLIC "${PROJECT_SOURCE_DIR}/tools" "${PROJECT_SOURCE_DIR}/framework/components")
 target_link_libraries(attach_core PUBLIC troupe_base_rpc protobuf::libprotobuf PRIVATE CapnProto::kj nghttp2::nghttp2)
 troupe_set_warnings(attach_core)
 

@@ -27,7 +27,8 @@ set_tests_properties(tutorial PROPERTIES FIXTURES_REQUIRED installed PROCESSORS 
 
 find_program(mkdocs mkdocs)
 if(mkdocs)
-  add_test(NAME site COMMAND "${mkdocs}" build --strict --config-file "${PROJECT_SOURCE_DIR}/tools/dev/packaging/site/mkdocs.yml"
+  add_test(NAME site COMMAND "${mkdocs}" build --strict
+    --config-file "${PROJECT_SOURCE_DIR}/tools/dev/packaging/site/mkdocs.yml"
     --site-dir "${CMAKE_CURRENT_BINARY_DIR}/site")
   troupe_configure_test(site LABEL style)
 else()

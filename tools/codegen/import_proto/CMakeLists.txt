@@ -9,7 +9,8 @@ add_library(idl_import STATIC
   schema_writer.cpp
   struct_plan.cpp)
 # Included as "import_proto/import.hpp".
-target_include_directories(idl_import PUBLIC "${PROJECT_SOURCE_DIR}/tools/codegen" PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
+target_include_directories(idl_import
+  PUBLIC "${PROJECT_SOURCE_DIR}/tools/codegen" PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
 # Debian's Cap'n Proto package has no CMake target for the schema compiler library.
 find_library(TROUPE_CAPNPC_LIBRARY capnpc REQUIRED)
 target_link_libraries(idl_import PUBLIC troupe_wire "${TROUPE_CAPNPC_LIBRARY}" protobuf::libprotobuf)

@@ -1,4 +1,5 @@
-# Self-tests for the checkers that tools/dev/check runs. Each checker runs on a tree with violations and on a clean tree.
+# Self-tests for the checkers that tools/dev/check runs. Each checker runs on a tree with violations and on a clean
+# tree.
 
 # troupe_test_checker(<checker> <the program that it runs>)
 function(troupe_test_checker checker program)

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Runs the package helpers of tools/dev/lib/build.bash with the real apt, against a repository and a package database in a
-# temporary directory. In that database, `old` is installed, and `rival` conflicts with it. dpkg only logs its arguments.
+# Runs the package helpers of tools/dev/lib/build.bash with the real apt, against a repository and a package database in
+# a temporary directory. In that database, `old` is installed, and `rival` conflicts with it. dpkg only logs its
+# arguments.
 set -euo pipefail
 unset TROUPE_PACKAGES
 . "$(dirname "${BASH_SOURCE[0]}")/../../../../tools/dev/lib/build.bash"
