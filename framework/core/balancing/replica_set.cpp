@@ -223,8 +223,11 @@ bool replica_set::is_keeping_up(replica_index replica, std::uint32_t group, dura
 }
 
 duration replica_set::queue_time(replica_index replica, std::uint32_t group) const {
-  const replica_estimates view = estimates(group);
-  return from_seconds(view.load(replica) * view.baseline().median_times.per_request);
+  const replica_stats& stats = stats_.for_replica(replica);
+  // The baseline dates from the last pick. A later report would have a negative age, and grow exponentially.
+  pick_baseline baseline = estimates(group).baseline();
+  baseline.now_seconds = std::max(baseline.now_seconds, stats.reported_at);
+  return from_seconds(expected_load(stats, baseline) * baseline.median_times.per_request);
 }
 
 std::vector<double> replica_set::pick_probabilities(policy& pick_policy, const pick_args& args,
