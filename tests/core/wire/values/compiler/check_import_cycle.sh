@@ -7,5 +7,5 @@ out=$(mktemp -d)
 trap 'rm -r "$out"' EXIT
 cd "$(dirname "$0")"
 capnp compile "-o$1:$out" hen.capnp egg.capnp
-"${@:2}" -E -o /dev/null -x c++ "$out/hen.troupe.hpp" 2>&1 | grep -m1 'error' |
+"${@:2}" -E -o /dev/null -include "$out/hen.troupe.hpp" -x c++ /dev/null 2>&1 | grep -m1 'error' |
   grep "egg.capnp and hen.capnp use each other's types; move the shared types to a third file"

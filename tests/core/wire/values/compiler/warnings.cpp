@@ -14,6 +14,10 @@ std::string omit_members() {
   const sample::Everything value{
       .shape = {.which = sample::Shape::label{.text = "north"}},
       .forms = {.limit = 1},
+// A member of a recursive type has no initializer with Clang; see troupe/detail/values/recursion.hpp.
+#ifdef __clang__
+#pragma clang diagnostic ignored "-Wmissing-designated-field-initializers"
+#endif
       .tree = {.label = "root"},
       .expression = {.which = sample::Expression::product{.left = sample::Expression()}},
       .team = {.name = "red", .lead = {.name = "ann"}}};
