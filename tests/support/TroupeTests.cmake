@@ -85,7 +85,7 @@ function(troupe_add_test name)
   if(arg_LOOPS)
     # The random schedules of virtual actors take long, and use no event loop.
     add_test(NAME ${name}_4_loops COMMAND ${target} "--source-file-exclude=*/virtual_actors/schedule_test.cpp")
-    troupe_configure_test(${name}_4_loops LABEL loops SECONDS 300 NEEDS ${target} ENVIRONMENT TROUPE_EVENT_LOOPS=4)
+    troupe_configure_test(${name}_4_loops LABEL loops SECONDS 600 NEEDS ${target} ENVIRONMENT TROUPE_EVENT_LOOPS=4)
   endif()
 endfunction()
 

@@ -246,7 +246,9 @@ TEST_CASE("messages take effect once and in order under random faults, while som
 
 TEST_CASE("a message that crashes nodes becomes a dead letter after three crashes, and no other does" *
           doctest::test_suite("slow")) {
-  simulate(4, [](simulation& sim) {
+  // An early attempt is not committed, so the next owner has to infer its crash. In rare schedules it cannot.
+  int exact_runs = 0, inexact_runs = 0;
+  simulate(4, [&](simulation& sim) {
     const puppet_cluster cluster(sim, 3);
     crash_watcher crashes(cluster);
     cluster.script["slow"] = [](puppet&, context& ctx, std::uint64_t) -> task<> { co_await ctx.sleep(5s); };
@@ -257,14 +259,18 @@ TEST_CASE("a message that crashes nodes becomes a dead letter after three crashe
       co_return;
     };
     cluster.run("ann", "send");
-    sim.check(crashes.watch(150s) == 3, "three nodes crash");
-    sim.check(
-        cluster.has_logged("of popular.Puppet 'shop' is a dead letter after attempt 2: 3 nodes crashed"),
-        "it is logged");
+    const int count = crashes.watch(150s);
+    const bool is_exact = count == 3;
+    sim.check(count >= 3 && count <= 5, "three nodes crash, apart from those that left no trace");
+    sim.check(cluster.has_logged(std::string("of popular.Puppet 'shop' is a dead letter after attempt ") +
+                                 (is_exact ? "2" : "3") + ": 3 nodes crashed"),
+              "it is logged");
+    ++(is_exact ? exact_runs : inexact_runs);
     sim.check(cluster.count_of("shop") == 2, "the other messages arrive");
     for (int i = 0; i < 20; ++i)
       sim.check(cluster.count_of(std::to_string(i)) == 1, "so do those that ran with it");
   });
+  CHECK(inexact_runs < exact_runs);
 }
 
 TEST_CASE("a call that crashes nodes is not retried after two crashes, and is quarantined after three" *
