@@ -43,7 +43,10 @@ task<int> throwing_task() {
   co_return 0;
 }
 
-task<int> sum(int depth) { co_return depth == 0 ? 0 : depth + co_await sum(depth - 1); }
+task<int> sum(int depth) {
+  if (depth == 0) co_return 0;
+  co_return depth + co_await sum(depth - 1);
+}
 
 task<int> wait_for_gate(gate& barrier, instance_counter) {
   co_await barrier;
