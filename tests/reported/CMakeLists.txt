@@ -13,13 +13,14 @@ troupe_reported("a replica that fails fast attracts most calls"
 troupe_reported("a method that only some replicas implement is not found"
   api "a request that a replica rejects is executed")
 troupe_reported("long polls push all short calls to one replica"
-  balancing "a replica whose first calls are all suspended")
-troupe_reported("bimodal latency gets healthy replicas ejected" balancing "long suspensions in a tenth of the calls")
+  balancing "a replica whose first calls are all long polls")
+troupe_reported("bimodal latency gets healthy replicas ejected" balancing "a replica is ejected as slow only if")
 troupe_reported("JSON escapes are decoded as the wrong characters" reflection "string escapes are decoded")
 troupe_reported("64-bit numbers in JSON are rounded" reflection "64-bit integers are exact")
 troupe_reported("1e300 is converted to infinity" reflection "a number beyond the range of Float32")
 troupe_reported("binary data in JSON is decoded as zeros" reflection "a Data field accepts base64")
-troupe_reported("reading a list in a loop exceeds the traversal limit" api "a response can be read repeatedly")
+troupe_reported("reading a list in a loop exceeds the traversal limit"
+  api "a zero-copy response can be read repeatedly")
 troupe_reported("awaiting tasks in a loop overflows the stack" api "awaiting tasks that complete immediately")
 troupe_reported("only 186 of 300 services are discovered" node "hosting too many services fails")
 troupe_reported("a parameter named errno breaks the generated code"

@@ -5,7 +5,6 @@
 #include <fstream>
 #include <future>
 #include <load/generator.hpp>
-#include <median.hpp>
 #include <thread>
 
 #include <CLI/CLI.hpp>
@@ -14,6 +13,7 @@
 #include <troupe/admin.troupe.hpp>
 #include <troupe/virtual_actors.hpp>
 
+#include "../../lib/median.hpp"
 #include "../process_memory.hpp"
 #include "actors.troupe.hpp"
 #include "actors/clock.hpp"

@@ -38,7 +38,7 @@ class TroupeRecipe(ConanFile):
             copy(self, name, self._checkout, self.export_sources_folder, excludes="*/*")
         for name in "framework", "idl", "tools":
             copy(self, "*", self._checkout / name, Path(self.export_sources_folder, name),
-                 excludes=("docs", "packaging/conan", "*__pycache__"))
+                 excludes=("docs", "dev/packaging/conan", "*__pycache__"))
 
     def validate(self):
         if self.settings.os != "Linux":
