@@ -61,7 +61,8 @@ forwarded_call::forwarded_call(context& ctx, const service_schema::method& metho
       call_(channel, method.path, deadline_for_server(ctx, method_), metadata) {}
 
 task<> forwarded_call::run() {
-  co_await (is_streaming(method_) ? run_stream() : run_unary());
+  auto forwarding = is_streaming(method_) ? run_stream() : run_unary();
+  co_await std::move(forwarding);
   report_status();
 }
 

@@ -494,9 +494,10 @@ task<> activation::run_next_due() {
   for (int i = 0; i < source_count; ++i) {
     source = static_cast<work_source>((static_cast<int>(source) + 1) % source_count);
     if (alarm_of(source) != time_point()) continue;
-    co_return co_await (source == work_source::timers  ? fire_timer()
-                        : source == work_source::inbox ? messages().advance()
-                                                       : run_due_entry());
+    auto running = source == work_source::timers  ? fire_timer()
+                   : source == work_source::inbox ? messages().advance()
+                                                  : run_due_entry();
+    co_return co_await std::move(running);
   }
 }
 

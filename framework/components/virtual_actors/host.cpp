@@ -247,8 +247,9 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
   // afterwards, when that instance may have been destroyed.
   KJ_DEFER(detail::context_access::set_activation(ctx, nullptr));
   KJ_DEFER(if (method.is_streaming) detail::context_access::stream(ctx)->drop_gated_output());
-  const auto outcome = co_await (method.is_interleaved ? manager_.run_interleaved(call, method.is_streaming)
-                                                       : manager_.run_turn(call, request.execution_start()));
+  auto running = method.is_interleaved ? manager_.run_interleaved(call, method.is_streaming)
+                                       : manager_.run_turn(call, request.execution_start());
+  const auto outcome = co_await std::move(running);
   if (const auto* const redirect = std::get_if<redirection>(&outcome))
     request.redirect_to_owner(redirect->owner, redirect->reason);
   else if (const auto* const abandonment = std::get_if<abandoned>(&outcome))

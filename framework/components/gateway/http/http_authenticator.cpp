@@ -46,8 +46,9 @@ task<result<http_caller>> http_authenticator::authenticate(http::client_request&
       co_return to_caller(*std::move(verified), presented);
   auto waiting = source.acquire(token.empty() ? http::slot::authentication : http::slot::key_load);
   if (!waiting) co_return waiting.error();
-  auto outcome = co_await (token.empty() ? custom_.authenticate(std::move(request), *std::move(waiting))
-                                         : jwt_->authenticate_after_key_load(token));
+  auto authenticating = token.empty() ? custom_.authenticate(std::move(request), *std::move(waiting))
+                                      : jwt_->authenticate_after_key_load(token);
+  auto outcome = co_await std::move(authenticating);
   co_return to_caller(std::move(outcome), presented);
 }
 

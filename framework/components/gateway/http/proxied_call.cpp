@@ -63,8 +63,8 @@ proxied_call::proxied_call(http::client_request& request, call_protocol& protoco
 task<proxied_call::decoded_ptr> proxied_call::read_params() {
   auto message = spec_.params;
   if (!message) {
-    message =
-        co_await (method_.param_item_type ? protocol_.read_stream_params(method_) : protocol_.read_request());
+    auto reading = method_.param_item_type ? protocol_.read_stream_params(method_) : protocol_.read_request();
+    message = co_await std::move(reading);
   }
   // The items of a request stream are read only after a replica has authorized the call.
   protocol_.body().check_before_large_message(nullptr);
@@ -197,9 +197,10 @@ task<> proxied_call::open_and_forward_streams() {
   if (!method_.param_item_type) request_.memory()->resize(0);
   runtime::permit retained(request_.account().retained_memory);
   if (!retained.try_resize(bytes)) throw request_failure(http::buffers_full_error(bytes, call_not_executed));
-  co_await (!method_.result_item_type  ? run_upload(std::move(params))
-            : !method_.param_item_type ? run_server_stream(std::move(params))
-                                       : run_bidi(std::move(params)));
+  auto forwarding = !method_.result_item_type  ? run_upload(std::move(params))
+                    : !method_.param_item_type ? run_server_stream(std::move(params))
+                                               : run_bidi(std::move(params));
+  co_await std::move(forwarding);
 }
 
 task<> proxied_call::run_upload(decoded_ptr params) {
