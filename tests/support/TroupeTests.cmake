@@ -50,6 +50,10 @@ function(troupe_add_test name)
   troupe_add_tool(${target} SOURCES ${arg_SOURCES} LINKS ${arg_LINKS} troupe_test_main troupe_doctest)
   # Unlike GCC, clang enables this warning with -Wconversion. It fires on loops over lists of literals.
   target_compile_options(${target} PRIVATE -Wno-sign-conversion)
+  # Some tests replace operator new, which the C++ runtime of Clang's ThreadSanitizer defines as a strong symbol.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
+    target_link_options(${target} PRIVATE -fno-sanitize-link-c++-runtime)
+  endif()
   if(NOT arg_OPTIMIZED)
     troupe_skip_optimization(${target})
   endif()
