@@ -129,7 +129,10 @@ void record_overload(const call_state& call, std::size_t attempt, const attempt_
   if (!is_replica_present(call.states[attempt], service)) return;
   static constexpr rpc::load_report unknown_load{}, overload{.flags = rpc::load_flag::overloaded};
   const auto& load = overloaded ? overload : response.load != nullptr ? *response.load : unknown_load;
-  service.hedges.record_load(call.states[attempt].picked.replica, load, now);
+  const attempt_state& state = call.states[attempt];
+  service.hedges.record_load(state.picked.replica, load, now);
+  if (response.outcome == rpc::attempt_outcome::responded && !state.has_stalled)
+    service.hedges.record_response({call.method_index, state.picked.replica});
 }
 
 balancing::outcome classify_response(const attempt_response& response) {

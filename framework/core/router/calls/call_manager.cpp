@@ -172,7 +172,7 @@ void call_manager::try_stall_hedge(call_state& call, time_point now, actions& ou
 }
 
 void call_manager::try_hedge(call_state& call, time_point now, actions& out) {
-  const auto planned = plan_hedge(settings_, call, service_of(call), random_, now);
+  const auto planned = plan_hedge(settings_, call, service_of(call), peers_.nodes(), random_, now);
   if (planned.budget_exhausted) ++counters_.budget_exhausted;
   if (!planned.replica) return arm_timer(call);
   ++counters_.hedges;

@@ -32,6 +32,7 @@ enum class phase : std::uint8_t {
 struct attempt_state {
   balancing::picked_replica picked;
   bool in_flight = false;
+  bool has_stalled = false;
   /// The components of the chosen replica's load-balancing score, if they were recorded for diagnostics.
   std::optional<balancing::term_values> terms;
   /// True if the attempt does not count against `max_attempts`, because the replica was temporarily

@@ -5,10 +5,16 @@
 // overload worse. Hedges therefore have a small budget of their own, and are disabled while more than a
 // quarter of the replicas are hot (overloaded). In that case the whole service is slow, not one replica.
 //
+// A replica cannot report a queue inside its database, so the router also counts stalled attempts. No hedge
+// of either kind goes to a replica at which most calls stall. If a shared dependency stalls, hedges thus
+// stop, and leave it the spare capacity that it needs to catch up.
+//
 // Source: Dean and Barroso, "The Tail at Scale" (2013).
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <utility>
 #include <vector>
 
 #include <troupe/time.hpp>
@@ -36,7 +42,21 @@ class hedge_gate {
   /// REQUIRES: `is_open` returned true.
   void spend(time_point now) { (void)budget_.spend(now); }
 
+  /// The indices of a method and of a replica.
+  using target = std::pair<std::uint32_t, std::uint32_t>;
+  /// Each attempt counts once: when it stalls, or when it gets a response without having stalled.
+  void record_stall(target stalled, time_point now);
+  void record_response(target responded);
+  /// Returns true if most of the last few attempts have stalled, and one of them did so after `since`.
+  bool is_stalling(target candidate, time_point since) const;
+
  private:
+  struct stall_record {
+    double share = 0;  // a moving average
+    time_point last_stall{};
+  };
+
+  std::map<target, stall_record> stalls_;  // empty while nothing stalls
   retry::budget budget_;
   /// For each replica index, the time until which that replica counts as overloaded.
   std::vector<time_point> hot_until_;

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "router/calls/attempt.hpp"
 #include "router/calls/hedge_delay.hpp"
@@ -38,11 +39,17 @@ bool has_attempts_left(const call_state& call, const node_table& nodes) {
 }
 
 /// Picks a replica that the call has not tried, and pays for the attempt from the retry budget. If
-/// `version_group` is set, the replica must be in that group.
-hedge_plan pick_within_budget(const call_state& call, service_state& service, random_source& random,
-                              time_point now, std::optional<std::uint32_t> version_group = {}) {
+/// `version_group` is set, the replica must be in that group. A hedge that replaces an attempt on an
+/// unresponsive node adds no load, so it may also go to a replica at which calls stall.
+hedge_plan pick_within_budget(const call_state& call, service_state& service, const node_table& nodes,
+                              random_source& random, time_point now,
+                              std::optional<std::uint32_t> version_group = {}) {
   const auto picked = pick_replica(call, balancing::pick_args::reuse_policy::no, service, random, now);
   if (picked && version_group && service.split.group_of(picked->replica) != *version_group) return {};
+  const duration timeout = call.spec.deadline - call.started;
+  if (picked && service.hedges.is_stalling({call.method_index, picked->replica}, now - timeout) &&
+      has_responsive_attempt(call, {}, nodes))
+    return {};
   if (picked && !service.budget->spend(now)) return {.replica = std::nullopt, .budget_exhausted = true};
   return {.replica = picked};
 }
@@ -52,8 +59,11 @@ hedge_plan pick_within_budget(const call_state& call, service_state& service, ra
 hedge_plan plan_stall_hedge(const options& settings, call_state& call, service_state& service,
                             const node_table& nodes, random_source& random, time_point now) {
   call.wake_at = never;
+  for (auto& state : call.states)
+    if (state.in_flight && !std::exchange(state.has_stalled, true))
+      service.hedges.record_stall({call.method_index, state.picked.replica}, now);
   if (!has_attempts_left(call, nodes) || call.advice != rpc::retry_advice::may_retry) return {};
-  const auto plan = pick_within_budget(call, service, random, now);
+  const auto plan = pick_within_budget(call, service, nodes, random, now);
   call.wake_at =
       now + (plan.replica ? stall_delay(settings, call, service, now) : settings.min_stall_hedge_delay);
   if (plan.replica) call.stall_hedge = call_state::stall_hedge::sent;
@@ -61,7 +71,7 @@ hedge_plan plan_stall_hedge(const options& settings, call_state& call, service_s
 }
 
 hedge_plan plan_hedge(const options& settings, call_state& call, service_state& service,
-                      random_source& random, time_point now) {
+                      const node_table& nodes, random_source& random, time_point now) {
   call.hedge = call_state::hedge::decided;
   const auto first = std::find_if(call.states.begin(), call.states.end(),
                                   [](const attempt_state& state) { return state.in_flight; });
@@ -72,7 +82,7 @@ hedge_plan plan_hedge(const options& settings, call_state& call, service_state& 
     return {};
   // These hedges are routine, so sending them to another version would distort a canary's share and latency.
   const auto plan =
-      pick_within_budget(call, service, random, now, service.split.group_of(first->picked.replica));
+      pick_within_budget(call, service, nodes, random, now, service.split.group_of(first->picked.replica));
   if (plan.replica) service.hedges.spend(now);
   return plan;
 }

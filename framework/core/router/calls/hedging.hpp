@@ -36,7 +36,7 @@ hedge_plan plan_stall_hedge(const options& settings, call_state& call, service_s
 /// `call.wake_at`, to when the call will be presumed stuck if it still has no response. Call this function at
 /// most once per RPC. REQUIRES: an attempt is in flight.
 hedge_plan plan_hedge(const options& settings, call_state& call, service_state& service,
-                      random_source& random, time_point now);
+                      const node_table& nodes, random_source& random, time_point now);
 
 /// Returns true if the call needs a hedged attempt because `node` has stopped responding. That is the case if
 /// the call is safe to hedge, has an attempt in flight on `node`, and has none on any other responsive node.

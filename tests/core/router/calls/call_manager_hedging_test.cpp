@@ -92,6 +92,24 @@ TEST_CASE("a call whose stall hedge also stalls gets a third attempt but not a f
   CHECK(fixture.last<finish>().call == call);
 }
 
+TEST_CASE("hedges stop while calls stall at all replicas, and resume after the recovery") {
+  router_fixture fixture;
+  fixture.connect_nodes(3);
+  const auto count_hedges_of_stalled_calls = [&](int calls) {
+    const auto before = fixture.core.stats().stall_hedges;
+    for (int i = 0; i < calls; ++i) {
+      fixture.start_call(idempotency::idempotent, 3s);
+      fixture.advance(20ms);
+    }
+    return fixture.core.stats().stall_hedges - before;
+  };
+  CHECK(count_hedges_of_stalled_calls(100) > 0);
+  CHECK(count_hedges_of_stalled_calls(500) == 0);
+  fixture.advance(3s);
+  warm_up(fixture, 100);
+  CHECK(count_hedges_of_stalled_calls(20) > 0);
+}
+
 TEST_CASE("a slow call is not hedged while its replica keeps responding to other calls") {
   router_fixture fixture;
   fixture.connect_nodes(2);
