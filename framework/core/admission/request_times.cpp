@@ -6,12 +6,6 @@
 
 namespace troupe::admission {
 
-namespace {
-
-constexpr double max_outlier_ratio = 8;
-
-}  // namespace
-
 void request_times::record(const rpc::time_spent& spent, double concurrency, bool failed, time_point now,
                            float work) {
   const double latency = to_seconds(spent.total());
@@ -23,7 +17,7 @@ void request_times::record(const rpc::time_spent& spent, double concurrency, boo
   const time_point arrived = now - spent.total();
   if (samples_ > 0 && to_seconds(latest_arrival_ - arrived) > rpc::measurement_lifetime()) return;
   const double since_previous = samples_ > 0 ? std::max(to_seconds(now - updated_at_), 0.) : latency;
-  const double cap = std::max(max_outlier_ratio * average, since_previous);
+  const double cap = std::max(rpc::max_outlier_ratio * average, since_previous);
   const double scale = latency > cap ? cap / latency : 1;
 
   // Callers multiply the averages by the requests in flight, so more of them need a longer window.

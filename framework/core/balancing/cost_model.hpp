@@ -56,10 +56,9 @@ inline double expected_time(double own, double weight, double median) {
   return own > 0 && own < median ? own : median + (own - median) * weight;
 }
 
-/// Returns `median` if `time` differs from it by no more than the error of an average over a few dozen
-/// requests. All callers see the same error, and would send too many calls to whichever replica it favors.
-inline double without_noise(double time, double median) {
-  constexpr double noise_factor = 1.25;
+/// Returns `median` if `time` is within `noise_factor` of it. All callers see the same error of an average,
+/// and would send too many calls to whichever replica it favors.
+inline double without_noise(double time, double median, double noise_factor) {
   return time < median * noise_factor && median < time * noise_factor ? median : time;
 }
 
@@ -91,8 +90,10 @@ inline double expected_latency(const replica_stats& stats, const replica_speed& 
   const double workers = stats.workers;
   const double requests = std::max(load + 1, workers);
   const double at_own_speed = std::clamp(speed.max_requests, workers, requests);
-  const double latency = speed.times.network + without_noise(speed.times.per_request, median) * at_own_speed +
-                         median * (requests - at_own_speed);
+  const double latency =
+      speed.times.network +
+      without_noise(speed.times.per_request, median, baseline.noise_factor) * at_own_speed +
+      median * (requests - at_own_speed);
   if (!stats.is_silent()) return latency;
   return latency + std::max(0., baseline.now_seconds - stats.silent_since - overdue_factor * latency);
 }

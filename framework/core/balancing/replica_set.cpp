@@ -224,9 +224,7 @@ bool replica_set::is_keeping_up(replica_index replica, std::uint32_t group, dura
 
 duration replica_set::queue_time(replica_index replica, std::uint32_t group) const {
   const replica_stats& stats = stats_.for_replica(replica);
-  // The baseline dates from the last pick. A later report would have a negative age, and grow exponentially.
-  pick_baseline baseline = estimates(group).baseline();
-  baseline.now_seconds = std::max(baseline.now_seconds, stats.reported_at);
+  const pick_baseline& baseline = stats_.for_group(group).baseline();
   return from_seconds(expected_load(stats, baseline) * baseline.median_times.per_request);
 }
 

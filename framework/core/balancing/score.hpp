@@ -32,7 +32,8 @@ enum class score_term : std::size_t {
   /// - T is the replica's average latency divided by max(its average R + 1, workers). By Little's law, that
   ///   is the latency that each request in flight adds.
   /// - p is the method's success rate at the replica, and P is the time that a failure is assumed to cost.
-  /// If T is stale or within 25% of the median, or R is far above its average, the median T applies.
+  /// If T is stale or within its measured error of the median, or R is far above its average, the median T
+  /// applies.
   cost,
   /// (1 + d / (2 + |d|)) / 2, where d is R minus the median of the replicas at the same distance.
   load,

@@ -45,6 +45,11 @@ void fleet_baseline::on_load_report(double now_seconds) {
   reported_at_ = now_seconds;
 }
 
+void fleet_baseline::record_relative_latency(double ratio) {
+  const double deviation = std::min<double>(ratio, rpc::max_outlier_ratio) - 1;
+  relative_variance_ += (deviation * deviation - relative_variance_) / (10 * rpc::latency_window);
+}
+
 void fleet_baseline::refresh(std::span<const replica_stats> replicas, double now_seconds,
                              std::vector<double>& scratch) {
   const bool is_due = refreshed_at_ < 0 || now_seconds - refreshed_at_ >= max_age_seconds;
@@ -79,6 +84,11 @@ void fleet_baseline::refresh_times(std::span<const replica_stats> replicas, std:
   median.per_request =
       median_of([](const auto& replica) { return replica.times.per_request; }, median.per_request);
   const double latency = median_of([](const auto& replica) { return replica.latency; }, median.service);
+
+  // Three standard errors of a replica's average, which covers more requests if more are in flight.
+  const double samples =
+      rpc::latency_window * median_of([](const auto& replica) { return replica.concurrency; }, 1);
+  values_.noise_factor = std::exp(3 * std::sqrt(relative_variance_ / samples));
 
   // A low reference, because stale measurements decay toward it, and a cold start makes many of them high.
   collect(

@@ -28,6 +28,8 @@ class fleet_baseline {
   void on_attempt_end(double work = 1) { local_load_ -= work; }
   /// Measures how often this router hears from any replica.
   void on_load_report(double now_seconds);
+  /// Measures how much latencies vary. `ratio` is one request's latency divided by its replica's average.
+  void record_relative_latency(double ratio);
 
   /// Returns true if this router's load has doubled or halved since the last `refresh`, and has changed by at
   /// least `min_change` calls.
@@ -60,7 +62,8 @@ class fleet_baseline {
   double local_load_ = 0;
   double refreshed_load_ = 0;  // `local_load_` at the last refresh
   double mean_other_load_ = 0;
-  double report_interval_ = 0;  // the average time between two load reports
+  double relative_variance_ = .25;  // of single latencies; the initial value is typical
+  double report_interval_ = 0;      // the average time between two load reports
   double reported_at_ = -1;
   double weight_updated_at_ = 0;  // when `values_.local_call_weight` last changed
   double refreshed_at_ = -1;

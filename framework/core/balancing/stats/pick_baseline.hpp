@@ -21,6 +21,8 @@ struct pick_baseline {
   // --- Updated on every refresh, and the same for all methods ---
   /// The medians of the recently measured replicas. `network` is the lower quartile of all replicas.
   replica_times median_times{.service = 1e-3, .per_request = 1e-3};
+  /// The factor by which a replica's average latency can differ from the median by chance.
+  double noise_factor = 1;
   double median_other_load = 0;
   double max_load = 0;
   std::array<double, distance_count> median_load{};  // of the replicas at each distance

@@ -184,6 +184,8 @@ void service_stats::record_latency(replica_index i, method_stats& method, const 
   method.record_timing({round_trip, to_seconds(spent.in_handler()), stats.times.service, is_error}, now,
                        seconds_at(now));
   if (is_error || attempt.is_long_poll) return;
+  if (stats.latency > 0 && spent.total() > 0s)
+    fleet_.record_relative_latency(at_replica / attempt.work / stats.latency);
   // Exclude queue time. Otherwise one slow request would make all those queued after it count as slow.
   const bool is_slow = method.is_slow(to_seconds(round_trip - spent.queued) / std::max(attempt.work, 1.f));
   method.outliers().on_latency(i, is_slow ? outlier_detector::speed::slow : outlier_detector::speed::normal,

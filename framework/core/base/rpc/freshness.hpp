@@ -12,6 +12,8 @@ inline double exp_decay(double x) { return std::abs(x) < .001 ? 1 - x * (1 - x /
 
 /// Latencies are averaged over at least this many requests.
 inline constexpr std::uint32_t latency_window = 20;
+/// In such an average, one request normally counts as at most this many times the average.
+inline constexpr double max_outlier_ratio = 8;
 
 /// Returns the time in seconds for which an average over `samples` requests stays relevant. Callers avoid a
 /// slow replica for about this long, and then try it again. Few samples last less long, because the first

@@ -146,7 +146,8 @@ TEST_CASE("replicas with a slow backend are avoided until the backend recovers")
   }
 }
 
-TEST_CASE("the default policy beats least_request if unequal replicas queue calls inside their backends") {
+TEST_CASE("the default policy beats least_request if unequal replicas queue calls inside their backends" *
+          doctest::test_suite("slow")) {
   std::vector<replica_fault> replicas;
   SUBCASE("the backends differ in speed") {
     for (const double factor : {.5, .5, 1., 1., 2., 3.})
@@ -157,7 +158,7 @@ TEST_CASE("the default policy beats least_request if unequal replicas queue call
   }
   const auto slow_share = [&](balancing::policy_kind policy) {
     virtual_cluster cluster(replicas, 4, {{.policy = policy}});
-    cluster.run(with_varying_times({.rate = 110, .end = 30s, .wait = 80ms, .timeout = 3s}));
+    cluster.run(with_varying_times({.rate = 110, .end = 300s, .wait = 80ms, .timeout = 3s}));
     CHECK(cluster.error_rate() == 0);
     return cluster.share_of([](const call_record& call) { return call.latency > 400ms; }, 5s);
   };
