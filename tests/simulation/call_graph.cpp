@@ -12,7 +12,6 @@
 #include <troupe/troupe.hpp>
 
 #include "call_graph.troupe.hpp"
-#include "node/config/options.hpp"
 #include "testing/simulated_kernel.hpp"
 
 namespace troupe::call_graph {
@@ -91,7 +90,6 @@ request_log plan_requests(const scenario& graph, random_source random) {
 }
 
 void host_services(simulation& sim, const scenario& graph, request_log& requests) {
-  tune(sim.options).hosting.priority_shedding = graph.priority_shedding;
   for (const auto& spec : graph.services)
     sim.add(spec.name, spec.replicas, [&](node& host) {
       host.host<vertex_service>({.name = full_name(spec.name)}, &host, &spec, &requests, sim.random());

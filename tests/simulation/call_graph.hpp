@@ -44,7 +44,6 @@ struct scenario {
   duration timeout = 500ms;
   period measured;  // the load stops at the end of this period
   period surge{};
-  bool priority_shedding = true;
 
   /// Returns the number of user requests per second that saturates the bottleneck service.
   double capacity() const;

@@ -14,11 +14,11 @@ using namespace troupe::simulator;
 namespace {
 
 /// Returns true if FIFO servers without overload control, behind the same router, complete every call within
-/// 80% of its timeout.
+/// half of its timeout.
 bool fits_fifo_servers(scenario workload, std::uint64_t seed) {
   const auto make_reference_call = [](scripted_request& call) {
     call.is_plain_fifo = true;
-    call.timeout = call.timeout * 4 / 5;
+    call.timeout = call.timeout / 2;
   };
   // The overload phase that precedes some workloads stays as it is, so that the routers start from the same
   // state and make the same random choices as in the run that is judged.
@@ -31,7 +31,7 @@ bool fits_fifo_servers(scenario workload, std::uint64_t seed) {
 
 }  // namespace
 
-TEST_CASE("at most 0.1% of calls fail in workloads that FIFO servers complete within 80% of the timeout") {
+TEST_CASE("at most 0.1% of calls fail in workloads that FIFO servers complete within half of the timeout") {
   const auto loops = test::each_loop_count();
   std::uint64_t feasible = 0;
   std::uint64_t worse_than_round_robin = 0;

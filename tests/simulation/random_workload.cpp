@@ -171,13 +171,13 @@ class generator {
     }
   }
 
-  /// Assigns a random timeout to each series of calls (flow). The timeout is 1.25 to 12.5 times the highest
+  /// Assigns a random timeout to each series of calls (flow). The timeout is 2 to 20 times the highest
   /// latency that those calls would have on servers that run requests in FIFO order.
   void assign_timeouts() {
     std::vector<duration> timeouts;
     for (const auto& source : flows_) {
       const double factor = log_uniform(1, 10);
-      timeouts.push_back(from_seconds(to_seconds(source.max_fifo_latency) * 1.25 * factor));
+      timeouts.push_back(from_seconds(to_seconds(source.max_fifo_latency) * 2 * factor));
       description_ << "; timeout " << format_duration(timeouts.back()) << " (x" << factor << ")";
     }
     for (auto& generated_call : calls_) generated_call.request.timeout = timeouts[generated_call.flow];

@@ -2,7 +2,6 @@
 
 # The parts that do no I/O, and can be tested without gRPC. Included as "attach/core/orca.hpp".
 add_library(attach_core STATIC
-  core/adaptive_limit.cpp
   core/header_scanner.cpp
   core/orca.cpp
   core/request_metadata.cpp

@@ -3,14 +3,10 @@
 #include <utility>
 #include <variant>
 
-#include <kj/common.h>
-
 #include <troupe/combinators.hpp>
 
-#include "actors/clock.hpp"
 #include "core/request_metadata.hpp"
 #include "server/incoming_request.hpp"
-#include "server/service_queue.hpp"
 
 namespace troupe::attach {
 
@@ -67,24 +63,8 @@ task<> attached_service::dispatch(context& ctx, std::uint64_t /*interface_id*/, 
   forwarded_call call(ctx, *method, *metadata, channel_, status_, *log_dropped_metadata_);
   // A call that cannot be retried loses nothing by waiting, so it gives a paused server more time.
   const auto& give_up = view.info.traits.idempotency == rpc::idempotency::none ? is_lost_ : is_unresponsive_;
-  const auto first = co_await when_any(run_and_measure(ctx, call), give_up.wait());
+  const auto first = co_await when_any(call.run(), give_up.wait());
   if (first.index() == 1) request.abandon("the gRPC server has stopped responding");
-}
-
-task<> attached_service::run_and_measure(context& ctx, forwarded_call& call) {
-  const auto& request = detail::context_access::request(ctx);
-  auto& queue = *request.started_by().queue;
-  if (queue.options().max_concurrency > 0 || request.depth() == admission::concurrency_limit::exempt)
-    co_return co_await call.run();
-  const auto ticket = limit_.on_start();
-  std::optional<duration> latency;
-  KJ_DEFER({
-    limit_.on_finish(ticket, latency, request.timeout());
-    queue.set_max_concurrency(limit_.limit() *
-                              queue.options().workers);  // Each instance sees only its own share.
-  });
-  co_await call.run();
-  if (!request.failed()) latency = runtime::now() - request.execution_start();
 }
 
 }  // namespace troupe::attach

@@ -10,7 +10,6 @@
 #include <troupe/service.hpp>
 #include <troupe/synchronization.hpp>
 
-#include "core/adaptive_limit.hpp"
 #include "core/server_status.hpp"
 #include "forwarded_call.hpp"
 #include "service_schema.hpp"
@@ -33,15 +32,12 @@ class attached_service final : public service {
  private:
   /// Applies each change of the server's status, until the service stops.
   task<> follow_status(context& ctx);
-  /// Runs `call`, and lets its latency adapt the service's concurrency limit.
-  task<> run_and_measure(context& ctx, forwarded_call& call);
 
   const current_schema& schema_;
   upstream_channel& channel_;
   shared_status& status_;
   std::string problem_;  // why the service is not ready, if it is not
   async_event is_checked_, is_unresponsive_, is_lost_;
-  adaptive_limit limit_;
   std::optional<runtime::rate_limited_logger> log_dropped_metadata_;  // set by `on_start`
 };
 

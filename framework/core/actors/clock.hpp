@@ -19,6 +19,9 @@ inline duration wall_time(
   return net::os_interface::current().wall_time(precision);
 }
 
+/// Returns the time of the wall clock minus that of the monotonic clock.
+inline duration wall_clock_offset() { return wall_time() - now().time_since_epoch(); }
+
 /// Returns whole seconds since the Unix epoch. Use the wall clock only for values that outlive the process or
 /// are shared between processes.
 inline std::uint64_t wall_seconds() {

@@ -10,27 +10,18 @@
 
 namespace troupe::runtime {
 
-namespace {
-
-constexpr std::size_t max_count = std::numeric_limits<std::uint32_t>::max();
-
-}  // namespace
-
 struct semaphore::holder {
   explicit holder(std::shared_ptr<semaphore> source) : owner(std::move(source)) {}
   holder(holder&&) = delete;
   ~holder() { owner->release(*this); }
 
   std::shared_ptr<semaphore> owner;
-  // The remaining members are set only if the holder had to wait.
-  std::optional<admission::request_queue::start> start;
-  admission::queued_request request;
-  time_point acquired_at{};
+  std::optional<admission::request_queue::start> start;  // set only if the holder had to wait
 };
 
-semaphore::waiting_line::waiting_line(std::size_t permits)
-    : queue({.max_queue_size = max_count,
-             .workers = static_cast<std::uint32_t>(std::clamp<std::size_t>(permits, 1, max_count))}) {}
+semaphore::waiting_line::waiting_line()
+    : queue({.max_queue_size = std::numeric_limits<std::uint32_t>::max(), .has_adaptive_limit = false},
+            wall_clock_offset()) {}
 
 semaphore::permit semaphore::try_acquire() {
   const std::lock_guard lock(mutex_);
@@ -43,11 +34,11 @@ semaphore::permit semaphore::try_acquire() {
 bool semaphore::enqueue(admission::queued_request request, std::weak_ptr<waiter> target,
                         std::size_t max_waiters) {
   std::unique_lock lock(mutex_);
-  if (!line_) line_ = std::make_unique<waiting_line>(permits_);
+  if (!line_) line_ = std::make_unique<waiting_line>();
   const auto time = now();
   prune(time);
   if (line_->queue.size() >= max_waiters && line_->queue.size() - max_waiters >= available_) return false;
-  request.id = line_->entries.add({request, std::move(target)});
+  request.id = line_->entries.add(std::move(target));
   line_->queue.push(request, time);
   dispatch(lock);
   return true;
@@ -57,7 +48,7 @@ void semaphore::prune(time_point now) {
   constexpr duration interval_per_waiter = std::chrono::microseconds(5);
   if (now < line_->next_pruning) return;
   line_->queue.remove_if([this](std::uint32_t id) {
-    if (!line_->entries[id].target.expired()) return false;
+    if (!line_->entries[id].expired()) return false;
     line_->entries.take(id);
     return true;
   });
@@ -70,8 +61,8 @@ void semaphore::release(const holder& released) {
   if (!line_) return;
   if (released.start) {
     const auto time = now();
-    line_->queue.record_work(*released.start, time);
-    line_->queue.record_execution(released.request, released.acquired_at, time, time);
+    line_->queue.finish(*released.start, admission::request_queue::ending::completed,
+                        time - released.start->time, time);
   }
   dispatch(lock);
 }
@@ -90,22 +81,19 @@ void semaphore::dispatch(std::unique_lock<adaptive_mutex>& lock) {
 
     std::vector<std::shared_ptr<waiter>> rejected;
     rejected.reserve(shed.size());
-    for (const auto& request : shed) rejected.push_back(line_->entries.take(request.id).target.lock());
-    const auto first = next ? line_->entries.take(next->id) : entry();
-    auto target = first.target.lock();
+    for (const auto& request : shed) rejected.push_back(line_->entries.take(request.id).lock());
+    auto target = next ? line_->entries.take(next->id).lock() : nullptr;
     std::shared_ptr<holder> granted;
-    if (target && time < first.request.deadline) {
+    if (target) {
       --available_;
       granted = std::make_shared<holder>(shared_from_this());
-      granted->start = next, granted->request = first.request, granted->acquired_at = time;
+      granted->start = next;
+    } else if (next) {
+      line_->queue.finish(*next, admission::request_queue::ending::abandoned, 0s, time);
     }
 
     lock.unlock();
-    if (granted)
-      target->on_permit(std::move(granted));
-    else if (target)
-      target->on_rejected(
-          {.reason = admission::reject_reason::deadline_check, .waited = time - first.request.arrived});
+    if (granted) target->on_permit(std::move(granted));
     for (std::size_t i = 0; i < shed.size(); ++i)
       if (rejected[i]) rejected[i]->on_rejected(shed[i].rejection);
     target.reset();
@@ -114,7 +102,7 @@ void semaphore::dispatch(std::unique_lock<adaptive_mutex>& lock) {
   }
   std::erase(dispatchers_, self);
   if (dispatchers_.empty() && available_ == permits_ && line_->queue.empty() &&
-      now() > line_->queue.congested_until())
+      now() > line_->queue.overloaded_until())
     line_.reset();
 }
 

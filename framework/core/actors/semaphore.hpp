@@ -43,16 +43,12 @@ class semaphore : public std::enable_shared_from_this<semaphore> {
 
  private:
   struct holder;
-  struct entry {
-    admission::queued_request request;
-    std::weak_ptr<waiter> target;
-  };
   /// Exists only while the semaphore is contended, so that a mutex for each of many keys stays small.
   struct waiting_line {
-    explicit waiting_line(std::size_t permits);
+    waiting_line();
 
     admission::request_queue queue;
-    admission::id_table<entry> entries;
+    admission::id_table<std::weak_ptr<waiter>> entries;
     time_point next_pruning{};
   };
 

@@ -1,6 +1,5 @@
 #include "admission/admission_decision.hpp"
 
-#include <cmath>
 #include <cstdio>
 
 #include "base/format_bytes.hpp"
@@ -9,18 +8,9 @@ namespace troupe::admission {
 
 namespace {
 
-std::string percent(double fraction) { return std::to_string(std::lround(fraction * 100)) + "%"; }
-
-std::string describe_queue(const rejection& rejected) {
-  return "queue length " + std::to_string(rejected.count) + ", waited " + format_duration(rejected.waited) +
-         ", expected further wait " + format_duration(rejected.expected_wait) + ", allowed wait " +
-         format_duration(rejected.allowed_wait) + ", expected execution time " +
-         format_duration(rejected.execution_time);
-}
-
-std::string describe_priority(const rejection& rejected) {
-  return "criticality " + std::string(rpc::to_string(rejected.criticality)) + ", shedding priority " +
-         percent(rejected.shedding_priority);
+std::string describe_wait(const rejection& rejected) {
+  return "this " + std::string(rpc::to_string(rejected.criticality)) + " request waited for " +
+         format_duration(rejected.waited) + " in a queue of " + std::to_string(rejected.count);
 }
 
 std::string describe_rate_limit(const rejection& rejected) {
@@ -47,22 +37,12 @@ std::string describe_overload(const rejection& rejected) {
              format_bytes(rejected.limit) + ")";
     case reject_reason::queue_size_limit:
       return "the queue is limited to " + std::to_string(rejected.limit) +
-             " requests, and this one had the lowest priority (" + describe_priority(rejected) +
-             "); raise hosting.max_in_flight or add replicas";
+             " requests, and this one had the lowest priority; raise hosting.max_in_flight or add replicas";
     case reject_reason::queue_delay_limit:
-      return "not all queued requests can start within the limit (" + describe_priority(rejected) + ", " +
-             describe_queue(rejected) + "); raise hosting.max_queue_delay or add replicas";
-    case reject_reason::deadline_check:
-      return "the request cannot meet its deadline (" + describe_queue(rejected) +
-             "); increase the timeout or add replicas";
-    case reject_reason::priority_shedding:
-      return "not all queued requests can run in time, and this one had the lowest priority (" +
-             describe_priority(rejected) + ", " + describe_queue(rejected) +
-             "); reduce the request rate or add replicas";
-    case reject_reason::fair_queuing:
-      return "not all queued requests can run in time, and " + percent(rejected.work_share) +
-             " of the work comes from this caller and method (" + describe_queue(rejected) +
-             "); reduce the request rate or add replicas";
+      return describe_wait(rejected) + "; raise hosting.max_queue_delay or add replicas";
+    case reject_reason::queue_timeout:
+      return describe_wait(rejected) +
+             ", in which requests miss their deadlines; reduce the request rate, or add capacity";
     default:
       return {};
   }
@@ -72,9 +52,9 @@ std::string describe_overload(const rejection& rejected) {
 
 std::string_view to_string(reject_reason reason) {
   constexpr std::array<std::string_view, reject_reason_count> names = {
-      "in_flight_limit", "memory_limit",      "peer_memory_limit", "queue_size_limit", "queue_delay_limit",
-      "deadline_check",  "priority_shedding", "fair_queuing",      "draining",         "starting",
-      "restarting",      "not_ready",         "injected_fault",    "rate_limit"};
+      "in_flight_limit",   "memory_limit",  "peer_memory_limit", "queue_size_limit",
+      "queue_delay_limit", "queue_timeout", "draining",          "starting",
+      "restarting",        "not_ready",     "injected_fault",    "rate_limit"};
   return names[static_cast<std::size_t>(reason)];
 }
 

@@ -25,9 +25,7 @@ enum class reject_reason : std::uint8_t {
   queue_size_limit,
   queue_delay_limit,
   // Load shedding by the request queue.
-  deadline_check,
-  priority_shedding,
-  fair_queuing,
+  queue_timeout,
   // Not related to load.
   draining,
   starting,
@@ -36,7 +34,7 @@ enum class reject_reason : std::uint8_t {
   injected_fault,
   rate_limit,
 };
-inline constexpr std::size_t reject_reason_count = 14;
+inline constexpr std::size_t reject_reason_count = 12;
 
 /// Returns the name of the enumerator, as shown in errors, metrics and `troupe stats`.
 std::string_view to_string(reject_reason reason);
@@ -46,12 +44,9 @@ constexpr code code_of(reject_reason reason) {
                                                                           : code::unavailable;
 }
 
-/// Returns the flag for the load report that is sent to the caller with a rejection. A request that is
-/// rejected because it cannot meet its deadline does not signal overload, since its deadline may simply be
-/// short.
+/// Returns the flag for the load report that is sent to the caller with a rejection.
 constexpr rpc::load_flag load_flag_for(reject_reason reason) {
-  const bool is_overload = is_caused_by_load(reason) && reason != reject_reason::deadline_check;
-  return is_overload ? rpc::load_flag::overloaded : rpc::load_flag::none;
+  return is_caused_by_load(reason) ? rpc::load_flag::overloaded : rpc::load_flag::none;
 }
 /// Returns the retry advice for a request that was shed. Only a first attempt may be retried: if a retry is
 /// rejected too, the other replicas are probably just as busy.
@@ -65,12 +60,7 @@ struct rejection {
   std::size_t count = 0;  // requests in flight, bytes in use, or requests in the queue
   std::size_t limit = 0;  // the limit on `count`, or the burst size of a rate limit
   rpc::criticality criticality = rpc::criticality::normal;
-  double shedding_priority = 0;  // 0 to 1; lower values are shed first
-  double work_share = 0;         // fraction of all arriving work that has the same original caller and method
-  duration waited{0};            // time spent in the queue so far
-  duration expected_wait{0};     // predicted additional wait for the requests ahead
-  duration allowed_wait{0};  // the longest further wait that the deadline and `max_queue_delay` would allow
-  duration execution_time{0};
+  duration waited{0};       // the time in the queue
   double allowed_rate = 0;  // the rate limit, in requests per second
   duration retry_after{0};  // time until the rate limit admits the caller's next request
 };

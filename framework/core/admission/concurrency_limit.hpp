@@ -21,7 +21,6 @@ class concurrency_limit {
 
   /// A `limit` of 0 means no limit.
   explicit concurrency_limit(std::uint32_t limit) : limit_(limit) {}
-  void set_limit(std::uint32_t limit) { limit_ = limit; }
 
   void on_start(std::uint8_t depth) {
     if (depth != exempt) ++running_, ++running_by_depth_[depth];

@@ -1,5 +1,5 @@
-// Admission control options for one service: its limits, and switches for the stages of load shedding.
-// `troupe::service_config` sets most of the limits. See framework/docs/concepts/overload-control.md.
+// The limits of admission control for one service. `troupe::service_config` sets most of them. See
+// framework/docs/concepts/overload-control.md.
 #pragma once
 
 #include <cstdint>
@@ -18,12 +18,9 @@ struct options {
   std::uint32_t max_queue_size = 10'000;
   /// Requests are rejected instead of being queued for longer than this. 0 means no limit.
   duration max_queue_delay{0};
-  /// Under overload, rejects requests that are not expected to meet their deadline.
-  bool deadline_check = true;
-  /// Under overload, rejects the requests with the lowest priority first.
-  bool priority_shedding = true;
-  /// While requests wait, prefers callers that send no more than their fair share of the work.
-  bool fair_queuing = true;
+  /// Whether each method has an `adaptive_limit`. If `max_concurrency` is set, that only watches for
+  /// timeouts.
+  bool has_adaptive_limit = true;
   /// The number of requests that can execute in parallel. Must be at least 1.
   std::uint32_t workers = 1;
   /// The number of requests per second that each caller may make. 0 means no limit.

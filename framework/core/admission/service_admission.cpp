@@ -5,7 +5,6 @@
 namespace troupe::admission {
 
 std::uint32_t service_admission::limit(rpc::criticality criticality) const {
-  if (!options_.priority_shedding) return options_.max_in_flight;
   constexpr std::array<std::uint64_t, rpc::criticality_count> percent = {70, 90, 100};
   const auto hundredths = options_.max_in_flight * percent[static_cast<std::size_t>(criticality)];
   return static_cast<std::uint32_t>((hundredths + 99) / 100);

@@ -46,8 +46,8 @@ class service_admission {
   /// in flight.
   std::uint32_t overdue() const { return overdue_; }
 
-  /// Returns the in-flight limit for requests of this criticality, which is at least 1. With priority
-  /// shedding, normal requests may use 90% of `max_in_flight` and sheddable ones 70%, which reserves capacity
+  /// Returns the in-flight limit for requests of this criticality, which is at least 1. Normal
+  /// requests may use 90% of `max_in_flight` and sheddable ones 70%, which reserves capacity
   /// for more critical requests.
   std::uint32_t limit(rpc::criticality criticality) const;
 

@@ -85,8 +85,7 @@ task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, cons
     --stream_service->stream_waits;
   });
   const auto wait = std::make_shared<queued_wait>(std::move(consume));
-  const auto entry = request != nullptr ? request->as_waiter(now)
-                                        : admission::queued_request{.is_sheddable = false, .arrived = now};
+  const auto entry = request != nullptr ? request->as_waiter(now) : admission::queued_request{.arrived = now};
   if (!source.enqueue(entry, wait, max_waiters)) {
     if (request != nullptr)
       request->note_shed(

@@ -16,7 +16,11 @@ hosted_service::hosted_service(service_spec specification, std::size_t loop_coun
       mutex_(loop_count > 1 ? std::make_unique<runtime::adaptive_mutex>() : nullptr) {
   set_methods(spec.authorizer, spec.formats);
   auto options = admission_options_of(spec.config, spec.tuning);
-  if (spec.choose_instance) options.workers = 1;
+  if (spec.choose_instance) {
+    options.workers = 1;
+    // The timeouts of one busy virtual actor must not limit the calls to all others.
+    options.has_adaptive_limit = false;
+  }
   for (std::size_t i = 0; i < instances.size(); ++i) {
     if (i % options.workers == 0) queues.emplace_back(options, shared_state);
     instances[i].requests = {&queues.back(), i % options.workers};
@@ -93,6 +97,7 @@ service_report make_report(const hosted_service& service, time_point now) {
           .limit = service.spec.config.max_in_flight,
           .queued = unfinished - std::min(unfinished, running) + service.shared_state.stream_waits,
           .congested = now <= service.shared_state.congested_until.load(std::memory_order_relaxed),
+          .timeout_warning = service.timeout_warning.text_at(now),
           .counters = service.admission.counters(),
           .restarts = restarts,
           .queue_delay = recent.queue_delay,

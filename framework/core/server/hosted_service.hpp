@@ -33,6 +33,7 @@
 #include "server/service_config.hpp"
 #include "server/service_queue.hpp"
 #include "server/service_shared_state.hpp"
+#include "server/timeout_warning.hpp"
 
 namespace troupe::server {
 
@@ -107,6 +108,7 @@ struct hosted_service {
   std::vector<service_instance> instances;  // Never empty.
   method_metrics method_stats;              // Keyed by `hosted_method::number`.
   server::caller_metrics_table callers;
+  server::timeout_warning timeout_warning;
   bool stuck = false;           // True if some requests have no instance that is making progress.
   service_health reported;      // The health that was last reported to the node.
   time_point next_report_at{};  // The earliest time at which the reported readiness may change again.
@@ -136,6 +138,7 @@ struct service_report {
   std::uint32_t limit = 0;
   std::uint32_t queued = 0;  // Waiting to start, or for a semaphore or a thread pool.
   bool congested = false;
+  std::string timeout_warning;  // Empty unless some handlers keep timing out.
   admission::admission_counters counters;
   std::uint32_t restarts = 0;
   duration queue_delay{0};

@@ -59,36 +59,27 @@ float incoming_request::annotated_cost() const {
   }
 }
 
-admission::queued_request incoming_request::timing_key() const {
+admission::queued_request incoming_request::as_queued() const {
   return {.method = method_->number,
-          .cost = cost(),
+          .criticality = criticality(),
+          .is_reentrant = head_.attempt.admit_cycle,
+          .depth = depth(),
+          .flow = flow(),
+          .shedding_priority = static_cast<float>(
+              rpc::effective_shedding_priority(head_.shedding_priority, trace(), runtime::wall_seconds())),
           .arrived = arrived_ + injected_delay_,
           .chain_age = head_.attempt.chain_age + injected_delay_,
           .deadline = deadline()};
 }
 
-admission::queued_request incoming_request::as_queued() const {
-  auto entry = timing_key();
-  entry.criticality = criticality();
-  entry.is_reentrant = head_.attempt.admit_cycle;
-  entry.depth = depth();
-  entry.flow = flow();
-  entry.shedding_priority = static_cast<float>(
-      rpc::effective_shedding_priority(head_.shedding_priority, trace(), runtime::wall_seconds()));
-  return entry;
-}
-
 admission::queued_request incoming_request::as_waiter(time_point now) const {
-  const auto options = consumer_.queue != nullptr ? consumer_.queue->options() : admission::options();
-  if (!options.deadline_check && !options.priority_shedding) return {.is_sheddable = false, .arrived = now};
   auto entry = as_queued();
   // Services share the thread pools, and `hosted_method::number` is unique only within a service.
   entry.method = static_cast<std::uint32_t>(method().hash);
   entry.is_ordered_by_chain = false;
   entry.arrived = now;
   entry.chain_age = now - chain_start();
-  entry.max_queue_delay = options.max_queue_delay;
-  if (consumer_.queue != nullptr) entry.remaining_time = consumer_.queue->remaining_time(*this, now);
+  if (consumer_.queue != nullptr) entry.max_queue_delay = consumer_.queue->options().max_queue_delay;
   return entry;
 }
 
@@ -113,7 +104,7 @@ void incoming_request::count_running(bool was_running) const {
 void incoming_request::note_shed(const admission::rejection& rejected) {
   if (!was_completed()) rejection_ = std::make_unique<admission::rejection>(rejected);
   if (shared_state_ != nullptr)
-    shared_state_->congested_until.store(runtime::now() + admission::state_hold_time,
+    shared_state_->congested_until.store(runtime::now() + admission::overload_hold_time,
                                          std::memory_order_relaxed);
 }
 
@@ -245,7 +236,6 @@ bool incoming_request::charge_decoded_params(std::size_t decoded_bytes) {
 }
 
 void incoming_request::suspend(time_point now) {
-  first_suspension_ = now;
   if (!has_stream()) execution_time_ = now - execution_start_;
 }
 

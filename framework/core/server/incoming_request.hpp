@@ -197,7 +197,9 @@ class incoming_request final : public runtime::queued_request, public detail::po
   bool cancelled() const { return cancelled_.load(); }
   /// Returns true if at least 95% of the timeout has elapsed. The caller's deadline passes slightly before
   /// this node's, so a cancellation that arrives this late most likely means that the caller timed out.
-  bool has_caller_timed_out(time_point now) const { return now - arrived_ >= timeout() - timeout() / 20; }
+  bool has_caller_timed_out(time_point now) const {
+    return now >= admission::time_is_up_at(arrived_, deadline());
+  }
 
   /// The initial flow-control credit for the result stream, in bytes.
   std::uint32_t stream_credit() const { return head_.attempt.stream_credit; }
@@ -236,8 +238,6 @@ class incoming_request final : public runtime::queued_request, public detail::po
   /// Returns the entry that represents this request in the request queue. REQUIRES: `set_sender` has been
   /// called.
   admission::queued_request as_queued() const;
-  /// Returns only those fields of `as_queued` by which the queue groups its timing estimates.
-  admission::queued_request timing_key() const;
   /// Marks the request as started; the service's actor calls this just before it runs the handler. Returns
   /// false if the handler must not run because the request has expired, was cancelled, or must wait (see
   /// `is_deferred`). The consumer's queue, if it is not null, is notified when the handler finishes.
@@ -257,7 +257,6 @@ class incoming_request final : public runtime::queued_request, public detail::po
   bool charge_decoded_params(std::size_t decoded_bytes);
   /// Records that the handler has suspended at a `co_await` for the first time.
   void suspend(time_point now);
-  std::optional<time_point> first_suspension() const { return first_suspension_; }
   /// Returns the entry for a wait that the handler begins at `now`, such as for a semaphore. Like a nested
   /// call, the wait has the remaining time as its timeout.
   admission::queued_request as_waiter(time_point now) const;
@@ -282,7 +281,9 @@ class incoming_request final : public runtime::queued_request, public detail::po
   /// that was never admitted is simply deleted.
   void return_to_server() noexcept override;
 
-  dispatch_state dispatch;  // Used only by the server actor.
+  dispatch_state dispatch;                      // Used only by the server actor.
+  admission::request_queue::start queue_start;  // Used only by the `service_queue`.
+  bool shows_persistent_timeouts = false;       // The result of `request_queue::finish`.
   /// The attributes that the handler has set on the server span, or null. They must not change after
   /// `begin_stream`.
   std::unique_ptr<rpc::span_attributes> span_attributes;
@@ -349,8 +350,6 @@ class incoming_request final : public runtime::queued_request, public detail::po
   time_point completed() const { return completed_; }
   /// Null until the request has been admitted.
   service_shared_state* shared_state() const { return shared_state_; }
-  /// Returns the time since the handler started, without its finished waits for permits and threads.
-  duration time_in_handler(time_point now) const { return now - execution_start_ - wait_time_; }
   /// Returns the error that ended the stream, or nothing if it ended normally. REQUIRES: `has_stream()`, and
   /// the service has handed the finished request back to the server actor.
   std::optional<wire::failure> stream_failure();
@@ -384,7 +383,6 @@ class incoming_request final : public runtime::queued_request, public detail::po
   wire::message_ptr converted_params_;
   time_point arrived_;
   time_point execution_start_{};
-  std::optional<time_point> first_suspension_;  // Unset if the handler never suspended.
   time_point completed_{};
   duration execution_time_{0};
   duration injected_delay_{0};

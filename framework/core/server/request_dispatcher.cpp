@@ -290,6 +290,9 @@ void request_dispatcher::record_completion(incoming_request& request) {
   if (service == nullptr) return request.reply().set_load(admission_.empty_report());
   const auto guard = service->lock();
   if (const auto* const rejected = request.rejection()) service->admission.count_rejection(*rejected);
+  if (request.shows_persistent_timeouts &&
+      service->timeout_warning.record(request.method().full_name, runtime::now()))
+    shared_.log->warn("{}", service->timeout_warning.text_at(runtime::now()));
   // Write the load report while this request still counts as in flight, so that the report includes it.
   auto* const session = request.dispatch.session;
   auto* const session_load = session != nullptr ? &session->load_of(service) : nullptr;
@@ -331,8 +334,7 @@ void request_dispatcher::write_load(incoming_request& request, hosted_service& s
   if (request.was_completed()) load.spent = request.timings();
   // If the handler has run, the caller needs this flag to distinguish shedding from a handler's error.
   if (const auto* const rejected = request.rejection())
-    load.flags = load.flags | (request.was_completed() ? rpc::load_flag::overloaded
-                                                       : admission::load_flag_for(rejected->reason));
+    load.flags = load.flags | admission::load_flag_for(rejected->reason);
   request.reply().set_load(load);
 }
 

@@ -30,10 +30,10 @@ constexpr std::array hosting_option_table = {
     option_of<&service_config::max_concurrency>(
         "max_concurrency", between(0, 1'000'000).with_unit("handlers"),
         "The maximum number of handlers that have started and not finished. Further requests wait in the "
-        "queue. Streaming methods and declared long polls are exempt. 0 means no limit."),
+        "queue. Streaming methods and declared long polls are exempt. 0 means an adaptive limit."),
     option_of<&service_config::max_queue_delay>("max_queue_delay", between(0s, 24h),
                                                 "Reject requests instead of queueing them for longer than "
-                                                "this. If it is 0, only their deadlines limit the wait."),
+                                                "this. If it is 0, only load shedding limits the wait."),
     option_of<&service_config::rate_limit>(
         "rate_limit", server::rate_limit_bounds,
         "The rate at which each caller may make requests to this replica. A request counts as its cost, but "
@@ -117,7 +117,6 @@ admission::options admission_options_of(const service_config& config, const serv
           .max_concurrency = config.max_concurrency,
           .max_queue_size = tuning.max_queue_size.value_or(default_queue_size),
           .max_queue_delay = config.max_queue_delay,
-          .priority_shedding = tuning.priority_shedding,
           .workers = config.instances,
           .rate_limit = config.rate_limit,
           .rate_limit_burst = config.rate_limit_burst};

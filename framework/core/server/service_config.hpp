@@ -17,7 +17,6 @@ inline constexpr option_bounds burst_bounds = between(0, 1'000'000).with_unit("r
 /// The parameters of a hosted service that are not options. Only tests change them.
 struct service_tuning {
   std::optional<std::uint32_t> max_queue_size;  // by default, derived from `service_config::max_in_flight`
-  bool priority_shedding = true;
 };
 
 admission::options admission_options_of(const service_config& config, const service_tuning& tuning);

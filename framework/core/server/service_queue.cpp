@@ -3,14 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/clock.hpp"
+
 namespace troupe::server {
 
 service_queue::service_queue(const admission::options& options, service_shared_state& shared_state)
     : options_(options),
       shared_state_(shared_state),
       instances_(options.workers),
-      queue_(options),
-      limit_(options.max_concurrency) {}
+      queue_(options, runtime::wall_clock_offset()) {}
 
 bool service_queue::push(request_ptr& request, time_point now) {
   auto entry = request->as_queued();
@@ -46,7 +47,6 @@ std::vector<request_ptr> service_queue::detach(std::size_t instance) {
   std::vector<request_ptr> stranded;
   const auto guard = lock();
   instances_[instance].phase = phase::down;
-  instances_[instance].last_start = {};
   if (!has_running_instance())
     queue_.remove_if([&](std::uint32_t id) {
       stranded.push_back(requests_.take(id));
@@ -102,8 +102,6 @@ service_queue::next_request service_queue::pop(std::size_t instance, time_point 
   const auto guard = lock();
   auto& self = instances_[instance];
   self.phase = phase::busy;
-  if (now >= queue_.next_start() || queue_.empty())
-    queue_.record_work(std::exchange(self.last_start, {}), now);
   const bool leaves_requests = queue_.empty() || (is_shared() && should_leave_requests(self));
   auto request = leaves_requests ? nullptr : start_next(instance, now, dropped);
   if (request || leaves_requests) wake_instance();
@@ -115,15 +113,15 @@ service_queue::next_request service_queue::pop(std::size_t instance, time_point 
 request_ptr service_queue::start_next(std::size_t instance, time_point now,
                                       std::vector<request_ptr>& dropped) {
   for (;;) {
-    if (queue_.needs_check(now))
+    if (queue_.needs_review(now))
       queue_.remove_if([&](std::uint32_t id) {
         if (!requests_[id]->fail_if_cancelled(now)) return false;
         dropped.push_back(requests_.take(id));
         return true;
       });
-    const auto next = queue_.pop(now, rejected_, limit_.min_depth());
-    if (now <= queue_.congested_until())
-      shared_state_.congested_until.store(queue_.congested_until(), std::memory_order_relaxed);
+    const auto next = queue_.pop(now, rejected_);
+    if (now <= queue_.overloaded_until())
+      shared_state_.congested_until.store(queue_.overloaded_until(), std::memory_order_relaxed);
     for (const auto& [id, rejection] : rejected_) {
       auto& shed = *dropped.emplace_back(requests_.take(id));
       now >= shed.deadline() ? shed.expire() : shed.reject(rejection);
@@ -132,12 +130,12 @@ request_ptr service_queue::start_next(std::size_t instance, time_point now,
     if (!next) return nullptr;
     auto request = requests_.take(next->id);
     if (!request->try_start({this, instance}, now)) {
+      queue_.finish(*next, admission::request_queue::ending::abandoned, 0s, now);
       dropped.push_back(std::move(request));
       continue;
     }
-    instances_[instance].last_start = *next;
+    request->queue_start = *next;
     ++instances_[instance].unfinished;
-    limit_.on_start(request->depth());
     return request;
   }
 }
@@ -147,28 +145,14 @@ void service_queue::record_resumed_work(duration work) {
   queue_.record_resumed_work(work);
 }
 
-void service_queue::set_max_concurrency(std::uint32_t limit) {
-  const auto guard = lock();
-  limit_.set_limit(limit);
-  queue_.set_max_concurrency(limit);
-}
-
-void service_queue::on_finished(const incoming_request& request, time_point now) {
+void service_queue::on_finished(incoming_request& request, time_point now) {
+  using enum admission::request_queue::ending;
+  const bool is_complete = request.was_completed() && !request.cancelled() && request.rejection() == nullptr;
+  const auto work = request.was_completed() ? request.timings().executing : 0s;
   const auto guard = lock();
   --instances_[request.started_by().instance].unfinished;
-  limit_.on_finish(request.depth());
-  if (request.was_completed())
-    queue_.record_execution(request.timing_key(), request.execution_start(),
-                            request.first_suspension().value_or(now), now);
-  if (request.was_completed() && request.first_suspension() && !request.failed())
-    handler_times_[request.method().number].add(request.time_in_handler(now), now);
-}
-
-duration service_queue::remaining_time(const incoming_request& request, time_point now) const {
-  const auto guard = lock();
-  const auto found = handler_times_.find(request.method().number);
-  if (found == handler_times_.end()) return duration::zero();
-  return std::max(found->second.p90(now) - request.time_in_handler(now), duration::zero());
+  request.shows_persistent_timeouts =
+      queue_.finish(request.queue_start, is_complete ? completed : abandoned, work, now);
 }
 
 }  // namespace troupe::server

@@ -10,15 +10,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <mutex>
-#include <optional>
 #include <vector>
 
 #include <troupe/member.hpp>
 
 #include "actors/adaptive_mutex.hpp"
-#include "admission/concurrency_limit.hpp"
 #include "admission/id_table.hpp"
 #include "admission/options.hpp"
 #include "admission/request_queue.hpp"
@@ -56,8 +53,6 @@ class service_queue {
   /// Records that the instance is about to resume earlier work, so that new requests go to other instances.
   void set_busy(std::size_t instance);
   void record_resumed_work(duration work);
-  /// Overrides `max_concurrency` in `options()`, for a handler that adapts it to its backend.
-  void set_max_concurrency(std::uint32_t limit);
 
   struct next_request {
     request_ptr request;          // null if the instance is now idle
@@ -68,9 +63,7 @@ class service_queue {
   next_request pop(std::size_t instance, time_point now, std::vector<request_ptr>& dropped);
   bool empty() const;
   /// Records that the handler of `request` has finished, opened its stream or been destroyed.
-  void on_finished(const incoming_request& request, time_point now);
-  /// Returns how much longer the handler of `request` is likely to take, apart from its waits in queues.
-  duration remaining_time(const incoming_request& request, time_point now) const;
+  void on_finished(incoming_request& request, time_point now);
 
  private:
   enum class phase : std::uint8_t { down, idle, waking, busy };
@@ -79,7 +72,6 @@ class service_queue {
     ready_state readiness = ready_state::ready;
     std::uint32_t unfinished = 0;  // handlers that have started
     std::function<void()> wake;
-    admission::request_queue::start last_start;
 
     bool is_up() const { return phase != phase::down && readiness != ready_state::starting; }
     bool is_ready() const { return phase != phase::down && readiness == ready_state::ready; }
@@ -102,10 +94,7 @@ class service_queue {
   std::vector<instance_state> instances_;
   admission::request_queue queue_;
   admission::id_table<request_ptr> requests_;
-  admission::concurrency_limit limit_;
   std::vector<admission::request_queue::rejected_request> rejected_;
-  /// For each method, how long its successful handlers took if they awaited something.
-  std::map<std::uint32_t, admission::sample_window> handler_times_;
 };
 
 }  // namespace troupe::server

@@ -12,4 +12,5 @@ interface Work $Troupe.service("bottleneck.Work") {
   upload @3 (parts :Troupe.Stream(Data)) -> ();
   download @4 (bytes :UInt32) -> (parts :Troupe.Stream(Data));
   fetch @5 (bytes :UInt32) -> (data :Data);
+  read @6 (micros :UInt32) -> () $Troupe.idempotency(readOnly);
 }

@@ -40,7 +40,7 @@ struct backend {
   duration time_per_part{0};
   async_semaphore permits{slots};
   std::vector<time_point> free_at = std::vector<time_point>(slots);
-  int running = 0, max_running = 0;
+  int started = 0, running = 0, max_running = 0;
 };
 
 class work_service final : public bottleneck::WorkService {
@@ -50,6 +50,7 @@ class work_service final : public bottleneck::WorkService {
   task<> run(context& ctx, std::uint32_t micros) override {
     const std::chrono::microseconds work(micros);
     backend_.max_running = std::max(backend_.max_running, ++backend_.running);
+    ++backend_.started;
     KJ_DEFER(--backend_.running);
     if (backend_.waits == style::semaphore) {
       co_await use_permit(work);
@@ -71,6 +72,7 @@ class work_service final : public bottleneck::WorkService {
       co_await uninterruptible(sleep(first_free - steady_now()));
     }
   }
+  task<> read(context& ctx, std::uint32_t micros) override { return run(ctx, micros); }
   task<> relay(context& ctx, std::string path) override {
     co_await sleep(5ms);
     if (path.empty()) co_return;
@@ -148,12 +150,12 @@ TEST_CASE("goodput under overload is at least 85% wherever the handlers wait" * 
         CAPTURE(static_cast<int>(waits));
         CAPTURE(load);
         if (waits == style::nested_call) add_replica(sim, style::semaphore, {.name = "inner"});
-        add_replica(sim, waits, {.max_concurrency = waits == style::external_server ? slots : 0});
+        add_replica(sim, waits);
         const auto work = sim.client<Work>();
         constexpr double capacity = slots / .08;
         auto &warm_up = sim.make_fixture<call_counts>(), &measured = sim.make_fixture<call_counts>();
-        for (const auto start = sim.now(); sim.now() - start < 20s;) {
-          auto& counts = sim.now() - start < 8s ? warm_up : measured;
+        for (const auto start = sim.now(); sim.now() - start < 32s;) {
+          auto& counts = sim.now() - start < 20s ? warm_up : measured;
           work.run(40'000 + sim.random.below(80'000)).timeout(2s).then(counts.callback());
           sim.wait(from_seconds(sim.random.exponential(1 / (load * capacity))));
         }
@@ -161,6 +163,60 @@ TEST_CASE("goodput under overload is at least 85% wherever the handlers wait" * 
         CHECK(measured.succeeded >= .85 * capacity * 12);
         CHECK(measured.failed < measured.shed / 5);
       });
+}
+
+TEST_CASE("a shared database at 85% load recovers from a pause" * doctest::test_suite("slow")) {
+  simulate_once(1, [](simulation& sim) {
+    auto& database = sim.make_fixture<backend>();
+    database.waits = style::external_server;
+    sim.add("replica", 3, [&database](node& host) { host.host<work_service>({}, &database, &host); });
+    const auto work = sim.client<Work>();
+    auto &before = sim.make_fixture<call_counts>(), &after = sim.make_fixture<call_counts>();
+    const auto call_for = [&](duration length, call_counts& counts) {
+      for (const auto end = sim.now() + length; sim.now() < end; sim.wait(from_seconds(.03 / slots / .85)))
+        work.read(30'000).timeout(3s).then(counts.callback());
+    };
+    call_for(4s, before);
+    std::ranges::fill(database.free_at, std::ranges::max(database.free_at) + 8s);
+    call_for(8s + 15s, before);
+    call_for(10s, after);
+    sim.wait(3s);
+    CHECK(before.failed > 0);
+    CHECK(after.failed + after.shed == 0);
+  });
+}
+
+TEST_CASE("the status names a method whose handlers keep timing out, until they stop") {
+  simulate_once(1, [](simulation& sim) {
+    add_replica(sim, style::poll_or_work);
+    for (int i = 0; i < 200; ++i) {
+      sim.client<Work>().run(i % 2).timeout(500ms).then([](auto) {});
+      sim.wait(25ms);
+    }
+    const auto warning = fetch_stats(sim, 0).timeout_warning;
+    CHECK(warning.starts_with("over 10% of the handlers of bottleneck.Work.run keep timing out"));
+    CHECK(warning.ends_with("raise the timeout"));
+    sim.wait(62s);
+    CHECK(fetch_stats(sim, 0).timeout_warning.empty());
+  });
+}
+
+TEST_CASE("equal replicas get similar shares although a few calls are slow" * doctest::test_suite("slow")) {
+  simulate_once(1, [](simulation& sim) {
+    std::vector<backend*> replicas(10);
+    for (auto& replica : replicas) replica = &add_replica(sim, style::semaphore);
+    const auto work = sim.client<Work>();
+    std::vector<int> top_shares(15);
+    for (int& top_share : top_shares) {
+      for (int i = 0; i < 200; ++i) {
+        work.run(sim.random.below(20) == 0 ? 60'000 : 3'000).then([](auto) {});
+        sim.wait(from_seconds(sim.random.exponential(.005)));
+      }
+      for (auto* replica : replicas) top_share = std::max(top_share, std::exchange(replica->started, 0) / 2);
+    }
+    std::ranges::sort(top_shares);
+    CHECK(top_shares[7] <= 18);  // in percent, in the median second
+  });
 }
 
 TEST_CASE("no call fails that a FIFO semaphore would complete within 80% of its timeout") {

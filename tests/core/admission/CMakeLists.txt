@@ -1,12 +1,10 @@
 troupe_add_test(admission
   SOURCES
+    adaptive_limit_test.cpp
     admission_controller_test.cpp
-    fair_share_test.cpp
-    fifo_heap_test.cpp
     service_lifecycle_test.cpp
     rate_limiter_test.cpp
     request_queue_test.cpp
-    sample_window_test.cpp
     request_times_test.cpp
     stuck_detector_test.cpp
   LINKS troupe_admission

@@ -105,7 +105,6 @@ TEST_CASE("the in-flight limit reserves capacity for more critical requests") {
 
   CHECK(node_fixture({.max_in_flight = 1}).admit_until_rejected({.criticality = criticality::sheddable}) ==
         1);
-  CHECK(node_fixture({.max_in_flight = 100, .priority_shedding = false}).admit_until_rejected({}) == 100);
 }
 
 TEST_CASE("the memory limit is shared by all services of a node") {

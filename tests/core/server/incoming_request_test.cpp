@@ -151,7 +151,7 @@ TEST_CASE("a rejection has the status code of its reason and a redirect is not a
   draining->reject({admission::reject_reason::draining});
   CHECK(failure_of(*draining).code == code::unavailable);
   const auto overloaded = make_request({}, {});
-  overloaded->reject({admission::reject_reason::deadline_check});
+  overloaded->reject({admission::reject_reason::queue_timeout});
   CHECK(failure_of(*overloaded).code == code::resource_exhausted);
   CHECK(failure_of(*overloaded).outcome == rpc::attempt_outcome::rejected);
   const auto redirected = make_request({}, {});

@@ -238,16 +238,15 @@ TEST_CASE("a handler that overruns its deadline releases its in-flight slot and 
 TEST_CASE("a request that the queue rejects is released and counted by reason") {
   dispatcher_fixture fixture;
   fixture.send();
-  fixture.take_queued().at(0)->reject({.reason = admission::reject_reason::priority_shedding, .count = 12});
+  fixture.take_queued().at(0)->reject({.reason = admission::reject_reason::queue_timeout, .count = 12});
   CHECK(fixture.dispatcher.in_flight() == 0);
   CHECK(fixture.last_reply().load.has(rpc::load_flag::overloaded));
   CHECK(fixture.last_failure().outcome == rpc::attempt_outcome::rejected);
   const auto& counters = fixture.echo.admission.counters();
   CHECK(counters.total_rejected() == 1);
   CHECK(counters.expired == 0);
-  CHECK(
-      counters.rejected[static_cast<std::size_t>(admission::reject_reason::priority_shedding)].latest.count ==
-      12);
+  CHECK(counters.rejected[static_cast<std::size_t>(admission::reject_reason::queue_timeout)].latest.count ==
+        12);
 }
 
 TEST_CASE("an injected fault delays or fails requests") {

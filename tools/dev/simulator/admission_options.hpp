@@ -10,9 +10,6 @@ inline void read_admission(section& table, admission::options& options) {
   table.read_count("max_in_flight", options.max_in_flight, 1, 1'000'000);
   table.read_count("max_queue_size", options.max_queue_size, 0, 1'000'000);
   table.read_duration("max_queue_delay", options.max_queue_delay);
-  table.read_flag("deadline_check", options.deadline_check);
-  table.read_flag("priority_shedding", options.priority_shedding);
-  table.read_flag("fair_queuing", options.fair_queuing);
 }
 
 }  // namespace troupe::simulator

@@ -19,6 +19,7 @@ enum class problem_kind : std::uint8_t {
   node_down,
   load_shedding,
   store,
+  timeouts,
   errors,
   latency,
   stuck,

@@ -51,6 +51,7 @@ class service_check {
   void run() {
     check_replica_count();
     check_load_shedding();
+    check_timeouts();
     check_errors();
     check_store();
     check_last_minute();
@@ -134,8 +135,16 @@ class service_check {
         nodes.push_back(node);
     if (!nodes.empty())
       report(problem_kind::load_shedding, severity::warning, "", name_ + " is congested",
-             "Requests wait for most of their timeout on " + list_names(nodes) +
-                 ". If the load rises further, requests will be rejected.");
+             "Requests have waited past their deadline on " + list_names(nodes) + ".");
+  }
+
+  void check_timeouts() {
+    for (const auto& [node, replica] : running_)
+      if (const auto* const hosted = history_.find_hosted(node, name_);
+          hosted != nullptr && !hosted->timeout_warning.empty())
+        return report(problem_kind::timeouts, severity::warning, "",
+                      "Handlers of " + name_ + " keep timing out",
+                      "On " + node + ", " + hosted->timeout_warning + ".");
   }
 
   /// Returns the start of the current window. If requests are rare, the window is extended until it holds

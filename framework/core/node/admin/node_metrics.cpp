@@ -49,6 +49,8 @@ void add_hosted_service(metric_set& metrics, const server::service_report& servi
        {gauge, "server_requests_overdue", service.overdue, "Requests still running after their deadline"},
        {gauge, "server_streams", service.streams, "Open streams"},
        {max_gauge, "server_congested", service.congested, "1 while overload control is acting on the queue"},
+       {max_gauge, "server_persistent_timeouts", !service.timeout_warning.empty(),
+        "1 while handlers keep timing out", service.timeout_warning},
        {max_gauge, "server_queue_delay_seconds", service.queue_delay, "Mean queue time of recent requests"},
        {max_gauge, "server_service_time_seconds", service.service_time,
         "Mean handler time of recent requests"},

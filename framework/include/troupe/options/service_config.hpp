@@ -91,13 +91,13 @@ struct service_config {
   /// `RESOURCE_EXHAUSTED` without being executed. Normal requests may use 90% of the limit and sheddable
   /// requests 70%. Half of the limit, but at least 10,000 requests, may wait to start.
   std::uint32_t max_in_flight = 20'000;
-  /// The maximum number of handlers that have started and not finished, or 0 for no limit. Further requests
-  /// wait in the queue, where they can be shed. Set it to the concurrency of a backend whose own queue Troupe
-  /// cannot see, such as a database server. Streaming methods and declared long polls are exempt. It is not
-  /// available for virtual actors. To prevent deadlocks, one more handler may start if its call is nested
-  /// more deeply than all running ones.
+  /// The maximum number of handlers that have started and not finished, or 0 for an adaptive limit. Further
+  /// requests wait in the queue, where they can be shed. Set it to the concurrency of a backend whose own
+  /// queue Troupe cannot see, such as a database server. Streaming methods and declared long polls are
+  /// exempt. It is not available for virtual actors. To prevent deadlocks, one more handler may start if its
+  /// call is nested more deeply than all running ones.
   std::uint32_t max_concurrency = 0;
-  /// Requests are rejected rather than queued for longer than this. If it is 0, only their deadlines limit
+  /// Requests are rejected rather than queued for longer than this. If it is 0, only load shedding limits
   /// the wait.
   duration max_queue_delay{0};
   /// The number of requests per second that each caller may make to this replica, or 0 for no limit. A

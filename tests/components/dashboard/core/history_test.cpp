@@ -231,7 +231,7 @@ TEST_CASE("the bottleneck is the service in which requests spend their time, unl
         json::parse(R"({"from": "Front", "to": "Index", "rate": 10, "errorShare": 0, "mean": 80000})"));
   CHECK(summary["bottleneck"] ==
         json::parse(R"({"service": "Index", "reason": "Requests spend 80% of their time in it."})"));
-  cluster.hosted("front-1").counters.totals.shed["fair_queuing"] = 5;
+  cluster.hosted("front-1").counters.totals.shed["queue_timeout"] = 5;
   cluster.run(2s);
   CHECK(cluster.view("summary")["bottleneck"]["service"] == "Front");
 }

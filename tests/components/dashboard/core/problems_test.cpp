@@ -35,7 +35,7 @@ TEST_CASE_FIXTURE(cart_cluster, "normal operation causes no problem, not even br
       serve("cart-2", 100, 900us);
     };
   }
-  SUBCASE("a single rejection") { hosted("cart-1").counters.totals.shed["deadline_check"] = 1; }
+  SUBCASE("a single rejection") { hosted("cart-1").counters.totals.shed["queue_timeout"] = 1; }
   SUBCASE("a replica that cannot serve its actors for a moment") {
     hosted("cart-1").store_problem = "a replica is missing";
     run(6s);
@@ -235,20 +235,27 @@ TEST_CASE_FIXTURE(cart_cluster,
   CHECK(problem_titles().front() == "A certificate of cart-1 has expired");
 }
 
+TEST_CASE_FIXTURE(cart_cluster, "handlers that keep timing out are reported with the replica's advice") {
+  hosted("cart-3").timeout_warning = "shop.Cart.get needs a limit";
+  run(2s);
+  REQUIRE(problem_titles() == strings{"Handlers of shop.Cart keep timing out"});
+  CHECK(problems.active()[0].detail == "On cart-3, shop.Cart.get needs a limit.");
+}
+
 TEST_CASE_FIXTURE(cart_cluster, "load shedding is reported with its stage, until it stops") {
   hosted("cart-3").metrics["server_congested"] = 1;
   run(2s);
   CHECK(problem_titles() == strings{"shop.Cart is congested"});
-  hosted("cart-3").rejections["priority_shedding"].last_message = "the queue is too long";
+  hosted("cart-3").rejections["queue_timeout"].last_message = "the queue is too long";
   traffic = [this] {
     serve_evenly();
     reject(hosted("cart-3"), code::resource_exhausted, 100);
-    hosted("cart-3").counters.totals.shed["priority_shedding"] += 100;
+    hosted("cart-3").counters.totals.shed["queue_timeout"] += 100;
   };
   run(2min);
-  REQUIRE(problem_titles() == strings{"shop.Cart is shedding 25% of its load (priority_shedding)"});
+  REQUIRE(problem_titles() == strings{"shop.Cart is shedding 25% of its load (queue_timeout)"});
   CHECK(problems.active()[0].detail ==
-        "Rejections by stage of overload control: 50/s by priority_shedding. This affects cart-3. "
+        "Rejections by stage of overload control: 50/s by queue_timeout. This affects cart-3. "
         "Latest rejection: "
         "the queue is too long.");
   hosted("cart-3").metrics["server_congested"] = 0;

@@ -90,9 +90,7 @@ TEST_CASE("client interceptors run on the caller's loop, and skip their own call
 }
 
 TEST_CASE("one connection can use all of max_in_flight, and other loops cannot exceed it") {
-  auto options = make_options();
-  tune(options).hosting.priority_shedding = false;
-  two_nodes nodes({.max_in_flight = 8}, options);
+  two_nodes nodes({.max_in_flight = 8});
   for (int i = 0; i < 8; ++i) (void)nodes.hold(1);
   REQUIRE(eventually([&] { return nodes.state.held == 8; }));
   for (std::size_t loop = 0; loop < loop_count; ++loop)
@@ -159,9 +157,7 @@ TEST_CASE("a burst that fits into its timeout is served in full, and counted onc
 }
 
 TEST_CASE("explain covers the calls of all routers") {
-  auto options = make_options();
-  tune(options).hosting.priority_shedding = false;
-  two_nodes nodes({.max_in_flight = 4}, options);
+  two_nodes nodes({.max_in_flight = 4});
   for (std::size_t loop = 0; loop < loop_count; ++loop) (void)nodes.hold(loop);
   REQUIRE(eventually([&] { return nodes.state.held == 4; }));
   const auto replicas = nodes.caller.explain("loops.Probe")->candidates;

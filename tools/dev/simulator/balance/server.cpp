@@ -75,7 +75,7 @@ admission::queued_request server::as_queued(std::uint32_t slot) const {
       call.is_plain_fifo ? 0 : mix(mix(call.method) ^ (call.router / model_->routers_per_caller));
   return {.id = slot,
           .method = call.method,
-          .criticality = call.criticality,
+          .criticality = call.is_plain_fifo ? rpc::criticality::normal : call.criticality,
           .flow = static_cast<admission::flow_id>(flow),
           .shedding_priority = static_cast<float>(call.shedding_priority),
           .arrived = entry.arrived,
@@ -91,7 +91,7 @@ void server::dispatch(time_point now) {
     produce_item(stream_index, now);
   }
   while (!frozen_ && busy_workers_ < workers_ && !queue_.empty()) {
-    if (queue_.needs_check(now))
+    if (queue_.needs_review(now))
       queue_.remove_if([&](std::uint32_t slot) {
         const attempt& entry = requests_->attempt(slot);
         if (entry.client != attempt::client_state::cancelled || !should_drop(entry, now)) return false;
@@ -106,6 +106,7 @@ void server::dispatch(time_point now) {
     rejected_.clear();
     if (!next) return;
     if (should_drop(requests_->attempt(next->id), now)) {
+      queue_.finish(*next, admission::request_queue::ending::abandoned, 0s, now);
       drop(next->id);
     } else {
       requests_->attempt(next->id).start = *next;
@@ -145,9 +146,9 @@ bool server::finish(std::uint32_t slot, time_point now) {
   if (requests_->attempt(slot).is_suspended) {
     swap_remove(suspended_, slot);
     complete(slot, now);
+    dispatch(now);
     return true;
   }
-  queue_.record_work(requests_->attempt(slot).start, now);
   const bool done = finish_work(slot, now);
   --busy_workers_;
   swap_remove(running_, slot);
@@ -172,7 +173,8 @@ void server::complete(std::uint32_t slot, time_point now) {
   const auto& items = requests_->request_of(entry).items;
   if (items.count > 0) open_stream(items, now);
   service_.record_times(entry.ticket, entry.spent, false, now);
-  queue_.record_execution(as_queued(slot), entry.started, now, now);
+  if (model_->discipline == discipline::fifo)
+    queue_.finish(entry.start, admission::request_queue::ending::completed, entry.spent.executing, now);
   entry.report = report(entry.router, now);
   entry.report.spent = entry.spent;
   entry.has_report = true;
