@@ -50,9 +50,11 @@ function(troupe_add_test name)
   troupe_add_tool(${target} SOURCES ${arg_SOURCES} LINKS ${arg_LINKS} troupe_test_main troupe_doctest)
   # Unlike GCC, clang enables this warning with -Wconversion. It fires on loops over lists of literals.
   target_compile_options(${target} PRIVATE -Wno-sign-conversion)
-  # Some tests replace operator new, which the C++ runtime of Clang's ThreadSanitizer defines as a strong symbol.
+  # Some tests replace operator new, which the static runtime of Clang's ThreadSanitizer defines as a strong symbol.
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
-    target_link_options(${target} PRIVATE -fno-sanitize-link-c++-runtime)
+    execute_process(COMMAND "${CMAKE_CXX_COMPILER}" -print-resource-dir
+      OUTPUT_VARIABLE resources OUTPUT_STRIP_TRAILING_WHITESPACE)
+    target_link_options(${target} PRIVATE -shared-libsan "LINKER:-rpath,${resources}/lib/linux")
   endif()
   if(NOT arg_OPTIMIZED)
     troupe_skip_optimization(${target})
