@@ -148,7 +148,7 @@ TEST_CASE("a chain at three times its capacity wastes little work") {
   CHECK(results.wasted_work < .2);
 }
 
-TEST_CASE("goodput in overloaded call graphs is at least 80%") {
+TEST_CASE("goodput in overloaded call graphs is at least 85%") {
   const auto mean_goodput = [](scenario graph, double load, unsigned seeds = 1) {
     graph.load = load;
     graph.measured = {2s, 6s};
@@ -156,18 +156,18 @@ TEST_CASE("goodput in overloaded call graphs is at least 80%") {
     for (unsigned seed = 1; seed <= seeds; ++seed) total += run_scenario(graph, seed).goodput;
     return total / seeds;
   };
-  CHECK(mean_goodput(social_network(), 1.5) >= .8);
-  CHECK(mean_goodput(social_network(), 3) >= .8);
-  CHECK(mean_goodput(social_network(), 10) >= .8);
+  CHECK(mean_goodput(social_network(), 1.5) >= .85);
+  CHECK(mean_goodput(social_network(), 3) >= .85);
+  CHECK(mean_goodput(social_network(), 10) >= .85);
   const scenario fan_out{.services = {{"front", {{"last", "last", "last", "last"}}}, {"last"}},
                          .entries = {{"front"}}};
-  CHECK(mean_goodput(fan_out, 1.5) >= .8);
-  CHECK(mean_goodput(fan_out, 3) >= .8);
-  CHECK(mean_goodput(doubling_chain(), 1.5) >= .8);
-  CHECK(mean_goodput(doubling_chain(), 3) >= .8);
+  CHECK(mean_goodput(fan_out, 1.5) >= .85);
+  CHECK(mean_goodput(fan_out, 3) >= .85);
+  CHECK(mean_goodput(doubling_chain(), 1.5) >= .85);
+  CHECK(mean_goodput(doubling_chain(), 3) >= .85);
   // The rest of the capacity goes to user requests whose priority is so
   // close to the cutoff that one replica admits a call and another sheds the next.
-  CHECK(mean_goodput(doubling_chain(), 10, 8) >= .8);
+  CHECK(mean_goodput(doubling_chain(), 10, 8) >= .85);
 }
 
 TEST_CASE("random graphs recover within a second after a surge") {
