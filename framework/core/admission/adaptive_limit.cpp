@@ -21,7 +21,7 @@ double adaptive_limit::recent_successes(time_point now) const {
 
 bool adaptive_limit::shows_hidden_queue() const {
   // Long polls time out too, but their number does not grow. A replica that has started during an overload
-  // cannot know the usual number.
+  // cannot know the baseline.
   return do_most_time_out() && (usual_in_flight_ ? in_flight_ >= 2 * *usual_in_flight_ : failed_rounds_ >= 2);
 }
 
@@ -60,7 +60,7 @@ void adaptive_limit::end_round(time_point now) {
   // If some handlers succeed and many still time out, the cause is not a queue.
   futile_rounds_ = is_on(now) && timeouts >= .3 && timeouts < .8 ? futile_rounds_ + 1 : 0;
   if (futile_rounds_ >= 2) on_until_ = now;
-  // The usual number rises slowly, so that the beginning of an overload does not become usual.
+  // The baseline rises slowly, so that the beginning of an overload does not raise it much.
   // The first round ends early, and may have seen only the cache hits of an overload.
   const bool is_typical =
       round_.began != time_point{} || round_.has_slow_success || in_flight_ <= round_.handlers;

@@ -61,7 +61,7 @@ TEST_CASE("timeouts that the limit cannot stop are reported") {
   CHECK(replica.has_warned);
 }
 
-TEST_CASE("the limit begins even if the replica has not seen the usual load") {
+TEST_CASE("the limit begins even if the replica has no baseline for the load") {
   worker replica;
   SUBCASE("the database is already behind") { replica.add_burst(1, {.work = 0s, .query = 2s}); }
   SUBCASE("a few calls also hit a cache") {
