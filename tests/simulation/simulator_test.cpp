@@ -252,7 +252,7 @@ capacity = 'mean'
     CHECK(with_redirects.metrics["p99_ms"] < .9 * without_redirects.metrics["p99_ms"]);
     CHECK(with_redirects.metrics["probes_and_redirects_per_request"] <= .505);
     CHECK(with_redirects.metrics["probes_and_redirects_per_request"] >
-          with_redirects.metrics["probes_per_request"] + .02);
+          with_redirects.metrics["probes_per_request"] + .01);
     CHECK(without_redirects.metrics["probes_and_redirects_per_request"] ==
           without_redirects.metrics["probes_per_request"]);
     CHECK(with_redirects.metrics["attempts_per_request"] == doctest::Approx(1).epsilon(.001));

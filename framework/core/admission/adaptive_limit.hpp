@@ -40,7 +40,7 @@ class adaptive_limit {
   bool do_most_time_out() const { return timeout_share_ > .8; }
   bool are_all_overdue(time_point now) const { return now - last_start_ > timeout_; }
   bool shows_hidden_queue() const;
-  double limit(time_point now) const { return (do_most_time_out() ? 1 : 2) + recent_successes(now); }
+  double limit(time_point now) const;
   double recent_successes(time_point now) const;
   void end_round(time_point now);
   void adapt_window(double latency);
@@ -50,9 +50,9 @@ class adaptive_limit {
   /// Handlers that hang beyond their deadline do not count, or they would block a recovered dependency.
   std::uint32_t overdue_ = 0;
   time_point overdue_before_{}, last_start_{};
-  std::optional<double> usual_in_flight_;  // while handlers were fast
-  double timeout_share_ = 0;               // a moving average
-  duration timeout_{1};                    // the longest of the recent handlers
+  std::optional<double> baseline_in_flight_;  // while handlers were fast
+  double timeout_share_ = 0;                  // a moving average
+  duration timeout_{1};                       // the longest of the recent handlers
   time_point on_until_{};
   double successes_ = 0;  // a decaying count, as of `counted_at_`
   time_point counted_at_{};
@@ -64,8 +64,8 @@ class adaptive_limit {
   struct round {
     time_point began{};
     std::uint32_t handlers = 0, timeouts = 0;
-    bool has_slow_success =
-        false;  // A very fast one, such as a cache hit, may have avoided the hidden queue.
+    /// A very fast success, such as a cache hit, may have avoided the hidden queue.
+    bool has_slow_success = false;
     double total_latency = 0;
   } round_;
   // The number of rounds in a row...

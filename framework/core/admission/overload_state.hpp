@@ -33,6 +33,8 @@ class overload_state {
   explicit overload_state(duration clock_offset) : clock_offset_(clock_offset) {}
 
   bool is_patient() const { return phase_ == phase::patient; }
+  /// Returns the longest timeout that was missed since the queue was last patient, or 0 if it is patient.
+  duration missed_timeout() const { return is_patient() ? duration::zero() : missed_; }
   /// A miss proves nothing about much longer timeouts, so a late health check cannot get a batch shed.
   bool applies_to(duration timeout) const { return !is_patient() && timeout <= 2 * missed_; }
   bool is_strict_for(duration timeout) const { return phase_ == phase::strict && applies_to(timeout); }
@@ -83,7 +85,7 @@ class overload_state {
 
   duration clock_offset_;
   phase phase_ = phase::patient;
-  duration missed_{0};  // the longest timeout that was missed since the queue was last patient
+  duration missed_{0};
   time_point period_end_{};
   time_point overloaded_until_{};
   time_point last_backlog_{};

@@ -105,14 +105,14 @@ void request_queue::push(const queued_request& request, time_point now) {
 bool request_queue::is_late(const entry& request, lane& source, time_point now) {
   const bool is_overloaded = is_limited(source, now) || state_of(source, now).applies_to(request.timeout);
   return now >= request.late_at ||
-         (is_overloaded && request.has_waited(now) && now + source.usual_latency * 3 / 2 > request.deadline);
+         (is_overloaded && request.has_waited(now) && now + source.mean_latency * 3 / 2 > request.deadline);
 }
 
 bool request_queue::is_surplus(const entry& request, lane& source, time_point now) {
   if (!state_of(source, now).is_strict_for(request.timeout)) return false;
   if (request.has_waited(now)) return starts_ - request.starts_before >= min_turns;
   // A retry or a nested call may have lost its time before it arrived.
-  return request.chain_age > request.timeout / 2 && now + source.usual_latency > request.deadline;
+  return request.chain_age > request.timeout / 2 && now + source.mean_latency > request.deadline;
 }
 
 request_queue::rejected_request request_queue::reject(const entry& request, lane& source, bool is_full,
@@ -224,8 +224,8 @@ std::optional<request_queue::start> request_queue::pop(time_point now,
                         .time_is_up = time_is_up_at(next.arrived, next.deadline),
                         .waited = now - next.arrived,
                         .timeout = next.timeout,
-                        .charged = best->usual_work};
-    if (const auto gap = best->usual_resumed_work; gap > 0s && state_of(*best, now).applies_to(next.timeout))
+                        .charged = best->mean_work};
+    if (const auto gap = best->mean_resumed_work; gap > 0s && state_of(*best, now).applies_to(next.timeout))
       next_start_ = std::max(next_start_, now - next.allowed_wait()) + gap / options_.workers;
     pop_front(*best);
     ++starts_;
@@ -247,7 +247,7 @@ bool request_queue::finish(const start& started, ending end, duration work, time
   // Resumed work is known only as a total. Charging it to the next handler that has awaited something is
   // correct on average.
   const duration resumed = latency > work ? std::min(std::exchange(resumed_work_, 0s), latency) : 0s;
-  if (latency > 0s) add_to_average(source.usual_resumed_work, resumed);
+  if (latency > 0s) add_to_average(source.mean_resumed_work, resumed);
   work = std::max(work, resumed);
   const bool is_exempt = source.depth == concurrency_limit::exempt;
   // Under a concurrency limit, a handler holds the resource even while it awaits something.
@@ -257,13 +257,13 @@ bool request_queue::finish(const start& started, ending end, duration work, time
   // A timeout is the queue's fault if the wait took over half of the time that such a request can spare.
   const bool has_timed_out = now >= started.time_is_up;
   if (has_timed_out &&
-      started.waited > std::max((started.timeout - source.usual_latency) / 2, strict_wait(started.timeout)))
+      started.waited > std::max((started.timeout - source.mean_latency) / 2, strict_wait(started.timeout)))
     state_of(source, now).on_miss(started.timeout, now);
 
   // A request that has timed out shows only that it needed at least this long.
-  if (has_timed_out ? latency > source.usual_latency : end == ending::completed) {
-    add_to_average(source.usual_work, work);
-    add_to_average(source.usual_latency, latency);
+  if (has_timed_out ? latency > source.mean_latency : end == ending::completed) {
+    add_to_average(source.mean_work, work);
+    add_to_average(source.mean_latency, latency);
   }
   // The limit ignores the timeouts that a long wait may explain.
   if (!is_exempt && options_.has_adaptive_limit &&

@@ -4,8 +4,7 @@
 // - A patient queue rejects a request only when its time is up. Half of the work starts first in, first out,
 //   and the other half by criticality and fairness.
 // - A strict queue starts requests by criticality, fairness and shedding priority, and rejects those that
-// have
-//   waited for a tenth of their timeout.
+//   have waited for a tenth of their timeout.
 //
 // `overload_state` decides which applies. framework/docs/concepts/overload-control.md has all the rules.
 //
@@ -140,8 +139,8 @@ class request_queue {
     std::list<entry> waiting;
     std::uint8_t depth;
     adaptive_limit limit;
-    overload_state state;                                             // see `state_of`
-    duration usual_latency{0}, usual_work{0}, usual_resumed_work{0};  // averages over its handlers
+    overload_state state;                                          // see `state_of`
+    duration mean_latency{0}, mean_work{0}, mean_resumed_work{0};  // averages over its handlers
   };
 
   /// The size is checked while the request that is about to start is still in the queue.
@@ -178,8 +177,8 @@ class request_queue {
   std::size_t size_ = 0;
   std::uint64_t arrivals_ = 0, starts_ = 0;
   bool is_fair_ = false;  // true if a patient queue is in fair order until the next review
-  duration fifo_deficit_{
-      0};  // the work that a patient queue must start in FIFO order before it is fair again
+  /// The work that a patient queue must start in FIFO order before it is fair again.
+  duration fifo_deficit_{0};
   time_point earliest_review_{}, next_review_ = never, next_start_{};
   duration resumed_work_{0};  // not yet charged to a request
 };

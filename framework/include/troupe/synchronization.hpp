@@ -27,8 +27,8 @@ class semaphore;
 /// A counting semaphore that lets at most `permits` handlers proceed at a time. It is thread-safe, so several
 /// instances or services may share one object.
 ///
-/// Waiting for a permit is queue time. Waiters are served in FIFO order while the queue is short. In a long
-/// queue, they are reordered and shed like requests; see framework/docs/concepts/overload-control.md.
+/// Waiting for a permit is queue time. Waiters are served in FIFO order until one has waited for 20 ms. After
+/// that, they are reordered and shed like requests; see framework/docs/concepts/overload-control.md.
 class async_semaphore {
  public:
   explicit async_semaphore(std::size_t permits);
