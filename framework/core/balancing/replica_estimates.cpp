@@ -74,14 +74,19 @@ void replica_estimates::update_load(replica_index i, forecast& expected) const {
 }
 
 score_inputs replica_estimates::inputs(replica_index i, const forecast& expected) const {
-  return {.ejected = is_ejected(i),
-          .cost = expected.cost,
-          .costs = costs(),
-          .load = expected.load,
-          .median_load = baseline().median_load[static_cast<std::size_t>(table_->distance_to(i))],
-          .distance = table_->distance_to(i),
-          .suspected = table_->has_flag(i, health_flag::suspected),
-          .metrics = stats_->metrics().weighted_sum(i, baseline().now_seconds)};
+  score_inputs inputs{.ejected = is_ejected(i),
+                      .cost = expected.cost,
+                      .costs = costs(),
+                      .load = expected.load,
+                      .median_load = baseline().median_load[static_cast<std::size_t>(table_->distance_to(i))],
+                      .distance = table_->distance_to(i),
+                      .suspected = table_->has_flag(i, health_flag::suspected),
+                      .metrics = stats_->metrics().weighted_sum(i, baseline().now_seconds)};
+  if (const stream_stats& streams = method_->streams(); !streams.empty()) {
+    inputs.median_load -= streams.excess_load(i, stats_->for_replica(i));
+    inputs.cost += inputs.costs.adjusted(inputs.cost) * (streams.slowdown(i, baseline().now_seconds) - 1);
+  }
+  return inputs;
 }
 
 float replica_estimates::computed_score(replica_index i, const forecast& expected) const {

@@ -33,9 +33,10 @@ enum class score_term : std::size_t {
   ///   is the latency that each request in flight adds.
   /// - p is the method's success rate at the replica, and P is the time that a failure is assumed to cost.
   /// If T is stale or within its measured error of the median, or R is far above its average, the median T
-  /// applies.
+  /// applies. For a streaming method, x is multiplied by `stream_stats::slowdown`.
   cost,
-  /// (1 + d / (2 + |d|)) / 2, where d is R minus the median of the replicas at the same distance.
+  /// (1 + d / (2 + |d|)) / 2, where d is R minus the median of the replicas at the same distance. For a
+  /// streaming method, d includes `stream_stats::excess_load`.
   load,
   /// The penalty for the replica's distance: 0 if it is on this node, 0.25 in the same zone, 0.6 in the same
   /// region, and 1 otherwise.

@@ -25,6 +25,7 @@ void open_streams::open(const call_ptr& call, attempt_id attempt, node_id node, 
   if (!call->response_stream->begin(attempt)) return hooks_.cancel_attempt(attempt, node);
   entry.node = node;
   entry.call = call;
+  entry.attempt_items = 0;
   entry.window = streaming::stream_window(call->response_stream->initial_credit(count()));
   entry.policy.on_open({.has_position = static_cast<bool>(call->response_stream->set_resume_position),
                         .is_idempotent = call->spec.traits.idempotency != rpc::idempotency::none,
@@ -76,6 +77,7 @@ result<void> open_streams::on_message(node_id node, wire::message_ptr message) {
   }
   entry.window.consume(wire::header_bytes + message->bytes());
   entry.policy.on_item();
+  ++entry.attempt_items;
   if (reader->set_resume_position) entry.last_item = message->source_frame();
   reader->add(item->attempt, std::move(message));
   return {};
@@ -149,7 +151,10 @@ void open_streams::handle_command(stream_command command) {
     hooks_.send_credit({command.attempt, static_cast<std::uint32_t>(command.credit)}, node);
   } else {
     // Closing a stream is how the reader normally ends a subscription, so the replica has served it well.
-    if (found->second.policy.items() > 0) hooks_.on_end(command.attempt, {.code = code::cancelled});
+    if (const auto items = found->second.attempt_items; items > 0)
+      hooks_.on_end(command.attempt, {.code = code::cancelled, .stream_items = items});
+    else
+      report_loss(command.attempt, code::cancelled, "", 0);
     streams_.erase(found);
     hooks_.cancel_attempt(command.attempt, node);
   }
@@ -180,7 +185,7 @@ bool open_streams::on_final_response(node_id node, const wire::reply& response, 
   auto entry = std::move(found->second);
   streams_.erase(found);
   if (!response.failed) {
-    hooks_.on_end(response.attempt, {.load = &response.load});
+    hooks_.on_end(response.attempt, {.load = &response.load, .stream_items = entry.attempt_items});
     entry.call->receive_final_metadata(response.metadata);
     if (!response.results.isNull()) entry.call->response_stream->add(response.attempt, std::move(message));
     entry.call->response_stream->end();
@@ -189,7 +194,9 @@ bool open_streams::on_final_response(node_id node, const wire::reply& response, 
     resume_or_fail(response.attempt, std::move(entry), response.failed->code,
                    std::string(response.failed->message), now);
   } else {
-    hooks_.on_end(response.attempt, {.code = response.failed->code, .message = response.failed->message});
+    hooks_.on_end(response.attempt, {.code = response.failed->code,
+                                     .message = response.failed->message,
+                                     .stream_items = entry.attempt_items});
     entry.call->receive_final_metadata(response.metadata);
     fail_stream(entry, *response.failed);
   }
@@ -286,7 +293,8 @@ void open_streams::expire_idle_streams(time_point now) {
     auto entry = std::move(streams_.extract(attempt.value).mapped());
     const auto reason =
         "the stream received no item for " + format_duration(entry.call->spec.traits.stream_idle_timeout);
-    report_loss(attempt, entry.can_resume() ? code::cancelled : code::deadline_exceeded, reason);
+    report_loss(attempt, entry.can_resume() ? code::cancelled : code::deadline_exceeded, reason,
+                entry.attempt_items);
     hooks_.cancel_attempt(attempt, entry.node);
     resume_or_fail(attempt, std::move(entry), code::deadline_exceeded, reason, now);
   }

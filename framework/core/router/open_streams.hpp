@@ -134,6 +134,7 @@ class open_streams {
     wire::frame last_item;  // the last item received, if the stream can resume after it
     std::unique_ptr<streaming::replay_buffer> replay_buffer;  // null unless the caller sends a stream
     streaming::resumption_policy policy;
+    std::uint32_t attempt_items = 0;  // the items from the current replica
 
     streaming::upload_state upload() const;
     bool can_resume() const { return policy.can_resume(upload()); }
@@ -168,8 +169,11 @@ class open_streams {
   /// Fails an open stream with `reason` and cancels it at its replica.
   void cancel(attempt_id attempt, const error& reason);
   /// Reports that an attempt has ended with an error that is not its handler's.
-  void report_loss(attempt_id attempt, code code, std::string_view reason) const {
-    hooks_.on_end(attempt, {.outcome = rpc::attempt_outcome::lost, .code = code, .message = reason});
+  void report_loss(attempt_id attempt, code code, std::string_view reason,
+                   std::optional<std::uint32_t> items = {}) const {
+    hooks_.on_end(
+        attempt,
+        {.outcome = rpc::attempt_outcome::lost, .code = code, .message = reason, .stream_items = items});
   }
   void fail_stream(const stream& entry, const wire::failure& cause) const;
   void fail_stream(const stream& entry, code code, const std::string& reason) const {

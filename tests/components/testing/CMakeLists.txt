@@ -12,6 +12,7 @@ troupe_add_test(testing
     membership_test.cpp
     planted_bugs_test.cpp
     simulation_test.cpp
+    stream_balancing_test.cpp
   LINKS troupe_tested_shop troupe_static_testing
   SECONDS 300 LOOPS
   SUITES slow)

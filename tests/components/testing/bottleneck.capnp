@@ -14,3 +14,8 @@ interface Work $Troupe.service("bottleneck.Work") {
   fetch @5 (bytes :UInt32) -> (data :Data);
   read @6 (micros :UInt32) -> () $Troupe.idempotency(readOnly);
 }
+
+interface Engine $Troupe.service("bottleneck.Engine") {
+  generate @0 (count :UInt32, millis :UInt32) -> (tokens :Troupe.Stream(Text));
+  ping @1 () -> ();
+}

@@ -25,6 +25,7 @@ void method_stats::reset(replica_index replica, bool present) {
   if (replica >= counts_.size()) counts_.resize(replica + 1);
   counts_[replica] = {};
   error_streaks_.reset(replica);
+  streams_.reset(replica);
   outliers_.reset(replica, present);
 }
 
@@ -84,6 +85,7 @@ void method_stats::refresh(const fleet_baseline& fleet, std::span<const replica_
   baseline_.success_latency = success_latency_;
   refresh_errors(scratch);
   refresh_costs(replicas, scratch);
+  streams_.refresh(replicas, now_seconds, scratch);
 }
 
 // Recomputes the rate of application errors that each replica is compared with. The normal rate is taken to

@@ -20,6 +20,7 @@
 #include "balancing/stats/outcome_counts.hpp"
 #include "balancing/stats/pick_baseline.hpp"
 #include "balancing/stats/replica_stats.hpp"
+#include "balancing/stats/stream_stats.hpp"
 
 namespace troupe::balancing {
 
@@ -57,6 +58,7 @@ class method_stats {
   /// slower than this method is at a typical replica.
   bool is_slow(double seconds) const;
   balancing::outlier_detector& outliers() { return outliers_; }
+  stream_stats& streams() { return streams_; }
 
   // --- Pick baseline ---
 
@@ -87,6 +89,7 @@ class method_stats {
   /// `prepare_pick`.
   const pick_baseline& baseline() const { return baseline_; }
   const balancing::outlier_detector& outliers() const { return outliers_; }
+  const stream_stats& streams() const { return streams_; }
   const outcome_counts& counts(replica_index replica) const { return counts_[replica]; }
   /// Round-trip time percentiles over about the last 10 s. Each is 0 if unknown.
   duration p50() const { return p50_; }
@@ -101,6 +104,7 @@ class method_stats {
   balancing::outlier_detector outliers_;
   std::vector<outcome_counts> counts_;  // indexed by replica
   error_streaks error_streaks_;
+  stream_stats streams_;
   double success_latency_ = 0;         // the mean round-trip time of a successful call, in seconds
   std::uint32_t success_samples_ = 0;  // the number of samples in `success_latency_`
   double typical_latency_ = 0;  // of this method at the median replica, without queue time; 0 if unknown

@@ -3,7 +3,7 @@
 // all of it.
 //
 // Load means requests in flight, whether they are queued, running or awaiting something, each counted
-// with its cost. Long polls do not count, nor do open streams without a cost.
+// with its cost. Long polls do not count. Open streams without a cost count in stream_stats.hpp instead.
 //
 // Stale statistics decay toward the medians of all replicas, never toward zero. A report of low load
 // thus does not attract a thundering herd, and a report of high load does not starve the replica.

@@ -83,6 +83,8 @@ void service_stats::on_attempt_end(replica_index replica, const attempt_result& 
   const double now_seconds = seconds_at(now);
   method_stats& method = get_or_create_group(attempt.group);
   if (!attempt.is_stream_load || attempt.outcome != outcome::opened) release_load(stats, attempt);
+  if (attempt.outcome == outcome::opened && !attempt.is_stream_load)
+    method.streams().on_open(replica, now_seconds);
   if (attempt.load != nullptr) on_load_report(replica, *attempt.load, now);
   switch (attempt.outcome) {
     case outcome::success:
@@ -117,6 +119,13 @@ void service_stats::on_attempt_end(replica_index replica, const attempt_result& 
 }
 
 void service_stats::on_stream_end(replica_index replica, const attempt_result& attempt, time_point now) {
+  const stream_stats::ended_stream stream{.opened_at = seconds_at(attempt.opened),
+                                          .seconds = to_seconds(now - attempt.started),
+                                          .items = attempt.is_long_poll ? std::nullopt : attempt.stream_items,
+                                          .is_counted = !attempt.is_stream_load,
+                                          .has_failed = attempt.outcome != outcome::success,
+                                          .was_completed = attempt.load != nullptr};
+  get_or_create_group(attempt.group).streams().on_end(replica, stream, seconds_at(now));
   if (attempt.is_stream_load) release_load(replicas_[replica], attempt);
   if (attempt.is_stream_load && attempt.load != nullptr) on_load_report(replica, *attempt.load, now);
   if (attempt.outcome != outcome::lost) record_outcome(replica, attempt, now);

@@ -44,7 +44,7 @@ class service_stats {
 
   void on_attempt_start(const picked_replica& picked, time_point now);
   void on_attempt_end(replica_index replica, const attempt_result& attempt, time_point now);
-  /// Stops counting a stream as load, if it has counted, and then records its outcome, if that has a meaning.
+  /// Stops counting a stream as load, and records its speed and, unless it was lost, its outcome.
   void on_stream_end(replica_index replica, const attempt_result& attempt, time_point now);
   /// Counts a success, error or failure for the replica's health. `on_attempt_end` does this itself, except
   /// for an attempt that has opened a stream.

@@ -113,8 +113,10 @@ void end_stream(const call_state& call, std::size_t attempt, const attempt_respo
   if (!is_replica_present(call.states[attempt], service)) return;
   const auto outcome = ending.outcome == rpc::attempt_outcome::responded ? classify_response(ending)
                                                                          : balancing::outcome::lost;
-  service.replicas.on_stream_end(call.states[attempt].picked.replica,
-                                 result_of(call, attempt, outcome, ending.load), now);
+  auto result = result_of(call, attempt, outcome, ending.load);
+  result.stream_items = ending.stream_items;
+  result.opened = call.records[attempt].ended;
+  service.replicas.on_stream_end(call.states[attempt].picked.replica, result, now);
 }
 
 void record_overload(const call_state& call, std::size_t attempt, const attempt_response& response,

@@ -133,6 +133,7 @@ struct attempt_response {
   duration retry_after{0};    // positive if the replica's rate limit rejected the attempt
   bool opens_stream = false;  // if true, `router_core::on_stream_end` must report the call's final status
   bool is_final = false;      // the replica has forbidden a retry
+  std::optional<std::uint32_t> stream_items{};  // see `balancing::attempt_result`
 };
 
 }  // namespace troupe::router
