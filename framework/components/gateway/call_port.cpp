@@ -18,7 +18,8 @@ class call_port::http_loop {
  public:
   http_loop(call_port& owner, net::event_loop& loop)
       : tasks_(loop, owner.engine_.make_run_queue(&loop), owner.port_.log_internal_error),
-        routes_(owner.port_, owner.node_, owner.schemas_, owner.authenticator_, owner.dashboard_, draining_),
+        routes_(owner.port_, http_, owner.node_, owner.schemas_, owner.authenticator_, owner.dashboard_,
+                draining_),
         http_(owner.port_, tasks_, [this](http::client_request& request) { return routes_.serve(request); }) {
   }
   ~http_loop() { tasks_.stop(); }

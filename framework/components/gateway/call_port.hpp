@@ -28,6 +28,7 @@ class call_port {
   /// REQUIRES: `loop_count()` is 0.
   ~call_port();
 
+  const http::port_state& state() const { return port_; }
   /// Returns the number of event loops that serve HTTP.
   std::size_t loop_count() const { return loops_.size(); }
   /// Makes the node's next event loop serve HTTP. Must be called on that loop, before `open`.

@@ -88,6 +88,7 @@ class gateway_extension final : public node_extension {
         dashboard_(make_dashboard(config, node_)) {
     http::run_and_wait(engine_.loop(),
                        [&] { port_ = std::make_unique<call_port>(node, config, node_, dashboard_.get()); });
+    shed_requests_ = port_->state().shed_requests;
   }
   ~gateway_extension() override { stop(duration{0}); }
 
@@ -95,6 +96,12 @@ class gateway_extension final : public node_extension {
     while (port_->loop_count() < engine_.loop_count())
       http::run_and_wait(engine_.loop(port_->loop_count()), [this] { port_->add_loop(); });
     http::run_and_wait(engine_.loop(), [&] { port_->open(std::move(socket)); });
+  }
+
+  void collect_metrics(metric_set& metrics) const override {
+    add_metrics(metrics, {},
+                {{metric_kind::counter, "gateway_shed_requests", shed_requests_->load(),
+                  "HTTP requests rejected because the gateway's event loop was overloaded"}});
   }
 
   void drain(duration timeout) override {
@@ -121,6 +128,7 @@ class gateway_extension final : public node_extension {
   const node_interface node_;
   std::unique_ptr<dashboard_backend> dashboard_;
   std::unique_ptr<call_port> port_;
+  std::shared_ptr<const std::atomic<std::uint64_t>> shed_requests_;
 };
 
 }  // namespace

@@ -52,6 +52,10 @@ class server::connection_set final : public connection::owner,
     for (const auto& [id, conn] : open_) conn->drain();
   }
 
+  void drain(connection_id id) {
+    if (const auto found = open_.find(id); found != open_.end()) found->second->drain();
+  }
+
   bool has_unsent_output() const {
     return std::any_of(open_.begin(), open_.end(),
                        [](const auto& entry) { return entry.second->has_unsent_output(); });
@@ -129,6 +133,8 @@ void server::add_connection(connection_id id, net::owned_fd socket, const net::t
 void server::close_connection(connection_id id) { connections_->close(id); }
 
 void server::drain() { connections_->drain(); }
+
+void server::drain_connection(connection_id id) { connections_->drain(id); }
 
 bool server::has_unsent_output() const { return connections_->has_unsent_output(); }
 

@@ -53,6 +53,8 @@ class server {
   /// "Connection: close". Requests in flight complete. Connections that are added later may send one request,
   /// and cannot use HTTP/2.
   void drain();
+  /// Asks one client to use a new connection for further requests. May be called from a handler.
+  void drain_connection(connection_id id);
   /// Returns true if any response has bytes that have not yet been written to a socket.
   bool has_unsent_output() const;
 

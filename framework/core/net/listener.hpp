@@ -26,6 +26,12 @@ class listener final : public watched_fd {
 
   void start();
   void stop();
+  /// Accepts nothing until `resume_at`, and shortens the backlog, so that the kernel drops the connection
+  /// attempts that the owner cannot serve soon. The backlog then doubles in each second without such a call.
+  void throttle(time_point resume_at);
+  bool is_throttled() const { return backlog_grows_at_ != never; }
+  /// Leaves the remaining connections to the loop's next iteration. Call it from `on_accept`.
+  void end_batch() { accepts_left_ = 0; }
 
   void handle_event(readiness event) override;
 
@@ -33,11 +39,14 @@ class listener final : public watched_fd {
   /// Frees the spare descriptor, uses it to accept one connection, and closes that connection. Returns 0, or
   /// the errno of `accept`.
   int reject_one();
-  /// Pauses accepting briefly. The socket stays readable, so an immediate retry would spin.
-  void back_off();
+  void pause_until(time_point resume_at);
+  void set_backlog(int size);
+  void on_timer();
 
   owned_fd spare_fd_;
-  timer retry_timer_;
+  timer timer_;
+  int backlog_, accepts_left_ = 0;
+  time_point resume_at_{}, backlog_grows_at_ = never;
   std::function<void(owned_fd, endpoint)> on_accept_;
   std::function<void()> on_reject_;
 };

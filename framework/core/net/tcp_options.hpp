@@ -33,6 +33,14 @@ inline bool set_tcp_keepalive(int socket, duration interval) {
          ::setsockopt(socket, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof seconds) == 0;
 }
 
+/// Returns the time since the peer has connected or has last sent data, or 0 on failure.
+inline duration time_since_last_input(int socket) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  (void)::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size);
+  return std::chrono::milliseconds(info.tcpi_last_data_recv);
+}
+
 /// Makes closing the socket discard its unsent output and reset the connection.
 inline bool set_reset_on_close(int socket) {
   const linger immediately{.l_onoff = 1, .l_linger = 0};

@@ -13,8 +13,8 @@ troupe_add_test(gateway
     hostile_test.cpp
     https_test.cpp
     jwt/jwt_verifier_test.cpp
-    load_shedder_test.cpp
     http/openapi_test.cpp
+    overload_test.cpp
     partial_messages_test.cpp
     proxy_test.cpp
     public_api_test.cpp

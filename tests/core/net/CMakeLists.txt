@@ -12,4 +12,5 @@ troupe_add_test(net
     timer_test.cpp
     tls_test.cpp
   LINKS troupe_actors troupe_net OpenSSL::Crypto
-  SECONDS 120)
+  SECONDS 120
+  SUITES slow)

@@ -10,8 +10,35 @@
 #include <unistd.h>
 
 #include "core/net/loop_fixture.hpp"
+#include "net/clock.hpp"
 
 namespace troupe::net {
+
+TEST_CASE("a throttled listener leaves the excess to the kernel, and later accepts all of it" *
+          doctest::test_suite("slow")) {
+  loop_fixture fixture;
+  auto listening = listen_tcp(*parse_endpoint("127.0.0.1:0")).value();
+  std::atomic<int> accepted{0};
+  listener acceptor(
+      fixture.loop(), std::move(listening.fd), [&](owned_fd, endpoint) { ++accepted; }, [] {});
+  const auto address = to_socket_address(listening.bound);
+  std::vector<owned_fd> clients;
+  int connected = 0;
+  fixture.on_loop([&] {
+    acceptor.start();
+    acceptor.throttle(now() + 50ms);
+    for (int i = 0; i < 50; ++i) {
+      const int client = clients.emplace_back(::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0)).get();
+      (void)::connect(client, address.get(), address.size);
+      socket_address peer;
+      peer.size = sizeof peer.storage;
+      connected += ::getpeername(client, peer.get(), &peer.size) == 0;
+    }
+  });
+  CHECK(connected < 50);
+  CHECK(fixture.eventually([&] { return accepted == 50; }));
+  fixture.on_loop([&] { acceptor.stop(); });
+}
 
 TEST_CASE("a listener that is out of file descriptors rejects connections instead of spinning") {
   // The descriptor limit applies to the whole process, so the test runs in a child process.

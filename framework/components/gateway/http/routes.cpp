@@ -1,12 +1,9 @@
 #include "gateway/http/routes.hpp"
 
 #include <algorithm>
-#include <exception>
 #include <functional>
 #include <utility>
 #include <vector>
-
-#include <kj/common.h>
 
 #include <troupe/admin.troupe.hpp>
 #include <troupe/combinators.hpp>
@@ -60,10 +57,11 @@ task<> send_redirect(http::client_request& request, std::string location) {
 
 }  // namespace
 
-call_routes::call_routes(const http::port_state& port, const node_interface& node, schema_cache& schemas,
-                         http_authenticator& authenticator, dashboard_backend* dashboard,
-                         const async_event& draining)
+call_routes::call_routes(const http::port_state& port, http::request_server& server,
+                         const node_interface& node, schema_cache& schemas, http_authenticator& authenticator,
+                         dashboard_backend* dashboard, const async_event& draining)
     : port_(port),
+      server_(server),
       config_(port.config),
       node_(node),
       schemas_(schemas),
@@ -256,6 +254,8 @@ task<> call_routes::serve_call(http::client_request& request, call_protocol& pro
                            {{config_.client_address_metadata, format_ip_address(request.client())}});
 
   if (request.connection().rejects_calls) co_return protocol.fail(shutting_down_error());
+  if (const auto in_time = server_.check_wait(request, settings.timeout); !in_time)
+    co_return protocol.fail(in_time.error());
   if (const auto admitted = request.admit(http::slot::call); !admitted)
     co_return protocol.fail(admitted.error());
 
@@ -271,18 +271,6 @@ task<> call_routes::serve_call(http::client_request& request, call_protocol& pro
     service = value_or_fail(std::move(found));
   }
   const auto& method = find_method(*service, target->method, is_protobuf);
-  const load_shedder::call_times times{
-      request.arrived_at(), request.loop_delay,
-      std::min(settings.timeout.value_or(node_.cluster_client.timeout_of(method.info)), config_.max_timeout)};
-  if (shedder_.should_shed(times, runtime::now())) co_return protocol.fail(report_overload(times.loop_delay));
-  // Requests without credentials wait in a queue of their own, so their delay proves nothing.
-  const bool shows_overload =
-      !method.param_item_type && !method.result_item_type && !request.account().is_unauthenticated;
-  // A client that gives up destroys this coroutine, without an exception or a response.
-  const auto was_abandoned = [&] {
-    return std::uncaught_exceptions() == 0 && !request.has_response_started();
-  };
-  KJ_DEFER(if (shows_overload) shedder_.on_call_ended(times, was_abandoned(), runtime::now()));
   if (!config_.is_outbound)
     protocol.body().check_before_large_message([&] { return check_access(*service, method, caller); });
   call_spec spec{
@@ -294,13 +282,6 @@ task<> call_routes::serve_call(http::client_request& request, call_protocol& pro
       caller.expires_at};
   proxied_call forwarded(request, protocol, std::move(spec), config_, draining_);
   co_await forwarded.run();
-}
-
-error call_routes::report_overload(duration loop_delay) const {
-  log_error_("rejected a call that waited " + format_duration(loop_delay) +
-             " for the event loop, because such calls are timing out; add gateways, or raise event_loops");
-  return {code::resource_exhausted,
-          "the gateway is overloaded; the call was not executed, so retry it later"};
 }
 
 task<> call_routes::check_access(const exposed_service& service, const reflection::method_view& method,

@@ -12,11 +12,9 @@
 
 #include "gateway/http/admin_api.hpp"
 #include "gateway/http/http_authenticator.hpp"
-#include "gateway/load_shedder.hpp"
 #include "gateway/schema_cache.hpp"
-#include "http/port/port_state.hpp"
+#include "http/port/request_server.hpp"
 #include "monitoring/health_endpoints.hpp"
-#include "net/event_loop.hpp"
 #include "node/config/gateway_options.hpp"
 
 namespace troupe::gateway {
@@ -25,8 +23,9 @@ namespace troupe::gateway {
 class call_routes {
  public:
   /// `dashboard` is null if the dashboard is disabled. The arguments must outlive this object.
-  call_routes(const http::port_state& port, const node_interface& node, schema_cache& schemas,
-              http_authenticator& authenticator, dashboard_backend* dashboard, const async_event& draining);
+  call_routes(const http::port_state& port, http::request_server& server, const node_interface& node,
+              schema_cache& schemas, http_authenticator& authenticator, dashboard_backend* dashboard,
+              const async_event& draining);
 
   /// Responds to `request`, which must outlive the task.
   task<> serve(http::client_request& request);
@@ -54,8 +53,6 @@ class call_routes {
   /// `service` is the schema if it has been looked up already, or else null.
   task<> serve_call(http::client_request& request, call_protocol& protocol, std::string_view path,
                     const http_caller& caller, service_ptr service);
-  /// Logs that a call is shed, and returns the error for its client.
-  error report_overload(duration loop_delay) const;
   /// Asks a replica whether `caller` may call `method`, and throws if not. This only saves work, because the
   /// node that executes the call checks again. It therefore succeeds if the replica does not respond.
   task<> check_access(const exposed_service& service, const reflection::method_view& method,
@@ -65,6 +62,7 @@ class call_routes {
                                              bool is_grpc_name);
 
   const http::port_state& port_;
+  http::request_server& server_;
   const options& config_;
   const node_interface& node_;
   schema_cache& schemas_;
@@ -74,10 +72,6 @@ class call_routes {
   dashboard_backend* const dashboard_;
   monitoring::health_endpoints health_;
   admin_api admin_;
-  load_shedder shedder_{[](time_point now) {
-    auto* const loop = net::event_loop::current();  // null if a call is destroyed after the loop has stopped
-    return loop != nullptr ? loop->busy_time(now) : duration::zero();
-  }};
 };
 
 }  // namespace troupe::gateway

@@ -88,6 +88,9 @@ class exchange_handler {
 class session_handler {
  public:
   virtual ~session_handler() = default;
+  /// Called when an HTTP/2 request begins to arrive. If this returns true, the session skips the request and
+  /// sends REFUSED_STREAM. `pending` earlier requests have not yet been passed to `on_request`.
+  virtual bool refuses_stream(std::size_t /*pending*/) { return false; }
   /// Called for each request, after the session has parsed all input that has arrived. `new_exchange`
   /// outlives the returned handler, which must not be null.
   virtual std::unique_ptr<exchange_handler> on_request(exchange& new_exchange) = 0;

@@ -137,6 +137,7 @@ class http2_session final : public session {
   std::unique_ptr<nghttp2_session, void (*)(nghttp2_session*)> protocol_;
   deadline_set<timeout> deadlines_;
   std::size_t header_block_bytes_ = 0;  // the decoded size of the current header block
+  std::size_t pending_streams_ = 0;     // opened since the last `dispatch`
   drain_stage drain_stage_ = drain_stage::none;
   bool is_terminated_ = false;
 
@@ -218,6 +219,13 @@ int http2_session::on_begin_headers(const nghttp2_frame* frame) {
   header_block_bytes_ = 0;
   // The final GOAWAY promises that later streams are not executed, even if it has not been sent yet.
   if (frame->headers.cat != NGHTTP2_HCAT_REQUEST || drain_stage_ == drain_stage::complete) return 0;
+  if (context_.application.refuses_stream(pending_streams_)) {
+    monitor_.record_response_frame();
+    check_queued(nghttp2_submit_rst_stream(protocol_.get(), NGHTTP2_FLAG_NONE, frame->hd.stream_id,
+                                           NGHTTP2_REFUSED_STREAM));
+    return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+  }
+  ++pending_streams_;
   auto& opened = streams_.emplace_back(*this, frame->hd.stream_id);
   opened.position = std::prev(streams_.end());
   deadlines_.clear(timeout::idle);
@@ -285,6 +293,7 @@ int http2_session::on_stream_closed(std::int32_t stream_id, std::uint32_t) {
 void http2_session::dispatch(time_point now) {
   if (is_terminated_) return;
   now_ = now;
+  pending_streams_ = 0;
   // A handler can cause changes to other streams. Those wait for the next call.
   dispatching_.swap(changed_);
   for (auto* const target : dispatching_) dispatch_stream(*target);

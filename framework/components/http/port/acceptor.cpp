@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "actors/actor_runtime.hpp"
+#include "admission/overload_state.hpp"
 #include "net/clock.hpp"
 #include "net/tcp_options.hpp"
 
@@ -13,6 +15,8 @@ namespace {
 /// Without these probes, a stream that is idle would stay open forever after its client's machine has
 /// vanished.
 constexpr duration tcp_keepalive_interval = std::chrono::seconds(30);
+/// Under overload, a connection that has waited this long in the backlog is closed unread.
+constexpr duration max_backlog_wait = 250ms;
 
 }  // namespace
 
@@ -21,6 +25,7 @@ acceptor::acceptor(net::event_loop& loop, port_state& port, net::owned_fd socket
                    std::function<void(connection_id)> close_connection)
     : loop_(loop),
       table_(port.connections),
+      port_(port),
       write_timeout_(port.config.write_timeout),
       log_error_(port.make_log()),
       serve_(std::move(serve)),
@@ -39,6 +44,15 @@ void acceptor::close() {
 }
 
 void acceptor::admit(net::owned_fd socket, const endpoint& peer) {
+  if (const auto until = port_.throttled_until.exchange({});
+      net::now() < until + admission::overload_hold_time)
+    listener_->throttle(until);
+  if (listener_->is_throttled() && net::time_since_last_input(socket.get()) > max_backlog_wait)
+    return void(++*port_.shed_requests);
+  // A loop completes two handshakes in each iteration. The others wait in the backlog, where shedding is
+  // cheap.
+  if (port_.certificate && ++handshakes_ % (2 * port_.node.shared->engine.loop_count()) == 0)
+    listener_->end_batch();
   // Setting an option fails only if the client has already reset the connection.
   if (!net::set_no_delay(socket.get()) || !net::set_write_timeout(socket.get(), write_timeout_) ||
       !net::set_tcp_keepalive(socket.get(), tcp_keepalive_interval))

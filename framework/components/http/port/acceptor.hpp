@@ -40,10 +40,12 @@ class acceptor {
 
   net::event_loop& loop_;
   connection_table& table_;
+  port_state& port_;
   const duration write_timeout_;
   const log_function log_error_;
   const std::function<void(accepted_connection)> serve_;
   const std::function<void(connection_id)> close_connection_;
+  std::size_t handshakes_ = 0;
   std::unique_ptr<net::listener> listener_;
 };
 

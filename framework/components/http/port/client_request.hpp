@@ -3,8 +3,11 @@
 // the port's limits until the response has been sent.
 #pragma once
 
+#include <array>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -70,6 +73,14 @@ class connection_claim {
   const permit share_;
 };
 
+/// What a connection's previous request has shown about its client.
+enum sender_kind : std::uint8_t {
+  unknown_sender,
+  authenticated_sender,
+  unauthenticated_sender,
+  sender_kinds
+};
+
 /// What the server knows about a connection.
 struct connection_info {
   connection_table& table;
@@ -92,6 +103,15 @@ struct connection_info {
   time_point input_arrived_at{};
   /// Since when the connection has been ready for its next input. It bounds the next `input_arrived_at`.
   time_point waiting_since{};
+  std::array<std::size_t, sender_kinds> waiting_requests{};  // for each `loop_queue`
+  std::optional<duration> last_timeout{};                    // as stated in the latest call
+  time_point accepted_at{};
+  bool has_made_call = false;
+
+  sender_kind sender() const {
+    if (!last_account) return unknown_sender;
+    return last_account->is_unauthenticated ? unauthenticated_sender : authenticated_sender;
+  }
 };
 
 /// What the access log records about a request, apart from its head.
@@ -115,7 +135,7 @@ class client_request {
   std::string_view header(std::string_view name) const { return head().headers.get(name); }
   /// Returns true for GET and HEAD.
   bool is_read() const { return head().method == "GET" || head().method == "HEAD"; }
-  const connection_info& connection() const { return connection_; }
+  connection_info& connection() const { return connection_; }
   const endpoint& client() const { return client_; }
   time_point arrived_at() const { return arrived_at_; }
   request_outcome& outcome() { return outcome_; }
@@ -162,8 +182,9 @@ class client_request {
   /// Gives access to the request body; see `body_reader`.
   http::exchange& exchange() { return exchange_; }
   notification body_arrived, output_sent;
-  /// How long the request waited for the event loop, in the socket and then for its turn.
-  duration loop_delay{0};
+  /// When the request was read from its socket, and when it got its turn on the event loop.
+  time_point read_at{}, started_at = never;
+  sender_kind sender = unknown_sender;  // as of `read_at`
 
   /// Lets a page of `origin` read the response.
   void allow_origin(std::string_view origin, bool allows_cookies);

@@ -1,7 +1,10 @@
 // The state of one HTTP port that all event loops share, so that its limits apply to the node as a whole.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
+#include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -35,6 +38,12 @@ struct port_state {
   connection_table connections;
   client_limits limits;
   std::optional<server_certificate> certificate;
+  /// An overloaded event loop sets this, and the acceptor passes it to `net::listener::throttle` and clears
+  /// it.
+  std::atomic<time_point> throttled_until{};
+  /// The requests that were rejected because an event loop was overloaded. Metrics may outlive the port.
+  const std::shared_ptr<std::atomic<std::uint64_t>> shed_requests =
+      std::make_shared<std::atomic<std::uint64_t>>();
   const log_function log_internal_error = make_log(), log_call_error = make_log();
 };
 

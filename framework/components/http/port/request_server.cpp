@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include <kj/common.h>
+
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/timer.hpp>
 
@@ -48,9 +50,12 @@ class request_server::connection final : public connection_handler {
  public:
   connection(request_server& owner, connection_id id, const endpoint& peer)
       : owner_(owner), id_(id), info_{owner.port_.connections, id, peer, "", owner.is_draining_} {
+    info_.accepted_at = runtime::now();
     owner_.connections_.emplace(id, &info_);
   }
   ~connection() override {
+    if (!has_sent_request_ && setup_wait_ > 0s)
+      owner_.on_timeout(unknown_sender, setup_wait_, first_input_at_, {});
     owner_.connections_.erase(id_);
     --owner_.connection_count_;
     owner_.port_.connections.remove(id_);
@@ -58,6 +63,13 @@ class request_server::connection final : public connection_handler {
 
   connection_info& info() { return info_; }
 
+  bool refuses_stream(std::size_t pending) override {
+    const auto now = info_.waiting_since;  // saves reading the clock
+    const auto waiting = info_.waiting_requests[info_.sender()] + pending;
+    if (!owner_.queues_[info_.sender()].rejects_arrival(waiting, info_.last_timeout, now)) return false;
+    owner_.count_shed_request(now);
+    return true;
+  }
   std::unique_ptr<exchange_handler> on_request(exchange& new_exchange) override;
   std::string describe_rejection(unsigned status, std::string_view reason) override {
     const auto status_code = status == 431 ? code::resource_exhausted : code::invalid_argument;
@@ -78,6 +90,10 @@ class request_server::connection final : public connection_handler {
     const auto now = runtime::now();
     info_.input_arrived_at =
         std::max(now - runtime::wall_age(arrival_time), std::exchange(info_.waiting_since, now));
+    if (has_sent_request_) return;
+    // TLS handshakes alone can overload the loop, so that no client gets as far as its request.
+    first_input_at_ = std::min(first_input_at_, info_.input_arrived_at);
+    setup_wait_ += now - info_.input_arrived_at;
   }
 
  private:
@@ -96,6 +112,9 @@ class request_server::connection final : public connection_handler {
   request_server& owner_;
   const connection_id id_;
   connection_info info_;
+  bool has_sent_request_ = false;
+  time_point first_input_at_ = never;
+  duration setup_wait_{0};  // the total wait for the loop before the first request
   task<> certificate_watch_;
 };
 
@@ -107,6 +126,8 @@ class request_server::request_handler final : public exchange_handler {
         request_(exchange, source.info(),
                  find_client(source.info().peer, exchange.request().headers, owner.trusted_proxies_),
                  owner.port_.limits, owner.port_.config, owner.tasks_) {
+    request_.sender = connection_.sender();
+    request_.read_at = connection_.waiting_since;
     source.info().uses_http2 = request_.head().version == version::http_2;
     if (const auto& head = request_.head(); owner.port_.config.access_log)
       request_line_ = head.method + " " + std::string(without_query(head.target)) + " " +
@@ -116,6 +137,12 @@ class request_server::request_handler final : public exchange_handler {
     task_.start();
   }
   ~request_handler() override {
+    if (!request_.has_response_started() || request_.outcome().error_code == code::deadline_exceeded)
+      owner_.on_timeout(request_.sender,
+                        std::min(request_.started_at, runtime::now()) - request_.arrived_at(),
+                        request_.arrived_at(), connection_.last_timeout);
+    else
+      owner_.queues_[request_.sender].on_response();
     // A pipelined request has waited for this one, not for the event loop.
     if (!connection_.uses_http2) connection_.input_arrived_at = connection_.waiting_since = runtime::now();
     if (!request_line_.empty())
@@ -134,11 +161,20 @@ class request_server::request_handler final : public exchange_handler {
 
  private:
   task<> run() {
+    auto& queue = owner_.queues_[request_.sender];
     if (!owner_.tasks_.has_time_left()) {
+      queue.push(connection_.waiting_requests[request_.sender]);
+      KJ_DEFER(queue.pop(connection_.waiting_requests[request_.sender]));
       const bool has_turn = co_await request_.wait_for_turn();
-      if (!has_turn) co_return request_.refuse();
+      if (!has_turn) {
+        queue.on_full(connection_.last_timeout, runtime::now());
+        owner_.count_shed_request(runtime::now());
+        co_return request_.refuse();
+      }
     }
-    request_.loop_delay = runtime::now() - request_.arrived_at();
+    request_.started_at = runtime::now();
+    queue.on_start(request_.started_at - request_.arrived_at(), connection_.last_timeout,
+                   request_.started_at);
     try {
       co_await owner_.serve_request_(request_);
     } catch (...) {
@@ -156,11 +192,17 @@ class request_server::request_handler final : public exchange_handler {
 };
 
 std::unique_ptr<exchange_handler> request_server::connection::on_request(exchange& new_exchange) {
+  has_sent_request_ = true;
   return std::make_unique<request_handler>(owner_, *this, new_exchange);
 }
 
 request_server::request_server(port_state& port, executor& tasks, routes serve_request)
-    : port_(port), tasks_(tasks), serve_request_(std::move(serve_request)) {
+    : port_(port),
+      tasks_(tasks),
+      serve_request_(std::move(serve_request)),
+      queues_(sender_kinds, loop_queue({port.config.max_calls, port.config.max_concurrent_streams},
+                                       std::bind_front(&net::event_loop::busy_time, &tasks.loop()),
+                                       runtime::wall_time() - runtime::now().time_since_epoch())) {
   for (const auto& range : port.config.trusted_proxies)
     trusted_proxies_.push_back(ip_range::parse(range).value());
   server_ = std::make_shared<server>(tasks.loop(), http_limits_of(port.config));
@@ -179,6 +221,46 @@ void request_server::serve(accepted_connection accepted) {
 
 void request_server::close_connection(connection_id id) {
   tasks_.dispatch([this, id] { server_->close_connection(id); });
+}
+
+result<void> request_server::check_wait(client_request& request, std::optional<duration> timeout) {
+  auto& source = request.connection();
+  source.last_timeout = timeout;
+  const bool is_first = !std::exchange(source.has_made_call, true);
+  // HTTP/2 limits the wait for a turn by refusing streams, which is cheaper.
+  const auto now = request.started_at;
+  const auto waited =
+      (source.uses_http2 ? request.read_at : now) - std::max(request.arrived_at(), source.accepted_at);
+  const auto excess = queues_[request.sender].excess_wait(waited, timeout, now);
+  if (excess == 0s) return {};
+  if (!request.account().is_unauthenticated) port_.throttled_until = now + excess;
+  if (is_first) return {};  // Most of its cost has been paid.
+  server_->drain_connection(source.id);
+  count_shed_request(now);
+  return error{code::resource_exhausted,
+               "the gateway is overloaded; the call was not executed, so retry it later"};
+}
+
+void request_server::on_timeout(sender_kind sender, duration waited, time_point arrived_at,
+                                std::optional<duration> timeout) {
+  const auto now = runtime::now();
+  if (!queues_[sender].on_timeout(waited, now - arrived_at, timeout, now) || sender == unauthenticated_sender)
+    return;
+  port_.throttled_until = std::max(port_.throttled_until.load(), now);
+  log_overload(now);
+}
+
+void request_server::count_shed_request(time_point now) {
+  ++*port_.shed_requests;
+  log_overload(now);
+}
+
+void request_server::log_overload(time_point now) {
+  if (now < next_overload_log_) return;
+  next_overload_log_ = now + 10s;
+  port_.node.shared->log->warn(port_.name +
+                               ": the event loop is overloaded, so calls and new connections are shed; add "
+                               "gateways, or raise event_loops");
 }
 
 void request_server::drain(std::function<void()> on_drained) {

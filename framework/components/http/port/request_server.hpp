@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include <troupe/task.hpp>
@@ -16,6 +17,7 @@
 #include "http/port/acceptor.hpp"
 #include "http/port/client_request.hpp"
 #include "http/port/executor.hpp"
+#include "http/port/loop_queue.hpp"
 #include "http/port/port_state.hpp"
 #include "http/server.hpp"
 
@@ -37,6 +39,9 @@ class request_server {
   void close_connection(connection_id id);
   /// Includes the connections that are still on their way to this loop. Thread-safe.
   std::size_t connection_count() const { return connection_count_; }
+  /// Returns `resource_exhausted` if a call must be shed, because it has waited too long for an overloaded
+  /// event loop. Its connection then closes. `timeout` is empty unless the client has stated one.
+  result<void> check_wait(client_request& request, std::optional<duration> timeout);
   /// Asks clients to reconnect elsewhere, and sets `connection_info::rejects_calls` for new connections.
   /// Calls `on_drained` when no call is in flight on any event loop.
   void drain(std::function<void()> on_drained);
@@ -48,6 +53,11 @@ class request_server {
   class connection;
   class request_handler;
 
+  void count_shed_request(time_point now);
+  void log_overload(time_point now);
+  /// See `loop_queue::on_timeout`.
+  void on_timeout(sender_kind sender, duration waited, time_point arrived_at,
+                  std::optional<duration> timeout);
   /// Calls `on_done` when no call is in flight, and `is_busy` is false or the clients' time to react is over.
   task<> wait_for_clients(std::function<bool()> is_busy, std::function<void()> on_done);
 
@@ -55,6 +65,9 @@ class request_server {
   executor& tasks_;
   const routes serve_request_;
   std::vector<ip_range> trusted_proxies_;
+  /// Indexed by `sender_kind`, so that clients without credentials cannot get the others shed.
+  std::vector<loop_queue> queues_;
+  time_point next_overload_log_{};
   bool is_draining_ = false;
   std::atomic<std::size_t> connection_count_{0};
   std::map<connection_id, connection_info*> connections_;
