@@ -41,7 +41,7 @@ class overload_state {
 
   /// Records that waiting has cost a request with this timeout its deadline.
   void on_miss(duration timeout, time_point now) {
-    if (is_patient()) missed_ = {}, max_retest_size_ = 0;
+    if (is_patient()) missed_ = {}, max_retest_size_ = 0, began_ = now;
     missed_ = std::max(missed_, timeout);
     if (phase_ != phase::strict) enter(phase::strict, now);
     on_rejection(now);
@@ -75,10 +75,11 @@ class overload_state {
 
   /// A period is one to two timeouts, but at least a second. Periods are aligned to the wall clock, so that
   /// all replicas retest together. If one did so alone, the load balancer would keep its queue from growing.
+  /// A retest raises the latency, so after four periods of overload, only every fourth one has a retest.
   void enter(phase next, time_point now) {
     phase_ = next;
-    const duration period(
-        std::bit_ceil(static_cast<std::uint64_t>(std::max(missed_, overload_hold_time).count())));
+    duration period(std::bit_ceil(static_cast<std::uint64_t>(std::max(missed_, overload_hold_time).count())));
+    if (next == phase::strict && now - began_ > 4 * period) period *= 4;
     const time_point latest = now + period * (next == phase::strict ? 1 : 2);
     period_end_ = latest - (latest.time_since_epoch() + clock_offset_) % period;
   }
@@ -86,7 +87,7 @@ class overload_state {
   duration clock_offset_;
   phase phase_ = phase::patient;
   duration missed_{0};
-  time_point period_end_{};
+  time_point began_{}, period_end_{};
   time_point overloaded_until_{};
   time_point last_backlog_{};
   std::size_t max_retest_size_ = 0;

@@ -25,6 +25,11 @@ duration timeout_of(const queued_request& request) {
   return left + std::clamp(request.chain_age, duration::zero(), left);
 }
 
+/// Like `timeout_of`, but also long for a retry or a nested call that has little time left.
+duration chain_timeout_of(const queued_request& request, duration timeout) {
+  return std::max(timeout, timeout / 2 + request.chain_age);
+}
+
 time_point late_at(const queued_request& request) {
   if (request.deadline == never) return never;
   const time_point time_is_up = time_is_up_at(request.arrived, request.deadline);
@@ -82,7 +87,7 @@ void request_queue::push(const queued_request& request, time_point now) {
   }
   const duration timeout = timeout_of(request);
   // Timeouts are similar if those of the top-level calls are within the same power of four.
-  const auto chain_timeout = std::max(timeout, timeout / 2 + request.chain_age);
+  const auto chain_timeout = chain_timeout_of(request, timeout);
   const std::uint64_t range = std::bit_width(static_cast<std::uint64_t>(chain_timeout.count())) / 2;
   const auto key = std::uint64_t{request.method} << 16 | range << 8 | request.depth;
   lane& target = lanes_.try_emplace(key, request.depth, clock_offset_).first->second;
@@ -171,7 +176,7 @@ void request_queue::shed(time_point now, std::vector<rejected_request>& rejected
   duration shortest_timeout = duration::max();
   for_each([&](const entry& request, lane&) {
     flows_.mark_waiting(request.flow);
-    shortest_timeout = std::min(shortest_timeout, request.timeout);
+    shortest_timeout = std::min(shortest_timeout, chain_timeout_of(request, request.timeout));
   });
   flows_.settle();
   update_states(now);

@@ -203,6 +203,15 @@ TEST_CASE("a modest flow does not wait behind one that surges" * doctest::test_s
   }
 }
 
+TEST_CASE("a modest flow does not wait behind retries that have little time left") {
+  worker replica;
+  replica.add_burst(150, {.timeout = 2s, .chain_age = 8s});
+  replica.add_stream(10, 1s, {.arrival_time = 100ms, .timeout = 10s, .flow = 2});
+  replica.run();
+  CHECK(replica.count([](const call& request) { return request.flow == 2 && request.queue_delay > 200ms; }) ==
+        0);
+}
+
 TEST_CASE("a modest flow does not wait behind a caller that keeps many calls in flight") {
   worker replica;
   replica.add_burst(100, {.timeout = 10s});
