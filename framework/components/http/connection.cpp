@@ -67,7 +67,7 @@ void connection::handle_event(net::readiness event) {
   if (phase_ == phase::closed) return;
   // The socket stays readable, so the loop reports a deferred step again.
   if (phase_ == phase::handshake && event == net::readiness::readable && !owner_.admit_handshake_step())
-    return;
+    return handler_->on_tls_deferred();
   is_running_ = true;
   if (event == net::readiness::readable)
     read(net::now());

@@ -28,6 +28,8 @@ class connection_handler : public session_handler {
   virtual void on_tls_established(const net::tls_server_session& tls) = 0;
   /// Called if the TLS handshake has failed, with the error of `tls_server_session::handshake`.
   virtual void on_tls_failed(const error& reason) = 0;
+  /// Called when a step of the TLS handshake has to wait for those of other connections.
+  virtual void on_tls_deferred() {}
   /// Called after each read from the socket, before the requests in it. See `transport_socket::arrival_time`.
   /// Also called with 0 when reading resumes after backpressure.
   virtual void on_input(duration /*arrival_time*/) {}

@@ -99,7 +99,7 @@ TEST_CASE("a recovered replica gets streams again while its old ones still hang"
     engines.run(50, millis);
     std::vector<decltype(engines.engine.generate(1, 1).wait())> hung;
     for (int i = 0; i < 20; ++i)
-      hung.push_back(engines.engine.generate(1, 3'600'000).to_node(engines.sim[0].id()).wait());
+      hung.push_back(engines.engine.generate(1, 3'600'000).to_node(engines.sim[0].self().node).wait());
     CHECK(engines.run(100, millis) < .05);
     engines.run(220, millis);
     CHECK(engines.run(100, millis) > .2);
@@ -119,7 +119,7 @@ TEST_CASE("idle subscriptions do not move the calls of other methods") {
     const auto engine = engines.engine;
     std::vector<decltype(engine.generate(1, 1).wait())> idle;
     for (int i = 0; i < 50; ++i)
-      REQUIRE(idle.emplace_back(engine.generate(1, 3'600'000).to_node(engines.sim[0].id()).wait()));
+      REQUIRE(idle.emplace_back(engine.generate(1, 3'600'000).to_node(engines.sim[0].self().node).wait()));
     for (int i = 0; i < 300; ++i) REQUIRE(engine.ping().wait());
     CHECK(engines.replicas[0].pings > 60);
   });

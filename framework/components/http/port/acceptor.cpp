@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "actors/actor_runtime.hpp"
 #include "admission/overload_state.hpp"
 #include "net/clock.hpp"
 #include "net/tcp_options.hpp"
@@ -17,6 +16,7 @@ namespace {
 constexpr duration tcp_keepalive_interval = std::chrono::seconds(30);
 /// Under overload, a connection that has waited this long in the backlog is closed unread.
 constexpr duration max_backlog_wait = 250ms;
+constexpr std::size_t max_handshakes_per_batch = 8;
 
 }  // namespace
 
@@ -49,9 +49,9 @@ void acceptor::admit(net::owned_fd socket, const endpoint& peer) {
     listener_->throttle(until);
   if (listener_->is_throttled() && net::time_since_last_input(socket.get()) > max_backlog_wait)
     return void(++*port_.shed_requests);
-  // A loop completes two handshakes in each iteration. The others wait in the backlog, where shedding is
-  // cheap.
-  if (port_.certificate && ++handshakes_ % (2 * port_.node.shared->engine.loop_count()) == 0)
+  // Connections should wait for their handshakes in the backlog, where shedding is cheap.
+  if (port_.certificate &&
+      (port_.do_handshakes_wait.exchange(false) || ++handshakes_ % max_handshakes_per_batch == 0))
     listener_->end_batch();
   // Setting an option fails only if the client has already reset the connection.
   if (!net::set_no_delay(socket.get()) || !net::set_write_timeout(socket.get(), write_timeout_) ||

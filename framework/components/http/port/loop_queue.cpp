@@ -42,7 +42,7 @@ void loop_queue::update(double length, stated_timeout timeout, time_point now) {
   if (length * waits_per_call <= 1 || !is_saturated(now) || length <= max_retest_length_) return;
   if (!state_.applies_to(bounded(timeout)) || state_.is_strict_for(bounded(timeout))) return;
   state_.on_miss(min_timeout, now);
-  max_retest_length_ *= 1.25;
+  max_retest_length_ *= 1.5;
 }
 
 void loop_queue::on_miss(stated_timeout timeout, time_point now) {
@@ -71,8 +71,11 @@ bool loop_queue::rejects_arrival(waiting_count connection, stated_timeout timeou
   const auto size = connection * std::max<std::size_t>(waiting_connections_, 1);  // if all had this many
   update(static_cast<double>(size) / static_cast<double>(max_size), timeout, now);
   // Most of a connection's streams must stay free, or the excess would wait in its client's queue.
-  const bool has_its_share = size > max_size / waits_per_call || waiting_connections_ > max_size ||
-                             connection > limits_.max_concurrent_streams / 8;
+  const auto max_streams = limits_.max_concurrent_streams / (is_saturated(now) ? 8 : 4);
+  // A much shorter queue than that would run empty between two reads.
+  const auto target_size = std::clamp(max_streams, max_size / waits_per_call, max_size);
+  const bool has_its_share =
+      size > target_size || waiting_connections_ > max_size || connection > max_streams;
   if (!has_its_share || !state_.is_strict_for(bounded(timeout))) return false;
   state_.on_rejection(now);
   return true;

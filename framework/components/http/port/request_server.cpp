@@ -83,6 +83,7 @@ class request_server::connection final : public connection_handler {
     certificate_watch_ = close_when_untrusted(tls.peer()->expires, tls.trust_anchor());
     certificate_watch_.start();
   }
+  void on_tls_deferred() override { owner_.port_.do_handshakes_wait = true; }
   void on_tls_failed(const error& reason) override {
     if (reason.code == code::unauthenticated) owner_.port_.certificate->log_rejection(reason);
   }
@@ -137,12 +138,13 @@ class request_server::request_handler final : public exchange_handler {
     task_.start();
   }
   ~request_handler() override {
+    const auto sender =
+        connection_.sender() == unauthenticated_sender ? unauthenticated_sender : request_.sender;
     if (!request_.has_response_started() || request_.outcome().error_code == code::deadline_exceeded)
-      owner_.on_timeout(request_.sender,
-                        std::min(request_.started_at, runtime::now()) - request_.arrived_at(),
+      owner_.on_timeout(sender, std::min(request_.started_at, runtime::now()) - request_.arrived_at(),
                         request_.arrived_at(), connection_.last_timeout);
     else
-      owner_.queues_[request_.sender].on_response();
+      owner_.queues_[sender].on_response();
     // A pipelined request has waited for this one, not for the event loop.
     if (!connection_.uses_http2) connection_.input_arrived_at = connection_.waiting_since = runtime::now();
     if (!request_line_.empty())

@@ -65,7 +65,7 @@ class request_server {
   executor& tasks_;
   const routes serve_request_;
   std::vector<ip_range> trusted_proxies_;
-  /// Indexed by `sender_kind`, so that clients without credentials cannot get the others shed.
+  /// Indexed by `sender_kind`, so that clients without credentials cannot get authenticated connections shed.
   std::vector<loop_queue> queues_;
   time_point next_overload_log_{};
   bool is_draining_ = false;
