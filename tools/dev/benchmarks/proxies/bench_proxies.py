@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares Troupe's load balancing with that of HAProxy and nginx.
+"""Compares Troupe's load balancing with that of HAProxy, nginx and Traefik.
 
 All contenders get the same calls at the same time, over loopback. A replica has a fixed number of slots, and a call
 sleeps in one of them. Each caller has its own Troupe router or its own proxy, as with sidecars.
@@ -10,6 +10,7 @@ import contextlib
 import dataclasses
 import pathlib
 import random
+import shutil
 import socket
 import statistics
 import string
@@ -75,8 +76,8 @@ class Run:
                 self.ports.add(port)
                 return port
 
-    def write(self, text):
-        path = self.directory / str(len(list(self.directory.iterdir())))
+    def write(self, text, suffix=""):
+        path = self.directory / f"{len(list(self.directory.iterdir()))}{suffix}"
         path.write_text(text)
         return path
 
@@ -133,10 +134,10 @@ async def start_http_replica(run, index):
 
 def write_config(run, template, **values):
     """Fills in one of the configuration templates next to this script. A GET has time for three attempts."""
-    text = (pathlib.Path(__file__).parent / template).read_text()
+    path = pathlib.Path(__file__).parent / template
     millis = round(run.scenario.timeout * 1000)
     timeouts = {"call_timeout": f"{millis}ms", "attempt_timeout": f"{millis // 3}ms"}
-    return run.write(string.Template(text).substitute(values | timeouts))
+    return run.write(string.Template(path.read_text()).substitute(values | timeouts), path.suffix)
 
 
 def haproxy_command(run, port, replica_ports):
@@ -153,6 +154,15 @@ def nginx_command(run, port, replica_ports):
     return ["nginx", "-e", "/dev/null", "-p", run.directory, "-c", config]
 
 
+def traefik_command(run, port, replica_ports):
+    servers = ", ".join(f'{{ url = "http://127.0.0.1:{replica}" }}' for replica in replica_ports)
+    # The limit is the sum of nginx's limits for the replicas.
+    limit = len(replica_ports) * (12 // run.scenario.callers)
+    config = write_config(run, "traefik.toml", servers=servers, limit=limit)
+    return ["traefik", f"--entryPoints.web.address=127.0.0.1:{port}", f"--providers.file.filename={config}",
+            "--global.checkNewVersion=false"]
+
+
 async def run_proxy(run, make_command):
     """Like `run_troupe`, for a proxy in front of HTTP replicas."""
     replica_ports = [await start_http_replica(run, index) for index in range(run.scenario.replicas)]
@@ -160,7 +170,7 @@ async def run_proxy(run, make_command):
     for port in ports:
         await run.start(*make_command(run, port, replica_ports))
     clock = asyncio.get_running_loop().time
-    start = clock() + 2
+    start = clock() + 4
 
     async def request(caller, method, micros):
         reader, writer = await asyncio.open_connection("127.0.0.1", ports[caller])
@@ -186,6 +196,7 @@ CONTENDERS = {
     "Troupe, external": lambda run: run_troupe(run, "external"),
     "HAProxy": lambda run: run_proxy(run, haproxy_command),
     "nginx": lambda run: run_proxy(run, nginx_command),
+    "Traefik": lambda run: run_proxy(run, traefik_command),
 }
 
 
@@ -209,6 +220,9 @@ def main():
     parser.add_argument("--scenarios", nargs="+", choices=SCENARIOS, default=list(SCENARIOS))
     parser.add_argument("--seeds", type=int, default=1, help="runs of each scenario; the table shows the medians")
     arguments = parser.parse_args()
+    if not shutil.which("traefik"):
+        print("Traefik is left out. To include it, install micromamba, or put Traefik 3.7 or later on PATH.")
+        del CONTENDERS["Traefik"]
     print("p99 latency of the successful calls in ms, and the share of failed calls\n")
     print("| Scenario |", " | ".join(CONTENDERS), "|\n|---|" + "--:|" * len(CONTENDERS))
     for name in arguments.scenarios:
