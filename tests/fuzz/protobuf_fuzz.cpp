@@ -86,6 +86,28 @@ void decode(const method_mapping& method, std::string_view input, encoding forma
   fuzz::expect(again && *again == *encoded, "a second conversion of an imported message changes nothing");
 }
 
+/// Passes on an empty message whose unknown fields are `input`. No known field may appear on the way.
+void forward_unknown_fields(const method_mapping& method, std::string_view input) {
+  const auto type = method.method().params;
+  if (type.findFieldByName("unknownFields") == nullptr) return;
+  const capnp::Data::Reader unknown(kj::arrayPtr(input.data(), input.size()).asBytes());
+  const auto expect_unchanged = [&](capnp::AnyPointer::Reader received) {
+    const auto kept = received.getAs<capnp::DynamicStruct>(type).get("unknownFields").as<capnp::Data>();
+    fuzz::expect(kept == unknown, "unknown fields stay unknown");
+  };
+  capnp::MallocMessageBuilder sent, decoded;
+  sent.initRoot<capnp::DynamicStruct>(type).set("unknownFields", unknown);
+  const auto encoded = method.encode_params(sent.getRoot<capnp::AnyPointer>(), max_output_bytes);
+  if (encoded &&
+      method.decode_params(*encoded, encoding::binary, decoded.initRoot<capnp::DynamicStruct>(type)))
+    expect_unchanged(decoded.getRoot<capnp::AnyPointer>());
+  (void)wire::catch_kj_errors("the conversion", [&] {
+    const auto converter =
+        wire::layout_converter::create(method.method().info.layout, method.method().info.layout);
+    expect_unchanged(converter->convert_request(sent.getRoot<capnp::AnyPointer>())->payload());
+  });
+}
+
 /// Returns null if the selected method cannot be mapped.
 const method_mapping* select_method(std::uint8_t service_index, std::uint8_t method_index) {
   static const auto services = make_services();
@@ -110,6 +132,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   const std::string_view input(reinterpret_cast<const char*>(bytes) + 2, size - 2);
   decode(*method, input, encoding::binary);
   decode(*method, input, encoding::json);
+  forward_unknown_fields(*method, input);
 
   auto words = kj::heapArray<capnp::word>(input.size() / sizeof(capnp::word));
   std::copy_n(input.begin(), words.asBytes().size(), words.asChars().begin());

@@ -261,7 +261,7 @@ std::optional<wire::failure> incoming_request::stream_failure() {
 }
 
 bool incoming_request::convert_params() {
-  if (converter->takes_stream()) return true;
+  if (converter->takes_stream() || converted_params_) return true;
   const auto converted = wire::catch_kj_errors("cannot convert the parameters to the replica's schema", [&] {
     converted_params_ = converter->convert_request(head_.params);
     head_.params = converted_params_->payload();

@@ -147,8 +147,12 @@ class incoming_request final : public runtime::queued_request, public detail::po
   /// The request's cost, or `rpc::no_cost`. It is final once `read_cost` has been called.
   float cost() const { return head_.cost; }
   /// Takes the cost from the method's annotated parameter, unless a trusted caller has stated one.
-  void read_cost() {
-    if (method_->cost != nullptr && head_.cost == rpc::no_cost && !converter) head_.cost = annotated_cost();
+  /// That needs `convert_params`, so it may fail the request and return false.
+  bool read_cost() {
+    if (method_->cost == nullptr || head_.cost != rpc::no_cost) return true;
+    if (converter && !convert_params()) return false;
+    head_.cost = annotated_cost();
+    return true;
   }
   /// The services whose handlers made the nested calls that led to this request; see base/rpc/call_chain.hpp.
   std::string_view chain() const { return head_.chain; }

@@ -126,7 +126,7 @@ void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, c
   if (const auto layout = request->head().layout;
       !layout.empty() && layout != request->method().layout && !request->make_converter())
     return respond(std::move(request));
-  request->read_cost();
+  if (!request->read_cost()) return respond(std::move(request));
   const auto decision = decide_admission(*request, session, *service);
   switch (decision.action) {
     case admission::admission_decision::kind::admit:

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "wire/protobuf_record.hpp"
 #include "wire/stream.hpp"
 #include "wire/text.hpp"
 #include "wire/varint.hpp"
@@ -15,15 +16,25 @@ namespace troupe::wire {
 
 namespace {
 
-constexpr int max_message_levels = 100;  // the default of libprotobuf's parser
-constexpr std::size_t max_growth_bytes = 64u << 20;
-
-enum class wire_type : std::uint8_t { varint, fixed64, delimited, start_group, end_group, fixed32 };
+// A conversion may take a fixed number of steps and bytes, plus a multiple of its input.
+constexpr std::size_t base_budget = 256u << 10, min_growth_factor = 64, max_growth_bytes = 64u << 20;
 
 wire_type wire_type_of(const layout_field& field) {
   if (field.kind == value_kind::fixed32) return wire_type::fixed32;
   if (field.kind == value_kind::fixed64) return wire_type::fixed64;
   return field.is_number() ? wire_type::varint : wire_type::delimited;
+}
+
+/// Returns null for an unknown field. Protobuf also treats a field with the wrong wire type as unknown.
+const layout_field* find_field(const layout_type& type, const protobuf_record& record) {
+  const auto field = std::ranges::lower_bound(type.fields, record.number, {}, &layout_field::number);
+  if (field == type.fields.end() || field->number != record.number) return nullptr;
+  const bool is_packed = record.type == wire_type::delimited && field->is(layout_field::repeated);
+  return is_packed || record.type == wire_type_of(*field) ? &*field : nullptr;
+}
+
+std::size_t bytes_of_struct(const layout_type& type) {
+  return sizeof(capnp::word) * (0u + type.data_words + type.pointer_count);
 }
 
 /// Reads the element `index` of an array of numbers that have `bits` each. Missing data reads as zero.
@@ -54,7 +65,8 @@ capnp::List<capnp::AnyStruct>::Reader structs_of(capnp::AnyPointer::Reader list)
 /// Bounds the time and the memory of a conversion, whatever the layouts claim.
 class conversion_budget {
  public:
-  explicit conversion_budget(std::size_t input_bytes) : remaining_(max_growth_bytes + 2 * input_bytes) {}
+  conversion_budget(std::size_t input_bytes, std::size_t growth_factor)
+      : remaining_(std::min(base_budget + growth_factor * input_bytes, max_growth_bytes + 2 * input_bytes)) {}
   void spend(std::size_t bytes) {
     KJ_REQUIRE(bytes <= remaining_, "the message is too large to convert to another version of its schema");
     remaining_ -= bytes;
@@ -68,7 +80,7 @@ class conversion_budget {
 
 class protobuf_writer {
  public:
-  protobuf_writer(const layout& source, std::size_t input_bytes) : layout_(source), budget_(input_bytes) {}
+  protobuf_writer(const layout& source, conversion_budget budget) : layout_(source), budget_(budget) {}
 
   std::string write(std::uint32_t type, capnp::AnyStruct::Reader value) && {
     write_struct(layout_.types[type], value, 1);
@@ -83,17 +95,23 @@ class protobuf_writer {
       if (field.is(layout_field::in_union) &&
           load_bits(value.getDataSection(), field.tag_offset, 16) != field.tag)
         continue;
-      if (field.is_pointer())
+      if (field.number == 0)
+        write_unknown_fields(type, bytes_of(pointer_at(value, field.offset).getAs<capnp::Data>()));
+      else if (field.is_pointer())
         write_pointer(field, pointer_at(value, field.offset), level);
       else
         write_singular(field, load_bits(value.getDataSection(), field.offset, field.bits()));
     }
   }
 
+  void write_unknown_fields(const layout_type& type, std::string_view bytes) {
+    append(bytes);
+    require_unknown_fields(bytes, [&](const auto& record) { return find_field(type, record) != nullptr; });
+  }
+
   void write_pointer(const layout_field& field, capnp::AnyPointer::Reader pointer, int level) {
     if (field.is(layout_field::map)) pointer = pointer_at(pointer.getAs<capnp::AnyStruct>(), 0);
     if (pointer.isNull() && !field.is(layout_field::in_union)) return;
-    if (field.number == 0) return append(bytes_of(pointer.getAs<capnp::Data>()));
     if (field.is(layout_field::repeated)) return write_list(field, pointer, level);
     if (field.kind == value_kind::message)
       return write_message(field, pointer.getAs<capnp::AnyStruct>(), level);
@@ -181,31 +199,6 @@ class protobuf_writer {
 
 // --- From protobuf to Cap'n Proto ----------------------------------------------------------------------
 
-/// One occurrence of a field.
-struct protobuf_record {
-  std::uint64_t number = 0;
-  wire_type type = wire_type::varint;
-  std::string_view payload{};  // without the tag and the length
-  std::string_view whole{};
-};
-
-protobuf_record take_record(std::string_view& input, int level) {
-  KJ_REQUIRE(level <= max_message_levels, "the message is nested too deeply");
-  const auto start = input;
-  const auto tag = take_varint(input);
-  protobuf_record taken{tag >> 3, static_cast<wire_type>(tag & 7), input};
-  KJ_REQUIRE(taken.number != 0 && taken.type <= wire_type::fixed32, "a field has an invalid tag");
-  if (taken.type == wire_type::varint) take_varint(input);
-  if (taken.type == wire_type::fixed32) take_bytes(input, 4);
-  if (taken.type == wire_type::fixed64) take_bytes(input, 8);
-  if (taken.type == wire_type::start_group)
-    while (take_record(input, level + 1).type != wire_type::end_group) continue;
-  taken.payload.remove_suffix(input.size());
-  if (taken.type == wire_type::delimited) taken.payload = take_bytes(input, take_varint(input));
-  taken.whole = start.substr(0, start.size() - input.size());
-  return taken;
-}
-
 std::uint64_t take_number(const layout_field& field, std::string_view& input) {
   if (wire_type_of(field) != wire_type::varint) {
     const auto bytes = take_bytes(input, field.bits() / 8);
@@ -219,7 +212,7 @@ std::uint64_t take_number(const layout_field& field, std::string_view& input) {
 
 class protobuf_reader {
  public:
-  protobuf_reader(const layout& target, std::size_t input_bytes) : layout_(target), budget_(input_bytes) {}
+  protobuf_reader(const layout& target, conversion_budget budget) : layout_(target), budget_(budget) {}
 
   void read_message(std::uint32_t index, std::string_view input, capnp::AnyPointer::Builder output,
                     int level) {
@@ -235,26 +228,19 @@ class protobuf_reader {
   };
   using field_values = std::span<const field_value>;
 
-  static std::size_t bytes_of_struct(const layout_type& type) {
-    return sizeof(capnp::word) * (0u + type.data_words + type.pointer_count);
-  }
-
   void read_struct(const layout_type& type, std::string_view input, capnp::AnyStruct::Builder output,
                    int level) {
     std::vector<field_value> values;
     std::string unknown;
     while (!input.empty()) {
       const auto record = take_record(input, level);
-      const auto field = std::ranges::lower_bound(type.fields, record.number, {}, &layout_field::number);
-      // Protobuf treats a field with the wrong wire type like an unknown field.
-      if (field == type.fields.end() || field->number != record.number ||
-          (record.type != wire_type_of(*field) &&
-           (record.type != wire_type::delimited || !field->is(layout_field::repeated)))) {
+      const auto* const field = find_field(type, record);
+      if (field == nullptr) {
         unknown += record.whole;  // `blob_size` charges it.
         continue;
       }
       budget_.spend(sizeof(capnp::word));
-      values.push_back({&*field, record.payload});
+      values.push_back({field, record.payload});
       if (field->is(layout_field::in_union))
         store_bits(output.getDataSection(), field->tag_offset, 16, field->tag);
     }
@@ -338,11 +324,11 @@ class protobuf_reader {
 };
 
 void convert_message(const layout& source, std::uint32_t source_type, capnp::AnyPointer::Reader input,
-                     const layout& target, std::uint32_t target_type,
+                     const layout& target, std::uint32_t target_type, std::size_t growth_factor,
                      const std::function<capnp::AnyPointer::Builder()>& output) {
-  const auto input_bytes = input.targetSize().wordCount * sizeof(capnp::word);
-  const auto bytes = protobuf_writer(source, input_bytes).write(source_type, input.getAs<capnp::AnyStruct>());
-  protobuf_reader(target, input_bytes).read_message(target_type, bytes, output(), 1);
+  const conversion_budget budget(input.targetSize().wordCount * sizeof(capnp::word), growth_factor);
+  const auto bytes = protobuf_writer(source, budget).write(source_type, input.getAs<capnp::AnyStruct>());
+  protobuf_reader(target, budget).read_message(target_type, bytes, output(), 1);
 }
 
 }  // namespace
@@ -362,19 +348,23 @@ std::shared_ptr<const layout_converter> layout_converter::create(std::string_vie
     }
     *member = *std::move(parsed);
   }
+  // Two bytes of unknown fields can stand for a whole struct. Only the replica's layout can be trusted.
+  const auto& largest = *std::ranges::max_element(converter->replica_.types, {}, bytes_of_struct);
+  converter->growth_factor_ = min_growth_factor + bytes_of_struct(largest) / 2;
   return converter;
 }
 
 message_ptr layout_converter::convert_request(capnp::AnyPointer::Reader request) const {
   item_envelope item({});
-  convert_message(caller_, caller_.request_type, request, replica_, replica_.request_type,
+  convert_message(caller_, caller_.request_type, request, replica_, replica_.request_type, growth_factor_,
                   [&] { return item.content(); });
   return std::make_unique<message>(copy_to_frame(item.message()), frame_limits());
 }
 
 void layout_converter::convert_response(capnp::AnyPointer::Reader response,
                                         const std::function<capnp::AnyPointer::Builder()>& output) const {
-  convert_message(replica_, replica_.response_type, response, caller_, caller_.response_type, output);
+  convert_message(replica_, replica_.response_type, response, caller_, caller_.response_type, growth_factor_,
+                  output);
 }
 
 }  // namespace troupe::wire

@@ -19,7 +19,8 @@
 namespace troupe::wire {
 
 /// Immutable, and therefore thread-safe. The conversions accept untrusted messages. They throw
-/// `kj::Exception` if a message is malformed, has more than 100 levels, or would grow by more than 64 MiB.
+/// `kj::Exception` if a message is malformed, has more than 100 levels, has a known field among its unknown
+/// ones, or would grow by more than 64 MiB or out of proportion to its size.
 class layout_converter {
  public:
   /// Returns null if one of the encoded layouts is malformed, or if that of the caller is far larger than
@@ -40,7 +41,7 @@ class layout_converter {
 
  private:
   layout replica_, caller_;  // without removed fields, and with the others sorted by number
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0, growth_factor_ = 0;
 };
 
 }  // namespace troupe::wire

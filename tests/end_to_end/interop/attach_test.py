@@ -295,6 +295,27 @@ class Schemas(unittest.TestCase):
             self.assertEqual(list(notes.Chat(iter([note, Note()]), **CALL)), [note, Note()])
             self.assertEqual(notes.Join(iter([note, note]), **CALL).text, "t+t")
 
+    def test_a_converted_request_pays_its_cost(self):
+        schemas = {version: self.fleet.cluster.directory / version / "notes.capnp" for version in ("v1", "v2")}
+        for version, schema in schemas.items():
+            subprocess.run(["troupe", "idl", "import", PROTOS / version / "notes.proto", "-I", PROTOS / version,
+                            "--out", schema.parent], check=True)
+        schemas["v1"].write_text(schemas["v1"].read_text().replace("number(6)", "number(6) $Troupe.cost(1)"))
+        old, new = self.fleet.start_server(), self.fleet.start_server("v2")
+        self.fleet.attach(new.address, "--schema", schemas["v2"])
+        self.fleet.start_gateway()  # It uses the layout of v2, which has no cost.
+        self.fleet.attach(old.address, "--schema", schemas["v1"],
+                          "--service", "notes.Notes:hosting.rate_limit=0.1",
+                          "--service", "notes.Notes:hosting.rate_limit_burst=50")
+        wait_until(lambda: self.fleet.notes.Append(Note(count=60), **CALL).server == old.name, "v1 serves a call")
+
+        def is_limited():
+            call = self.fleet.notes.Append.future(Note(), **CALL)
+            if call.code() == grpc.StatusCode.OK:
+                self.assertEqual(call.result().server, new.name)
+            return call.code() == grpc.StatusCode.RESOURCE_EXHAUSTED
+        wait_until(is_limited, "v1 has no tokens left")
+
     def test_it_waits_for_a_server_on_a_unix_socket_with_tls(self):
         directory, certificate = self.fleet.cluster.directory, self.fleet.cluster.certificate
         address = f"unix:{directory}/socket"

@@ -25,6 +25,12 @@ inline constexpr std::size_t max_message_depth = 100;
 /// packed.
 wire_format::WireType wire_type_of(const value_type& type);
 
+/// Returns true if a record of this wire type sets `field`. Protobuf treats any other as an unknown field.
+inline bool has_wire_type(const proto_field& field, wire_format::WireType type) {
+  return type == wire_type_of(field.type) ||
+         (type == wire_format::WIRETYPE_LENGTH_DELIMITED && field.label == field_label::repeated);
+}
+
 /// Thrown for a value that cannot be converted.
 struct conversion_failure {
   std::string reason;

@@ -225,7 +225,10 @@ class message_decoder {
       const auto tag = input.ReadTagNoLastTag();
       const auto number = static_cast<std::uint32_t>(wire_format::GetTagFieldNumber(tag));
       const auto wire_type = wire_format::GetTagWireType(tag);
-      if (number == 0) fail_malformed(path);
+      // libprotobuf cuts a longer tag to 32 bits, but the encoder would refuse it among the unknown fields.
+      const bool is_tag_too_long =
+          position() - tag_start > 4 && static_cast<std::uint8_t>(payload_of(part)[tag_start + 4]) > 0x0f;
+      if (number == 0 || is_tag_too_long) fail_malformed(path);
       const bool is_delimited = wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED;
       const auto length = is_delimited ? read_bits(input, wire_format::WIRETYPE_VARINT, path) : 0;
       const auto start = position();
@@ -234,8 +237,7 @@ class message_decoder {
                                    : wire_format::SkipField(&input, tag);
       if (!is_complete) fail_malformed(path);
       const auto* field = type.find_field(number);
-      if (field != nullptr &&
-          (wire_type == wire_type_of(field->type) || (is_delimited && field->label == field_label::repeated)))
+      if (field != nullptr && has_wire_type(*field, wire_type))
         records.push_back({static_cast<std::uint32_t>(field - type.fields.data()), part.offset + start,
                            position() - start});
       else if (field != nullptr && !type.is_imported)

@@ -14,6 +14,7 @@
 #include "gateway/protobuf/conversion.hpp"
 #include "reflection/standard_forms.hpp"
 #include "wire/annotations.hpp"
+#include "wire/protobuf_record.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::protobuf {
@@ -67,7 +68,7 @@ class message_encoder {
       if (!field.is_stream && !field.omission.is_unset_in(stored))
         write_field(field, reader, {&path, field.name});
     if (type.unknown_fields && reader.has(*type.unknown_fields))
-      write_unknown_fields(reader.get(*type.unknown_fields).as<capnp::Data>(), path);
+      write_unknown_fields(type, wire::bytes_of(reader.get(*type.unknown_fields).as<capnp::Data>()));
   }
 
   void write_item(const proto_field& stream, const dynamic_value& item) {
@@ -88,11 +89,12 @@ class message_encoder {
     remaining_visits_ -= count;
   }
 
-  void write_unknown_fields(capnp::Data::Reader bytes, const value_path& path) {
-    append(wire::bytes_of(bytes));
-    google::protobuf::io::CodedInputStream input(bytes.begin(), static_cast<int>(bytes.size()));
-    if (!wire_format::SkipMessage(&input) || !input.ConsumedEntireMessage())
-      path.fail("has unknown fields that are not in protobuf's wire format");
+  void write_unknown_fields(const proto_type& type, std::string_view bytes) {
+    append(bytes);
+    wire::require_unknown_fields(bytes, [&](const wire::protobuf_record& record) {
+      const auto* const field = type.find_field(record.number);
+      return field != nullptr && has_wire_type(*field, static_cast<wire_format::WireType>(record.type));
+    });
   }
 
   void write_field(const proto_field& field, capnp::DynamicStruct::Reader parent, const value_path& path) {

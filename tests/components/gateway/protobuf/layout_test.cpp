@@ -96,6 +96,43 @@ TEST_CASE("versions that were imported separately understand each other") {
   }
 }
 
+TEST_CASE("neither codec passes on a known field among the unknown ones") {
+  schema_version own("string account = 1; int64 cents = 2; repeated int32 tags = 3;");
+  const auto converter = layout_converter::create(own.layout(), own.layout());
+  const std::pair<std::string, bool> cases[] = {
+      {"\x20\x07", true},                   // field 4
+      {"\x08\x07", true},                   // field 1 with the wrong wire type
+      {"\x23\x10\x07\x24", true},           // field 2 of an unknown group
+      {"\x20\x07\x10\x07", false},          // field 2
+      {"\x1a\x01\x07", false},              // field 3, packed
+      {"\x90\x80\x80\x80\x10\x07", false},  // field 2, for a parser that cuts tags to 32 bits
+      {"\x22\x02", false},                  // would swallow the next field
+      {"\x24", false}};                     // would end the message early
+  for (const auto& [unknown, is_valid] : cases) {
+    capnp::MallocMessageBuilder message;
+    auto order = message.initRoot<capnp::DynamicStruct>(own.method.method().params);
+    order.set("cents", 5);
+    order.set("unknownFields", capnp::Data::Reader(kj::arrayPtr(unknown.data(), unknown.size()).asBytes()));
+    const auto root = message.getRoot<capnp::AnyPointer>().asReader();
+    const bool is_converted = kj::runCatchingExceptions([&] { converter->convert_request(root); }) == nullptr;
+    const bool is_encoded = static_cast<bool>(own.method.encode_params(root, max_message_bytes));
+    CHECK(std::pair(is_converted, is_encoded) == std::pair(is_valid, is_valid));
+  }
+}
+
+TEST_CASE("a caller's layout cannot make a small response huge") {
+  schema_version own("string a = 1;");
+  const auto converter =
+      layout_converter::create(own.layout(), std::string{2, 0, 'M', 0, 0, '\xff', '\xff', 3, 0, 0});
+  REQUIRE(converter);
+  capnp::MallocMessageBuilder output;
+  const bool is_refused =
+      kj::runCatchingExceptions([&] {
+        converter->convert_response({}, [&] { return output.getRoot<capnp::AnyPointer>(); });
+      }) != nullptr;
+  CHECK(is_refused);
+}
+
 TEST_CASE("a layout whose fields share their space is rejected") {
   const auto with_second_field_at = [](char offset) {
     // One struct with two pointers, which are the bytes fields 1 and 2.

@@ -1,0 +1,57 @@
+// The records of protobuf's wire format, and the rule for unknown fields that both codecs follow.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "wire/varint.hpp"
+
+namespace troupe::wire {
+
+inline constexpr int max_message_levels = 100;  // the default of libprotobuf's parser
+
+enum class wire_type : std::uint8_t { varint, fixed64, delimited, start_group, end_group, fixed32 };
+
+/// One occurrence of a field.
+struct protobuf_record {
+  std::uint32_t number = 0;
+  wire_type type = wire_type::varint;
+  std::string_view payload{};  // without the tag and the length
+  std::string_view whole{};
+};
+
+/// Removes a record from `input`, which is at the nesting `level`. `group` is the number of the group that
+/// may end here. Throws `kj::Exception` if the record is malformed.
+inline protobuf_record take_record(std::string_view& input, int level, std::uint32_t group = 0) {
+  KJ_REQUIRE(level <= max_message_levels, "the message is nested too deeply");
+  const auto start = input;
+  const auto tag = take_varint(input);
+  protobuf_record taken{static_cast<std::uint32_t>(tag >> 3), static_cast<wire_type>(tag & 7), input};
+  // Some parsers cut a tag to 32 bits, and would see another field.
+  KJ_REQUIRE(tag >> 32 == 0 && taken.number != 0 && taken.type <= wire_type::fixed32,
+             "a field has an invalid tag");
+  KJ_REQUIRE(taken.type != wire_type::end_group || taken.number == group, "a group ends that has not begun");
+  if (taken.type == wire_type::varint) take_varint(input);
+  if (taken.type == wire_type::fixed32) take_bytes(input, 4);
+  if (taken.type == wire_type::fixed64) take_bytes(input, 8);
+  if (taken.type == wire_type::start_group)
+    while (take_record(input, level + 1, taken.number).type != wire_type::end_group) continue;
+  taken.payload.remove_suffix(input.size());
+  if (taken.type == wire_type::delimited) taken.payload = take_bytes(input, take_varint(input));
+  taken.whole = start.substr(0, start.size() - input.size());
+  return taken;
+}
+
+/// Throws `kj::Exception` unless `bytes` are complete records for which `is_known` returns false. A known
+/// field among them would replace the value that the sender has seen, and perhaps checked.
+void require_unknown_fields(std::string_view bytes, const auto& is_known) {
+  while (!bytes.empty()) {
+    const auto field = take_record(bytes, 1);
+    KJ_REQUIRE(!is_known(field),
+               "a message has a known field among its unknown fields; if an older version has stored it, "
+               "copy its fields into a new message",
+               field.number);
+  }
+}
+
+}  // namespace troupe::wire
