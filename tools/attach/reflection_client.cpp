@@ -15,6 +15,7 @@ using query = protobuf::reflection_request::query;
 
 // The field numbers in a response, and in a `FileDescriptorProto`.
 constexpr int files_field = 4, services_field = 6, file_name_field = 1, dependency_field = 3;
+constexpr std::size_t max_files = 2000, max_mebibytes = 16;
 
 /// Sends one request, and returns the response. Each request gets a stream of its own, so that a server never
 /// omits a file because it has sent it before.
@@ -46,7 +47,7 @@ task<result<reflected_files>> fetch_by_reflection(upstream_channel& channel, con
     if (auto name = protobuf::wire_fields(service).string(1); is_selected(name, config))
       pending.emplace_back(query::file_by_symbol, found.services.emplace_back(std::move(name)));
   std::set<std::string> received, requested;
-  for (std::size_t i = 0; i < pending.size(); ++i) {
+  for (std::size_t i = 0, bytes = 0; i < pending.size(); ++i) {
     if (pending[i].first == query::file_by_name && received.contains(pending[i].second)) continue;
     const auto response = co_await query_server(channel, version, pending[i].first, pending[i].second);
     if (!response) co_return response.error();
@@ -58,8 +59,11 @@ task<result<reflected_files>> fetch_by_reflection(upstream_channel& channel, con
       for (auto& dependency : file.strings(dependency_field))
         if (requested.insert(dependency).second)
           pending.emplace_back(query::file_by_name, std::move(dependency));
-      found.descriptors.push_back(std::move(descriptor));
+      bytes += found.descriptors.emplace_back(std::move(descriptor)).size();
     }
+    if (std::max(received.size(), pending.size()) > max_files || bytes > max_mebibytes << 20)
+      co_return error{code::out_of_range, "the schema has more than " + std::to_string(max_files) +
+                                              " files or " + std::to_string(max_mebibytes) + " MiB"};
   }
   co_return found;
 }

@@ -74,6 +74,55 @@ std::string descriptors_of(const pb::FileDescriptor& file) {
   return set.SerializeAsString();
 }
 
+/// Returns the comments that a user has put at the top of a schema, such as a license.
+std::string_view header_of(std::string_view text) {
+  auto rest = text;
+  while (rest.find_first_of("#\r\n") == 0 && !rest.starts_with(imported_banner))
+    rest.remove_prefix(std::min(rest.find('\n'), rest.size() - 1) + 1);
+  return text.substr(0, text.size() - rest.size());
+}
+
+std::string without_white_space(std::string text) {
+  std::erase_if(
+      text, [](char letter) { return letter == ' ' || letter == '\t' || letter == '\r' || letter == '\n'; });
+  return text;
+}
+
+/// Returns false if ignoring the schema could drop a restriction, or if it may be a damaged import.
+bool can_be_ignored(const std::string& text) {
+  const auto compact = without_white_space(text);
+  for (const auto* const part : {"$Proto.", ".allow", ".expose(false)", ".secret"})
+    if (compact.find(part) != std::string::npos) return false;
+  return !compact.empty() && text.find(imported_banner) == std::string::npos;
+}
+
+/// Refuses long chains of messages, because Cap'n Proto's compiler follows them recursively.
+class chain_check {
+ public:
+  void add(const pb::Descriptor& type) {
+    length_from(type, 0);
+    for (int i = 0; i < type.nested_type_count(); ++i) add(*type.nested_type(i));
+  }
+
+ private:
+  static constexpr std::size_t max_length = 1000;
+
+  std::size_t length_from(const pb::Descriptor& type, std::size_t depth) {
+    const auto [known, is_new] = lengths_.try_emplace(&type, 0);  // 0 ends a cycle
+    if (depth + std::max<std::size_t>(known->second, 1) > max_length)
+      throw refused_import{type.full_name() + " is in a chain of more than " + std::to_string(max_length) +
+                           " messages that each contain the next; shorten it"};
+    if (!is_new) return known->second;
+    std::size_t longest = 0;
+    for (int i = 0; i < type.field_count(); ++i)
+      if (const auto* const next = type.field(i)->message_type())
+        longest = std::max(longest, length_from(*next, depth + 1));
+    return known->second = longest + 1;
+  }
+
+  std::map<const pb::Descriptor*, std::size_t> lengths_;
+};
+
 class importer {
  public:
   importer(const proto_set& protos, const previous_sources& sources)
@@ -95,6 +144,10 @@ class importer {
   }
 
   imported_schemas run(const import_options& options) {
+    chain_check chains;
+    for (const auto* file : files_)
+      for (int i = 0; i < file->message_type_count(); ++i) chains.add(*file->message_type(i));
+    check_renamed_services();
     imported_schemas output;
     std::set<std::string> matched_patterns;
     for (const auto* file : files_) {
@@ -104,7 +157,8 @@ class importer {
                                 previous_directories_[file]});
       };
       add(".capnp",
-          write_schema(*file, previous_, is_requested ? options : import_options(), matched_patterns));
+          headers_[file->name()] +
+              write_schema(*file, previous_, is_requested ? options : import_options(), matched_patterns));
       if (file->service_count() > 0) add(descriptors_extension, descriptors_of(*file));
     }
     for (const auto& pattern : options.idempotent)
@@ -117,10 +171,20 @@ class importer {
   }
 
  private:
-  /// Returns false if there is no imported schema at `file`.
+  /// Returns false if there is no such file, or if it is an unrelated schema without access rules.
   bool add_previous_file(const path& file) {
     const auto& read_file = protos_.source.read_file;
-    if (!read_file(file).value_or("").starts_with(imported_banner)) return false;
+    const auto text = read_file(file);
+    if (std::error_code ignored; !text && !exists(std::filesystem::symlink_status(file, ignored)))
+      return false;
+    if (!text) throw refused_import{"cannot read " + file.string() + "; check its permissions"};
+    const auto proto = imported_from(*text);
+    if (!proto && can_be_ignored(*text)) return false;
+    if (!proto)
+      throw refused_import{file.string() +
+                           " is not a schema that `troupe idl import` has written, so its annotations cannot "
+                           "apply; restore it, or move it away"};
+    headers_.try_emplace(std::string(*proto), header_of(*text));
     // Each file gets a parser of its own, because two directories may hold copies of a file with the same id.
     schema_parser parser({protos_.source.import_directories, [&](const path& needed) {
                             return needed.extension() == descriptors_extension
@@ -129,6 +193,39 @@ class importer {
                           }});
     previous_.add_file(value_or_refuse(parser.parse(file)));
     return true;
+  }
+
+  /// Annotations are kept by name, so a service would lose its access rules with a new name or package.
+  void check_renamed_services() const {
+    auto missing = previous_.restricted_services();
+    std::string added;
+    for (const auto* file : files_)
+      for (int i = 0; i < file->service_count(); ++i) {
+        const auto& name = file->service(i)->full_name();
+        missing.erase(name);
+        check_renamed_methods(*file->service(i));
+        if (!previous_.is_in_a_file(name)) added = name;
+      }
+    if (!missing.empty() && !added.empty())
+      throw refused_import{"the previous schema restricts access to " + *missing.begin() +
+                           ", which no longer exists, and " + added +
+                           " is new; if you have renamed the service, change its $Troupe.service there too, "
+                           "and otherwise delete its interface"};
+  }
+
+  void check_renamed_methods(const pb::ServiceDescriptor& service) const {
+    const auto earlier = previous_.find_service(service.full_name()).methods;
+    const auto missing = std::ranges::find_if(earlier, [&](const previous_method& method) {
+      return !method.is_removed && restricts_access(method.annotations) &&
+             service.FindMethodByName(method.name) == nullptr;
+    });
+    for (int i = 0; i < service.method_count() && missing != earlier.end(); ++i)
+      if (const auto& name = service.method(i)->name();
+          std::ranges::count(earlier, name, &previous_method::name) == 0)
+        throw refused_import{"the previous schema restricts access to " + service.full_name() + "." +
+                             missing->name + ", which no longer exists, and " + name +
+                             " is new; if you have renamed the method, change its $Proto.name there too, and "
+                             "otherwise add $Proto.removed to it"};
   }
 
   void compile(imported_schemas& output) const {
@@ -163,14 +260,9 @@ class importer {
   const proto_set& protos_;
   file_list files_;
   previous_schema previous_;
+  std::map<std::string, std::string> headers_;  // keyed by the name of the .proto file
   std::map<const pb::FileDescriptor*, std::optional<path>> previous_directories_;
 };
-
-std::string without_white_space(std::string text) {
-  std::erase_if(
-      text, [](char letter) { return letter == ' ' || letter == '\t' || letter == '\r' || letter == '\n'; });
-  return text;
-}
 
 }  // namespace
 
@@ -194,7 +286,7 @@ bool is_up_to_date(const output_file& file, const path& directory) {
 result<void> write_file(const output_file& file, const path& directory) {
   const auto target = (directory / file.path).lexically_normal();
   const auto schema = path(target).replace_extension(".capnp");
-  if (const auto existing = read_from_disk(schema); existing && !existing->starts_with(imported_banner))
+  if (const auto existing = read_from_disk(schema); existing && !imported_from(*existing))
     return error{code::already_exists,
                  "refusing to overwrite " + schema.string() +
                      ", which was not imported; move it, or choose another directory with --out"};

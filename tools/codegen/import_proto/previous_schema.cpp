@@ -89,6 +89,23 @@ annotation_texts previous_schema::file_annotations(const std::string& proto_name
   return find_or_empty(files_, proto_name);
 }
 
+bool restricts_access(const annotation_texts& annotations) {
+  return std::ranges::any_of(annotations, [](const std::string& text) {
+    return text.starts_with("$Troupe.allow(") || text == "$Troupe.expose(false)";
+  });
+}
+
+std::set<std::string> previous_schema::restricted_services() const {
+  const auto is_restricted = [](const auto& declaration) {
+    return restricts_access(declaration.annotations);
+  };
+  std::set<std::string> names;
+  for (const auto& [name, service] : services_)
+    if (is_in_a_file(name) && (is_restricted(service) || std::ranges::any_of(service.methods, is_restricted)))
+      names.insert(name);
+  return names;
+}
+
 void previous_schema::add_declarations(capnp::ParsedSchema scope) {
   for (const auto nested : scope.getAllNested()) {
     const auto node = nested.getProto();

@@ -38,6 +38,8 @@ struct previous_struct {
   annotation_texts annotations;
 };
 
+bool restricts_access(const annotation_texts& annotations);
+
 struct previous_method {
   std::string name;  // in the .proto file
   bool is_removed = false;
@@ -68,6 +70,9 @@ class previous_schema {
   previous_struct find_struct(const std::string& full_name) const;
   previous_service find_service(const std::string& full_name) const;
   annotation_texts file_annotations(const std::string& proto_name) const;
+  bool is_in_a_file(const std::string& full_name) const { return names_from_files_.contains(full_name); }
+  /// Returns the names of the services for which a file has an access rule, or which it hides.
+  std::set<std::string> restricted_services() const;
 
  private:
   struct known_annotation {

@@ -18,14 +18,23 @@ constexpr std::pair<const char*, const char*> built_in_schemas[] = {
 
 /// Returns the directory into which the schema `file` was imported, or nullopt if it was not imported.
 std::optional<fs::path> import_root_of(const fs::path& file, std::string_view text) {
-  if (!text.starts_with(imported_banner)) return std::nullopt;
+  const auto proto = imported_from(text);
+  if (!proto) return std::nullopt;
   auto root = file.parent_path();
-  for (const char character : text.substr(0, text.find('\n')))
+  for (const char character : *proto)
     if (character == '/') root /= "..";
   return root.lexically_normal();
 }
 
 }  // namespace
+
+std::optional<std::string_view> imported_from(std::string_view text) {
+  constexpr std::string_view annotation = "\n$Proto.name(\"";
+  const auto start = text.find(annotation);
+  if (start == std::string_view::npos) return std::nullopt;
+  text.remove_prefix(start + annotation.size());
+  return text.substr(0, text.find('"'));
+}
 
 class schema_parser::source_file final : public capnp::SchemaFile {
  public:

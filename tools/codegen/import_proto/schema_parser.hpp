@@ -29,8 +29,9 @@ struct schema_source {
   std::function<std::optional<std::string>(const std::filesystem::path&)> read_file = read_from_disk;
 };
 
-/// The first line of an imported schema is this text, followed by the path of its .proto file.
-inline constexpr std::string_view imported_banner = "# Written by `troupe idl import` from ";
+/// Returns the path of the .proto file from which the schema `text` was imported, or nullopt if it was not.
+/// This reads the file's `$Proto.name`, because users edit comments.
+std::optional<std::string_view> imported_from(std::string_view text);
 
 /// Owns the schemas that it returns. Not thread-safe.
 class schema_parser {

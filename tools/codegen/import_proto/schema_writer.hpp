@@ -4,6 +4,7 @@
 
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <google/protobuf/descriptor.h>
@@ -12,6 +13,9 @@
 #include "previous_schema.hpp"
 
 namespace troupe::idl {
+
+/// A written schema starts with this text, followed by the path of its .proto file.
+inline constexpr std::string_view imported_banner = "# Written by `troupe idl import` from ";
 
 /// Returns the path of a .proto file with another extension.
 std::string with_extension(const std::string& proto_name, const char* extension);

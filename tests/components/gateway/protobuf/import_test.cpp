@@ -21,7 +21,9 @@ std::string proto_with(const std::string& fields, const std::string& methods = "
 /// Returns the schema of `proto`, or the error message.
 std::string import_text(const std::string& proto, const std::string& previous = "",
                         const idl::import_options& options = {}) {
-  const auto protos = idl::parse_protos({"t.proto"}, source_of({{"t.proto", proto}, {"t.capnp", previous}}));
+  file_texts files{{"t.proto", proto}};
+  if (!previous.empty()) files["t.capnp"] = previous;
+  const auto protos = idl::parse_protos({"t.proto"}, source_of(files));
   if (!protos) return protos.error().message;
   const auto imported = idl::import_protos(*protos, options);
   return imported ? imported->files.front().content : imported.error().message;
@@ -75,6 +77,29 @@ TEST_CASE("an import keeps the ordinals of the previous schema") {
   CHECK(import_text(changed, second) == second);
   check_parts(import_text(proto_with("string a = 1;", "rpc Old(M) returns (M);"), second),
               {"a @1 :Text", "old @0 M -> M"});
+}
+
+TEST_CASE("the access rules of a previous schema apply, or the import fails") {
+  const auto proto = proto_with("string a = 1;");
+  const auto guarded = replace_once(import_text(proto), R"("Get");)", R"("Get") $Troupe.allow("role:a");)");
+  const auto licensed = "# SPDX-License-Identifier: MIT\n\n" + guarded;
+  CHECK(import_text(proto, licensed) == licensed);
+  CHECK(import_text(proto, guarded.substr(guarded.find("@0x"))) == guarded);
+  check_parts(import_text(proto, guarded.substr(0, 100)), {"t.capnp is not a schema that"});
+  CHECK(import_text(proto, "@0xa3d85e1c7b90f462; struct Unrelated {}") == import_text(proto));
+
+  check_parts(import_text(replace_once(proto, "Get", "Fetch"), guarded),
+              {"access to t.S.Get", "Fetch is new"});
+  const auto renamed = replace_once(proto, "service S", "service R");
+  check_parts(import_text(renamed, guarded), {"restricts access to t.S", "t.R is new"});
+  check_parts(import_text(renamed, replace_once(guarded, R"("t.S")", R"("t.R")")), {"role:a"});
+}
+
+TEST_CASE("a very long chain of messages is refused") {
+  std::string types = "message T0 {}";
+  for (int i = 1; i <= 1000; ++i)
+    types += "message T" + std::to_string(i) + " { T" + std::to_string(i - 1) + " next = 1; }";
+  check_parts(import_text(proto_with("", "", types)), {"a chain of more than 1000 messages"});
 }
 
 TEST_CASE("a running service can be the previous schema") {
@@ -197,8 +222,8 @@ TEST_CASE("idl check compares .proto files") {
   const auto changes = [](const std::string& before, const std::string& after, bool keeps_schema) {
     const auto schema = keeps_schema ? import_text(before) : "";
     const auto read = [&](const std::string& proto) {
-      return troupe::idl_check::read_release({"t.proto"},
-                                             source_of({{"t.proto", proto}, {"t.capnp", schema}}))
+      return troupe::idl_check::read_release(
+                 {"t.proto"}, source_of({{"t.proto", proto}, {keeps_schema ? "t.capnp" : "unused", schema}}))
           .value();
     };
     std::string lines;
