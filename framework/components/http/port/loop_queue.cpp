@@ -48,6 +48,7 @@ void loop_queue::update(double length, stated_timeout timeout, time_point now) {
 void loop_queue::on_miss(stated_timeout timeout, time_point now) {
   state_.on_miss(bounded(timeout), now);
   max_retest_length_ = 1;
+  last_miss_ = now;
 }
 
 void loop_queue::on_full(stated_timeout timeout, time_point now) {
@@ -70,8 +71,9 @@ bool loop_queue::rejects_arrival(waiting_count connection, stated_timeout timeou
   const auto max_size = 1 + std::min(static_cast<std::size_t>(recent_starts_), limits_.max_calls / 2);
   const auto size = connection * std::max<std::size_t>(waiting_connections_, 1);  // if all had this many
   update(static_cast<double>(size) / static_cast<double>(max_size), timeout, now);
-  // Most of a connection's streams must stay free, or the excess would wait in its client's queue.
-  const auto max_streams = limits_.max_concurrent_streams / (is_saturated(now) ? 8 : 4);
+  // Most of a connection's streams must stay free, or the excess would wait in its client's queue. After a
+  // miss, that queue must first be drained.
+  const auto max_streams = limits_.max_concurrent_streams / (now < last_miss_ + min_timeout ? 32 : 8);
   // A much shorter queue than that would run empty between two reads.
   const auto target_size = std::clamp(max_streams, max_size / waits_per_call, max_size);
   const bool has_its_share =

@@ -63,7 +63,7 @@ class loop_queue {
   std::size_t waiting_connections_ = 0, timeouts_in_a_row_ = 0;
   double max_retest_length_ = 1;
   double recent_starts_ = 0;  // a decaying count over the allowed wait, as of `last_start_`
-  time_point last_start_{};
+  time_point last_start_{}, last_miss_{};
 };
 
 }  // namespace troupe::http
