@@ -35,7 +35,7 @@ struct attempt_result {
   std::optional<std::uint64_t> key;  // the call's affinity key
   float work = 1;                    // see `pick_args`
   bool is_stream_load = false;       // if the attempt opens a stream, it counts as load until that ends
-  /// The items of a stream that has ended. Empty if its duration says nothing about the replica.
+  /// The items of a stream that has ended. Empty if the stream was moved, or lost with its connection.
   std::optional<std::uint32_t> stream_items{};
   time_point opened{};  // when that stream was opened
 };

@@ -225,7 +225,7 @@ class message_decoder {
       const auto tag = input.ReadTagNoLastTag();
       const auto number = static_cast<std::uint32_t>(wire_format::GetTagFieldNumber(tag));
       const auto wire_type = wire_format::GetTagWireType(tag);
-      // libprotobuf cuts a longer tag to 32 bits, but the encoder would refuse it among the unknown fields.
+      // libprotobuf cuts a longer tag to 32 bits, but the encoder would reject it among the unknown fields.
       const bool is_tag_too_long =
           position() - tag_start > 4 && static_cast<std::uint8_t>(payload_of(part)[tag_start + 4]) > 0x0f;
       if (number == 0 || is_tag_too_long) fail_malformed(path);

@@ -37,7 +37,7 @@ class loop_queue {
   void pop(waiting_count& connection) { waiting_connections_ -= --connection == 0; }
   /// Records that a request gets its turn.
   void on_start(duration waited, stated_timeout timeout, time_point now);
-  /// Records that a request has found no room in the queue.
+  /// Records that a request was rejected because the queue is full.
   void on_full(stated_timeout timeout, time_point now);
   /// Records that a request has timed out, or that its client has given up, at this `age`. Returns true if
   /// its wait was to blame, in which case the queue is now strict.
@@ -46,7 +46,7 @@ class loop_queue {
 
   /// Returns true if a new request must be rejected, because its connection has its share of a strict queue.
   bool rejects_arrival(waiting_count connection, stated_timeout timeout, time_point now);
-  /// Returns by how much a request has waited for longer than a strict queue allows, or 0 if it may go on.
+  /// Returns by how much a request has waited for longer than a strict queue allows, or 0 if it may run.
   /// The result is at most the allowed wait.
   duration excess_wait(duration waited, stated_timeout timeout, time_point now);
 

@@ -41,7 +41,7 @@ struct port_state {
   /// An overloaded event loop sets this, and the acceptor passes it to `net::listener::throttle` and clears
   /// it.
   std::atomic<time_point> throttled_until{};
-  /// Likewise set if TLS handshakes wait for a loop.
+  /// An event loop sets this when it defers a TLS handshake. The acceptor then slows down, and clears it.
   std::atomic<bool> do_handshakes_wait{false};
   /// The requests that were rejected because an event loop was overloaded. Metrics may outlive the port.
   const std::shared_ptr<std::atomic<std::uint64_t>> shed_requests =

@@ -1,6 +1,6 @@
 // The load and the speed of each replica for one streaming method: its open streams, and its time per item.
 //
-// The router cannot tell a stalled stream from an idle subscription. These statistics therefore compare
+// To the router, a stalled stream looks like an idle subscription. These statistics therefore compare
 // only the streams of one method, and affect only where that method's next stream goes.
 #pragma once
 
@@ -27,7 +27,7 @@ class stream_stats {
 
   struct ended_stream {
     double opened_at = 0, seconds = 0;  // The duration includes the waits for the first item and for the end.
-    std::optional<std::uint32_t> items;  // empty if the duration says nothing about the replica
+    std::optional<std::uint32_t> items;  // empty if the stream was moved or lost, or is a long poll
     bool is_counted = false;             // `on_open` was called for it
     bool has_failed = false;
     bool was_completed = false;  // by the replica, and not by the reader
