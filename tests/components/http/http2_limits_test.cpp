@@ -30,6 +30,19 @@ std::string short_request(unsigned id) {
 
 }  // namespace
 
+TEST_CASE("streams that the application refuses do not disturb the others") {
+  http2_driver driver({.max_concurrent_streams = 2});
+  driver.application.max_pending_streams = 1;
+  std::string requests;
+  for (unsigned id = 1; id < 4000; id += 2) requests += frames::get(id, "/");
+  driver.send(requests);
+  CHECK(driver.stream(1).body == "ok");
+  CHECK(driver.stream(3).reset_code == NGHTTP2_REFUSED_STREAM);
+  CHECK(driver.stream(3999).reset_code == NGHTTP2_REFUSED_STREAM);
+  driver.send(frames::get(4001, "/"));
+  CHECK(driver.stream(4001).body == "ok");
+}
+
 TEST_CASE("HTTP/2 limits the concurrent streams") {
   http2_driver driver({.max_concurrent_streams = 2});
   driver.send(frames::get(1, "/hold") + frames::get(3, "/hold") + frames::get(5, "/hold"));

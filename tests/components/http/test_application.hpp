@@ -31,6 +31,8 @@ class test_application final : public session_handler {
     requests.push_back(new_exchange.request());
     return std::make_unique<handler>(*this, new_exchange);
   }
+  std::size_t max_pending_streams = SIZE_MAX;
+  bool refuses_stream(std::size_t pending) override { return pending >= max_pending_streams; }
   std::string describe_rejection(unsigned, std::string_view reason) override {
     return R"({"message":")" + std::string(reason) + R"("})";
   }

@@ -27,6 +27,7 @@ namespace {
 constexpr std::int32_t connection_window_bytes = 16 << 20;
 // The session stops reading while this many frames, not counting DATA, wait for the client to read.
 constexpr std::size_t max_queued_frames = 512;
+constexpr std::size_t max_early_output_bytes = 16u << 10;  // likewise
 // A header block that exceeds `max_header_bytes` by more than this ends the connection instead of getting a
 // 431. HPACK lets one byte expand to 4 KiB, so decoding all of such a block would be expensive.
 constexpr std::size_t max_excess_header_bytes = 64u << 10;
@@ -71,11 +72,13 @@ class http2_session final : public session {
   void drain() override;
 
   bool wants_input() const override {
-    return nghttp2_session_get_outbound_queue_size(protocol_.get()) < max_queued_frames;
+    return queued_frames() < max_queued_frames && early_output_.size() < max_early_output_bytes;
   }
   bool needs_dispatch() const override { return !is_terminated_ && !changed_.empty(); }
   time_point deadline() const override { return is_terminated_ ? never : deadlines_.next(); }
-  bool has_output() const override { return nghttp2_session_want_write(protocol_.get()) != 0; }
+  bool has_output() const override {
+    return !early_output_.empty() || nghttp2_session_want_write(protocol_.get()) != 0;
+  }
   bool has_unsent_output() const override;
   bool is_finished() const override {
     return !has_output() && nghttp2_session_want_read(protocol_.get()) == 0;
@@ -122,6 +125,10 @@ class http2_session final : public session {
   stream* find(std::int32_t stream_id) const {
     return static_cast<stream*>(nghttp2_session_get_stream_user_data(protocol_.get(), stream_id));
   }
+  std::size_t queued_frames() const { return nghttp2_session_get_outbound_queue_size(protocol_.get()); }
+  /// Appends the next frame that is not DATA, and DATA frames before it up to about `max_bytes`. Returns
+  /// false if there is none.
+  bool serialize_frame(std::string& output, std::size_t max_bytes);
   void start_request(stream& target, bool has_body);
   void dispatch_stream(stream& target);
   void enforce_timeouts();
@@ -138,6 +145,8 @@ class http2_session final : public session {
   deadline_set<timeout> deadlines_;
   std::size_t header_block_bytes_ = 0;  // the decoded size of the current header block
   std::size_t pending_streams_ = 0;     // opened since the last `dispatch`
+  std::string early_output_;            // frames that `receive` has serialized
+  bool has_refused_stream_ = false;     // in the current piece of input
   drain_stage drain_stage_ = drain_stage::none;
   bool is_terminated_ = false;
 
@@ -209,6 +218,10 @@ void http2_session::receive(std::string_view input, time_point now) {
         protocol_.get(), reinterpret_cast<const std::uint8_t*>(piece.data()), piece.size());
     if (status == NGHTTP2_ERR_BAD_CLIENT_MAGIC) return terminate(NGHTTP2_PROTOCOL_ERROR);
     if (status < 0) return terminate(NGHTTP2_ENHANCE_YOUR_CALM);
+    // nghttp2 keeps a stream until its reset is serialized. Doing that now makes a refusal much cheaper.
+    if (std::exchange(has_refused_stream_, false))
+      while (queued_frames() > 0 && serialize_frame(early_output_, 0)) {
+      }
   }
   const auto block_start = monitor_.header_block_start();
   deadlines_.set(timeout::header_block,
@@ -220,6 +233,7 @@ int http2_session::on_begin_headers(const nghttp2_frame* frame) {
   // The final GOAWAY promises that later streams are not executed, even if it has not been sent yet.
   if (frame->headers.cat != NGHTTP2_HCAT_REQUEST || drain_stage_ == drain_stage::complete) return 0;
   if (context_.application.refuses_stream(pending_streams_)) {
+    has_refused_stream_ = true;
     monitor_.record_response_frame();
     check_queued(nghttp2_submit_rst_stream(protocol_.get(), NGHTTP2_FLAG_NONE, frame->hd.stream_id,
                                            NGHTTP2_REFUSED_STREAM));
@@ -333,15 +347,19 @@ void http2_session::enforce_timeouts() {
 
 void http2_session::produce(std::string& output, std::size_t max_bytes, time_point now) {
   now_ = now;
+  if (!early_output_.empty()) output += std::exchange(early_output_, {});
+  while (output.size() < max_bytes && serialize_frame(output, max_bytes)) {
+  }
+}
+
+bool http2_session::serialize_frame(std::string& output, std::size_t max_bytes) {
   output_ = &output;
   max_output_bytes_ = max_bytes;
-  while (output.size() < max_bytes) {
-    const std::uint8_t* data = nullptr;
-    const auto size = nghttp2_session_mem_send(protocol_.get(), &data);
-    TROUPE_INVARIANT(size >= 0);  // Fails only if memory has run out.
-    if (size == 0) break;
-    output.append(to_text(data, static_cast<std::size_t>(size)));
-  }
+  const std::uint8_t* data = nullptr;
+  const auto size = nghttp2_session_mem_send(protocol_.get(), &data);
+  TROUPE_INVARIANT(size >= 0);  // Fails only if memory has run out.
+  output.append(to_text(data, static_cast<std::size_t>(size)));
+  return size > 0;
 }
 
 int http2_session::on_send_data(nghttp2_frame*, const std::uint8_t* frame_header, std::size_t size,

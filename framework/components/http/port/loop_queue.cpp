@@ -16,6 +16,9 @@ constexpr duration max_timeout = 10s;
 constexpr duration saturation_time = 500ms;
 /// A call waits for the loop this many times, but only the first wait is measured.
 constexpr int waits_per_call = 4;
+/// If one in N of a connection's streams may wait, the others can carry N times as many calls to be rejected.
+/// Any further calls would use up their timeouts in the client's queue.
+constexpr std::size_t max_overload = 16;
 constexpr std::size_t max_timeouts_in_a_row = 20;
 
 duration bounded(loop_queue::stated_timeout timeout) {
@@ -48,7 +51,6 @@ void loop_queue::update(double length, stated_timeout timeout, time_point now) {
 void loop_queue::on_miss(stated_timeout timeout, time_point now) {
   state_.on_miss(bounded(timeout), now);
   max_retest_length_ = 1;
-  last_miss_ = now;
 }
 
 void loop_queue::on_full(stated_timeout timeout, time_point now) {
@@ -71,13 +73,10 @@ bool loop_queue::rejects_arrival(waiting_count connection, stated_timeout timeou
   const auto max_size = 1 + std::min(static_cast<std::size_t>(recent_starts_), limits_.max_calls / 2);
   const auto size = connection * std::max<std::size_t>(waiting_connections_, 1);  // if all had this many
   update(static_cast<double>(size) / static_cast<double>(max_size), timeout, now);
-  // Most of a connection's streams must stay free, or the excess would wait in its client's queue. After a
-  // miss, that queue must first be drained.
-  const auto max_streams = limits_.max_concurrent_streams / (now < last_miss_ + min_timeout ? 32 : 8);
-  // A much shorter queue than that would run empty between two reads.
-  const auto target_size = std::clamp(max_streams, max_size / waits_per_call, max_size);
-  const bool has_its_share =
-      size > target_size || waiting_connections_ > max_size || connection > max_streams;
+  // A queue that is too long shrinks by halves, which spares the connections that have not filled it.
+  const bool has_its_share = size > std::max(max_size / waits_per_call, size_ / 2) ||
+                             waiting_connections_ > max_size ||
+                             connection * max_overload > limits_.max_concurrent_streams;
   if (!has_its_share || !state_.is_strict_for(bounded(timeout))) return false;
   state_.on_rejection(now);
   return true;

@@ -33,8 +33,8 @@ class loop_queue {
   loop_queue(limits config, std::function<duration(time_point)> busy_time, duration clock_offset)
       : limits_(config), busy_time_(std::move(busy_time)), state_(clock_offset) {}
 
-  void push(waiting_count& connection) { waiting_connections_ += connection++ == 0; }
-  void pop(waiting_count& connection) { waiting_connections_ -= --connection == 0; }
+  void push(waiting_count& connection) { ++size_, waiting_connections_ += connection++ == 0; }
+  void pop(waiting_count& connection) { --size_, waiting_connections_ -= --connection == 0; }
   /// Records that a request gets its turn.
   void on_start(duration waited, stated_timeout timeout, time_point now);
   /// Records that a request was rejected because the queue is full.
@@ -60,10 +60,10 @@ class loop_queue {
   limits limits_;
   std::function<duration(time_point)> busy_time_;
   admission::overload_state state_;
-  std::size_t waiting_connections_ = 0, timeouts_in_a_row_ = 0;
+  std::size_t size_ = 0, waiting_connections_ = 0, timeouts_in_a_row_ = 0;
   double max_retest_length_ = 1;
   double recent_starts_ = 0;  // a decaying count over the allowed wait, as of `last_start_`
-  time_point last_start_{}, last_miss_{};
+  time_point last_start_{};
 };
 
 }  // namespace troupe::http

@@ -83,7 +83,8 @@ TEST_CASE_FIXTURE(event_loop, "an overloaded gateway keeps completing calls, and
     run(per_second, 5s);
     run(per_second, 10s);
     CHECK(succeeded > 7000);
-    CHECK(modest_failures <= 2);  // of 75 to 250, just after a retest
+    // After a retest, the modest connection can briefly have as many calls waiting as the others.
+    CHECK(modest_failures <= per_second * 10 / 200 * 3 / 100);
     run(500, 2s);
     run(4000, 100ms);
     CHECK(rejected == 0);
