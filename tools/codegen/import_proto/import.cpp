@@ -96,31 +96,53 @@ bool can_be_ignored(const std::string& text) {
   return !compact.empty() && text.find(imported_banner) == std::string::npos;
 }
 
-/// Refuses long chains of messages, because Cap'n Proto's compiler follows them recursively.
+/// Refuses long chains of messages, because Cap'n Proto's compiler follows them recursively. It may
+/// enter a cycle anywhere, so a strongly connected component counts with all its messages (Tarjan's
+/// algorithm).
 class chain_check {
  public:
   void add(const pb::Descriptor& type) {
-    length_from(type, 0);
+    visit(type, 1);
     for (int i = 0; i < type.nested_type_count(); ++i) add(*type.nested_type(i));
   }
 
  private:
   static constexpr std::size_t max_length = 1000;
 
-  std::size_t length_from(const pb::Descriptor& type, std::size_t depth) {
-    const auto [known, is_new] = lengths_.try_emplace(&type, 0);  // 0 ends a cycle
-    if (depth + std::max<std::size_t>(known->second, 1) > max_length)
+  struct vertex {
+    std::size_t low_link = 0;  // a position in `open_`
+    std::size_t length = 0;    // of the longest chain from here; without its own component while it is open
+    bool is_open = true;
+  };
+
+  static void require_short(const pb::Descriptor& type, std::size_t length) {
+    if (length > max_length)
       throw refused_import{type.full_name() + " is in a chain of more than " + std::to_string(max_length) +
                            " messages that each contain the next; shorten it"};
-    if (!is_new) return known->second;
-    std::size_t longest = 0;
-    for (int i = 0; i < type.field_count(); ++i)
-      if (const auto* const next = type.field(i)->message_type())
-        longest = std::max(longest, length_from(*next, depth + 1));
-    return known->second = longest + 1;
   }
 
-  std::map<const pb::Descriptor*, std::size_t> lengths_;
+  const vertex& visit(const pb::Descriptor& type, std::size_t depth) {
+    const auto position = open_.size();
+    const auto [entry, is_new] = vertices_.try_emplace(&type, vertex{position});
+    auto& current = entry->second;
+    if (!is_new) return current;
+    require_short(type, depth);
+    open_.push_back(&current);
+    for (int i = 0; i < type.field_count(); ++i) {
+      if (type.field(i)->message_type() == nullptr) continue;
+      const auto& next = visit(*type.field(i)->message_type(), depth + 1);
+      current.length = std::max(current.length, next.length);
+      if (next.is_open) current.low_link = std::min(current.low_link, next.low_link);
+    }
+    if (current.low_link < position) return current;
+    const auto length = current.length + open_.size() - position;
+    require_short(type, length);
+    for (; open_.size() > position; open_.pop_back()) *open_.back() = {.length = length, .is_open = false};
+    return current;
+  }
+
+  std::map<const pb::Descriptor*, vertex> vertices_;
+  std::vector<vertex*> open_;
 };
 
 class importer {
@@ -133,12 +155,10 @@ class importer {
       if (!add_previous_file(file))
         throw refused_import{file.string() +
                              " is not a schema that `troupe idl import` has written; pass such a file"};
-    for (const auto* file : files_) {
-      const auto found = std::ranges::find_if(directories, [&](const path& directory) {
-        return add_previous_file(directory / with_extension(file->name(), ".capnp"));
-      });
-      if (found != directories.end()) previous_directories_[file] = *found;
-    }
+    for (const auto* file : files_)
+      for (const auto& directory : directories)
+        if (add_previous_file(directory / with_extension(file->name(), ".capnp")))
+          previous_directories_.try_emplace(file, directory);
     for (const auto service : sources.services)
       previous_.add_service(service, sources.keeps_service_annotations);
   }
@@ -184,6 +204,11 @@ class importer {
       throw refused_import{file.string() +
                            " is not a schema that `troupe idl import` has written, so its annotations cannot "
                            "apply; restore it, or move it away"};
+    if (const auto descriptors = path(file).replace_extension(descriptors_extension);
+        text->find("$Proto.descriptors") == std::string::npos && read_file(descriptors))
+      throw refused_import{file.string() +
+                           " has lost its services and their annotations; restore it, or delete " +
+                           descriptors.string()};
     headers_.try_emplace(std::string(*proto), header_of(*text));
     // Each file gets a parser of its own, because two directories may hold copies of a file with the same id.
     schema_parser parser({protos_.source.import_directories, [&](const path& needed) {

@@ -41,6 +41,18 @@ Value find_or_empty(const std::map<std::string, Value>& values, const std::strin
   return found == values.end() ? Value() : found->second;
 }
 
+/// Returns each annotation that restricts access, after the name of its method.
+std::set<std::string> restrictions_of(const previous_service& service) {
+  std::set<std::string> restrictions;
+  const auto add = [&](const std::string& name, const annotation_texts& annotations) {
+    for (const auto& text : annotations)
+      if (restricts_access({text})) restrictions.insert(name + text);
+  };
+  add("", service.annotations);
+  for (const auto& method : service.methods) add(method.name, method.annotations);
+  return restrictions;
+}
+
 }  // namespace
 
 previous_schema::previous_schema() {
@@ -64,8 +76,8 @@ previous_schema::previous_schema() {
 
 void previous_schema::add_file(capnp::ParsedSchema file) {
   is_from_file_ = keeps_annotations_ = true;
-  files_[std::string(full_name_of(file).value_or(""))] =
-      user_annotations(file.getProto().getAnnotations(), file);
+  files_.try_emplace(std::string(full_name_of(file).value_or("")),
+                     user_annotations(file.getProto().getAnnotations(), file));
   add_declarations(file);
   add_pending_structs();
 }
@@ -96,13 +108,9 @@ bool restricts_access(const annotation_texts& annotations) {
 }
 
 std::set<std::string> previous_schema::restricted_services() const {
-  const auto is_restricted = [](const auto& declaration) {
-    return restricts_access(declaration.annotations);
-  };
   std::set<std::string> names;
   for (const auto& [name, service] : services_)
-    if (is_in_a_file(name) && (is_restricted(service) || std::ranges::any_of(service.methods, is_restricted)))
-      names.insert(name);
+    if (is_in_a_file(name) && !restrictions_of(service).empty()) names.insert(name);
   return names;
 }
 
@@ -147,6 +155,10 @@ void previous_schema::add_interface(capnp::InterfaceSchema service) {
   const std::string name(wire::text_annotation(annotations, wire::service_annotation.id).value_or(""));
   if (should_replace(name, services_[name].methods.size(), added.methods.size()))
     services_[name] = std::move(added);
+  else if (is_from_file_ && !std::ranges::includes(restrictions_of(services_[name]), restrictions_of(added)))
+    throw refused_import{wire::text_of(service.getProto().getDisplayName()) +
+                         " has access rules that another schema of " + name +
+                         " would hide; delete one of the two files"};
 }
 
 void previous_schema::add_pending_structs() {

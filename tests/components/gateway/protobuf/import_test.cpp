@@ -93,6 +93,17 @@ TEST_CASE("the access rules of a previous schema apply, or the import fails") {
   const auto renamed = replace_once(proto, "service S", "service R");
   check_parts(import_text(renamed, guarded), {"restricts access to t.S", "t.R is new"});
   check_parts(import_text(renamed, replace_once(guarded, R"("t.S")", R"("t.R")")), {"role:a"});
+
+  const auto error_with = [&](file_texts files) {
+    files["t.proto"] = proto;
+    const auto imported = idl::import_protos(idl::parse_protos({"t.proto"}, source_of(files)).value(), {},
+                                             {.directories = {"out"}});
+    return imported ? "" : imported.error().message;
+  };
+  check_parts(error_with({{"t.capnp", guarded}, {"out/t.capnp", import_text(proto)}}), {"would hide"});
+  CHECK(error_with({{"t.capnp", guarded}, {"out/t.capnp", guarded}}) == "");
+  check_parts(error_with({{"t.capnp", guarded.substr(0, guarded.find("interface"))}, {"t.binpb", ""}}),
+              {"has lost its services"});
 }
 
 TEST_CASE("a very long chain of messages is refused") {
@@ -100,6 +111,17 @@ TEST_CASE("a very long chain of messages is refused") {
   for (int i = 1; i <= 1000; ++i)
     types += "message T" + std::to_string(i) + " { T" + std::to_string(i - 1) + " next = 1; }";
   check_parts(import_text(proto_with("", "", types)), {"a chain of more than 1000 messages"});
+
+  std::string rings = "message R0x399 {}";  // Each ring enters the previous one at its last message.
+  for (int ring = 1; ring <= 3; ++ring)
+    for (int i = 0; i < 400; ++i) {
+      const auto name = [](int index, int member) {
+        return "R" + std::to_string(index) + "x" + std::to_string(member);
+      };
+      rings += "message " + name(ring, i) + " { " + name(ring, (i + 1) % 400) + " next = 1;";
+      rings += i == 398 ? name(ring - 1, 399) + " exit = 2; }" : "}";
+    }
+  check_parts(import_text(proto_with("", "", rings)), {"a chain of more than 1000 messages"});
 }
 
 TEST_CASE("a running service can be the previous schema") {
