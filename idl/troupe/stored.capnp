@@ -207,5 +207,7 @@ struct Directory {
     # Increases each time that the shard is assigned.
     leaseRemaining @3 :UInt32;
     # How long a previous owner may still serve the shard after this row was written. 0 if it has released the shard.
+    requiredMethod @4 :UInt64;
+    # If not 0, the shard belongs on a replica that has the method with this key; see `Service.methods` in gossip.capnp.
   }
 }

@@ -239,6 +239,10 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
             .call_context = &ctx,
             .time_limit = std::max(manager_.runtime().options.turn_timeout, method.traits.timeout)};
   if (method.is_streaming) call.flush_output = [&ctx] { detail::context_access::stream(ctx)->flush(); };
+  if (!manager_.ownership().require_method(call.shard,
+                                           method_set::key_of({method.interface_id, method.ordinal})))
+    co_return ctx.reject(code::unimplemented,
+                         "the replica that owns the actor lacks this method; upgrade it");
   if (call.key.text.size() > actor_key::max_bytes)
     co_return ctx.fail(code::invalid_argument, "the actor key has " + std::to_string(call.key.text.size()) +
                                                    " bytes, but the limit is " +

@@ -44,6 +44,7 @@ std::string serialize_directory(const sharding::directory& shard_directory) {
     entry.setOwner(source.owner.value);
     entry.setPreviousOwner(source.previous_owner.value);
     entry.setTerm(source.term);
+    entry.setRequiredMethod(source.required_method);
     entry.setLeaseRemaining(ceil_micros(source.lease_remaining));
   }
   return std::string(flat_struct(root.asReader()).bytes());
@@ -72,7 +73,8 @@ result<sharding::directory> parse_directory(std::string_view bytes, std::uint32_
       parsed.shards.push_back({{entry.getOwner()},
                                {entry.getPreviousOwner()},
                                entry.getTerm(),
-                               microseconds(entry.getLeaseRemaining())});
+                               microseconds(entry.getLeaseRemaining()),
+                               entry.getRequiredMethod()});
   });
   if (!status) return status.error();
   const auto has_valid_owner = [&](const auto& assignment) {

@@ -43,6 +43,10 @@ class shard_coordinator {
   void release_drained_shards();
   void request_heartbeat() { monitor_.request_heartbeat(); }
   void observe_redirect(node_id owner) { leases_.observe_redirect(owner); }
+  void require_method(sharding::shard shard, std::uint64_t method) {
+    leases_.require_method(shard, method);
+    refresh_directory();
+  }
   /// See `shard_lease_manager::observe_term`.
   void observe_term(sharding::shard shard, sharding::term saved_term);
   /// Logs that the store has lost data, and makes all instances and replicas drop their actors. `found_at` is

@@ -66,6 +66,17 @@ void shard_ownership::report_redirect(sharding::shard shard) {
       [owner](shard_coordinator& coordinator) { coordinator.observe_redirect(owner); });
 }
 
+bool shard_ownership::require_method(sharding::shard shard, std::uint64_t method) {
+  const auto& assignment = leases().current_directory().shards[shard];
+  if (assignment.owner == runtime_.self || !leases().lacks_method(assignment.owner, method)) return true;
+  if (runtime_.options.consistency == consistency::none || leases().lacks_method(runtime_.self, method))
+    return false;
+  if (assignment.required_method != method)
+    runtime_.group->post_to_coordinator(
+        [=](shard_coordinator& coordinator) { coordinator.require_method(shard, method); });
+  return true;
+}
+
 void shard_ownership::report_rollback(const std::string& detail) {
   awaits_reset_ = true;
   on_change_(shards_, store_rollback_message);

@@ -82,6 +82,9 @@ class shard_ownership {
   /// Lets the coordinator release the shards in `drained`.
   /// REQUIRES: their phase is `emptying`, and they have no actors.
   void confirm_drained(const std::vector<sharding::shard>& drained);
+  /// If another replica owns `shard` and lacks `method`, a `method_set` key, asks it to hand the shard off.
+  /// Returns false if that is impossible, because this replica lacks it too or shares no directory with it.
+  bool require_method(sharding::shard shard, std::uint64_t method);
 
  private:
   struct shard_state {

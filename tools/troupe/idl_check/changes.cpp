@@ -120,12 +120,8 @@ class service_changes {
     }
     for (const auto& new_method : after_.methods()) {
       if (find_counterpart(new_method, after_, before_) != nullptr) continue;
-      if (after_.policy() == rpc::owner_policy)
-        add(breaks::behaviour, new_callers, new_method,
-            "added, but the replica that owns a key may not have the method yet; upgrade all replicas first");
-      else
-        add(breaks::nothing, no_party, new_method,
-            "added; safe because calls go only to replicas that have the method");
+      add(breaks::nothing, no_party, new_method,
+          "added; safe because calls go only to replicas that have the method");
     }
   }
 

@@ -25,6 +25,7 @@ sharding::membership_snapshot make_snapshot(const std::string& service,
     auto& member = snapshot.members[source.id.node] = {source.id.epoch, source.name, source.state};
     for (const auto& entry : source.registration.services) {
       if (entry.name != service) continue;
+      member.methods = entry.methods;
       member.readiness = entry.readiness;
       if (source.mode == membership::mode::ready) member.weight = entry.weight;
     }

@@ -40,6 +40,8 @@ struct shard_assignment {
   /// How long the previous owner may still be serving the shard after this entry is written. It is 0 if that
   /// owner released the shard voluntarily.
   duration lease_remaining{0};
+  /// The key of a method that was called on this shard and that only some replicas have, or 0.
+  std::uint64_t required_method = 0;
 
   friend bool operator==(const shard_assignment&, const shard_assignment&) = default;
 };

@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 
+#include <troupe/detail/method_set.hpp>
 #include <troupe/ids.hpp>
 #include <troupe/member.hpp>
 
@@ -19,6 +20,7 @@ struct peer {
       0;  // 0 unless the member hosts the service, has finished its setup and is not draining
   /// `starting` until the replica has first been able to use the store, and `not_ready` if it no longer can.
   ready_state readiness = ready_state::ready;
+  method_set methods{};
 };
 
 struct membership_snapshot {

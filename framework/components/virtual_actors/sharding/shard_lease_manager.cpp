@@ -30,6 +30,7 @@ shard_lease_manager::shard_lease_manager(node_id self, std::uint64_t generation,
       watch_(self),
       prober_(self),
       target_owners_(shards),
+      placement_(shards),
       shard_states_(shards),
       highest_terms_(shards) {
   directory_.shards.resize(shards);
@@ -49,6 +50,7 @@ void shard_lease_manager::update_membership(membership_snapshot snapshot, time_p
     if (member.readiness == ready_state::not_ready)
       unready_since_[node] = previous.contains(node) ? previous.at(node) : now;
   watch_.update(directory_, membership_);
+  target_owners_ = find_target_owners(directory_);
 }
 
 std::vector<shard> shard_lease_manager::update_directory(directory stored, time_point request_started,
@@ -65,8 +67,12 @@ std::vector<shard> shard_lease_manager::update_directory(directory stored, time_
   if (directory_.shards.front().term == 0) once_enrolled_.clear();
   for (const auto& listed : directory_.replicas) once_enrolled_.insert(listed.id);
   if (placement_changed)
-    target_owners_ =
-        place_shards(directory_.eligible_nodes(), static_cast<std::uint32_t>(shard_states_.size()));
+    placement_ = place_shards(directory_.eligible_nodes(), static_cast<std::uint32_t>(shard_states_.size()));
+  target_owners_ = find_target_owners(directory_);
+  std::erase_if(called_methods_, [&](const auto& call) {
+    const auto& assignment = directory_.shards[call.first];
+    return assignment.required_method == call.second || !lacks_method(assignment.owner, call.second);
+  });
   renew_lease(request_started);
   watch_.update(directory_, membership_);
   if (!enrolled) prober_.adopt_verdicts(directory_);
@@ -129,16 +135,45 @@ std::optional<directory> shard_lease_manager::propose_directory(time_point now,
   // replicas may be using different stores. Assign no shards until that replica has added itself to the
   // directory.
   const bool may_be_wrong_store = proposed.shards.front().term == 0 && find_unenrolled_replica() != nullptr;
-  if (!may_be_wrong_store) {
-    const auto nodes = proposed.eligible_nodes();
-    proposed.assign(nodes == directory_.eligible_nodes()
-                        ? target_owners_
-                        : place_shards(nodes, static_cast<std::uint32_t>(shard_states_.size())),
-                    wall_micros);
-  }
+  update_required_methods(proposed);
+  if (!may_be_wrong_store) proposed.assign(find_target_owners(proposed), wall_micros);
   raise_outdated_terms(proposed);
   if (must_announce_rollback_) proposed.last_rollback = std::max(last_rollback_.value_or(0) + 1, wall_micros);
   return proposed != directory_ ? std::optional(std::move(proposed)) : std::nullopt;
+}
+
+bool shard_lease_manager::lacks_method(node_id node, std::uint64_t method) const {
+  const auto* const member = membership_.find(node);
+  return method != 0 && member != nullptr && member->methods.lacks(method);
+}
+
+void shard_lease_manager::update_required_methods(directory& proposed) const {
+  for (auto& assignment : proposed.shards) {
+    if (assignment.required_method == 0 || assignment.owner != self_) continue;
+    const auto lacking = std::ranges::count_if(proposed.replicas, [&](const replica& listed) {
+      return lacks_method(listed.id.node, assignment.required_method);
+    });
+    if (lacking == 0 || lacking == std::ssize(proposed.replicas)) assignment.required_method = 0;
+  }
+  if (is_enrolled())
+    for (const auto& [shard_id, method] : called_methods_) proposed.shards[shard_id].required_method = method;
+}
+
+std::vector<node_id> shard_lease_manager::find_target_owners(const directory& listed) const {
+  const auto nodes = listed.eligible_nodes();
+  auto owners = nodes == directory_.eligible_nodes()
+                    ? placement_
+                    : place_shards(nodes, static_cast<std::uint32_t>(placement_.size()));
+  for (shard shard_id = 0; shard_id < owners.size(); ++shard_id) {
+    const auto method = listed.shards[shard_id].required_method;
+    if (method == 0 || !lacks_method(owners[shard_id], method)) continue;
+    double best_score = 0;
+    for (const auto& candidate : nodes)
+      if (const auto score = rendezvous_score(candidate, shard_id);
+          score > best_score && !lacks_method(candidate.node, method))
+        owners[shard_id] = candidate.node, best_score = score;
+  }
+  return owners;
 }
 
 // An owner whose term is below the term in an actor's row cannot load that actor. The compare-and-set on the
@@ -272,7 +307,8 @@ bool shard_lease_manager::pace_handoffs(time_point now, const std::function<bool
     if (state.phase == phase::open && !should_move(shard_id)) continue;
     has_pending_moves = true;
     if (state.phase != phase::open || now < std::max(state.usable_at, state.next_transition)) continue;
-    if (has_actors(shard_id)) {
+    const bool does_call_wait = lacks_method(self_, directory_.shards[shard_id].required_method);
+    if (has_actors(shard_id) && !does_call_wait) {
       if (now < next_move_) continue;
       next_move_ += move_interval_;
     }

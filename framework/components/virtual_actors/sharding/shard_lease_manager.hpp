@@ -86,6 +86,10 @@ class shard_lease_manager {
   }
   /// Records that a caller was redirected to `owner`, possibly because it could not connect to that replica.
   void observe_redirect(node_id owner);
+  /// Records a call of `method`, a `method_set` key. If `lacks_method` is true for the shard's owner, the
+  /// next proposal asks it to hand the shard to a replica that has the method.
+  void require_method(shard shard_id, std::uint64_t method) { called_methods_[shard_id] = method; }
+  bool lacks_method(node_id node, std::uint64_t method) const;
   /// Records the result of a probe that `start_probe` has asked for.
   void observe_probe(identity target, bool has_connected, time_point now) {
     prober_.record_result(target, has_connected, now);
@@ -185,6 +189,9 @@ class shard_lease_manager {
   void report_unreachable_replicas(directory& proposed) const;
   void apply_local_changes(directory& proposed, time_point now) const;
   void derive_from_membership(directory& proposed) const;
+  void update_required_methods(directory& proposed) const;
+  /// Returns the replica that should own each shard of `listed`.
+  std::vector<node_id> find_target_owners(const directory& listed) const;
   void raise_outdated_terms(directory& proposed) const;
 
   node_id self_;
@@ -194,7 +201,9 @@ class shard_lease_manager {
   replica_watch watch_;
   connection_prober prober_;
   directory directory_;
-  std::vector<node_id> target_owners_;  // per shard: the replica that should own it
+  std::vector<node_id> target_owners_;             // per shard: the replica that should own it
+  std::vector<node_id> placement_;                 // the same, without regard to required methods
+  std::map<shard, std::uint64_t> called_methods_;  // until the directory has them
   std::vector<shard_state> shard_states_;
   std::vector<term> highest_terms_;  // per shard: the highest term seen in a directory or an actor's row
   /// For each replica that gossip reports as unable to write to the store, when that was first noticed.

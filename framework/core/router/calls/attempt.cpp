@@ -72,7 +72,7 @@ std::optional<balancing::picked_replica> pick_replica(const call_state& call,
   args.key = call.spec.affinity;
   args.pinned_node = call.spec.pinned_node;
   args.tried = {tried.data(), count};
-  if (!call.is_pinned()) args.subset = service.availability.replicas_with(call.method_key());
+  if (!call.spec.pinned_node) args.subset = service.availability.replicas_with(call.method_key());
   args.reuse_tried = reuse;
   args.is_long_poll = call.spec.traits.is_long_poll;
   args.work = rpc::work_of(call.spec.cost);

@@ -14,6 +14,10 @@ using retry::target_kind;
 node_state* presumed_owner(const call_state& call, service_state& service, peer_manager& peers) {
   node_state* const owner = peers.find(service.owners->owner_of(*call.spec.affinity, service.replicas));
   if (owner == nullptr || owner->find(call.spec.service) == nullptr || owner->unresponsive) return nullptr;
+  // A replica that has the method takes over the actor from an owner that lacks it.
+  if (!service.availability.replicas_with(call.method_key()).empty() &&
+      service.availability.should_skip(owner->find(call.spec.service)->index, call.method_key()))
+    return nullptr;
   // A draining node may already have handed off the virtual actor and be about to disconnect. Send the call
   // to that node only after another replica has rejected the call.
   return owner->status == node_status::draining && call.retries.exempt_attempts == 0 ? nullptr : owner;
@@ -79,6 +83,7 @@ std::optional<balancing::picked_replica> pick_owner(const call_state& call, cons
       !replicas.has_flag(untried->replica, balancing::health_flag::unresponsive))
     return untried;
   args.pinned_node = {};
+  args.subset = service.availability.replicas_with(call.method_key());
   return replicas.pick(*service.policy, args, random, now);
 }
 

@@ -5,6 +5,7 @@ troupe_add_test(simulated_actors
     handoff_test.cpp
     hooks_test.cpp
     interceptor_test.cpp
+    new_method_test.cpp
     ownership_test.cpp
     store_health_test.cpp
   LINKS troupe_static_testing troupe_static_virtual_actors
