@@ -8,6 +8,7 @@
 
 #include "base/escape.hpp"
 #include "reflection/schema_text.hpp"
+#include "reflection/schema_union.hpp"
 #include "reflection/schema_validation.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
@@ -89,6 +90,50 @@ error unreadable_schema(const std::string& service, const std::string& reason) {
           escape_control_characters("invalid schema for service " + service + ": " + reason)};
 }
 
+/// Orders the versions of a schema by their number of members, and then arbitrarily.
+std::pair<std::size_t, std::uint64_t> rank_of(const interface_view& version) {
+  auto members = version.methods().size();
+  for (const auto& type : schema_nodes(version.schema()))
+    if (type.getProto().isStruct()) members += wire::visible_fields(type.asStruct()).size();
+  return {members, schema_digest(version.schema())};
+}
+
+/// Gives `merged` the safest settings of the same method in `versions`.
+void take_safest_settings(method_view& merged, const std::vector<const interface_view*>& versions,
+                          std::set<std::string>& conflicts) {
+  std::vector<const method_view*> same;
+  for (const auto* const version : versions) {
+    same.push_back(version->find(merged.info.name));
+    if (merged.proto_name.empty())
+      same.push_back(version->find(merged.info.interface_id, merged.info.ordinal));
+  }
+  std::erase(same, nullptr);
+  if (same.empty()) return void(merged.expose = false);
+  const auto messages_of = [](const method_view& method) {
+    const auto id_of = [](capnp::Type type) {
+      return type.isStruct() ? type.asStruct().getProto().getId() : 0;
+    };
+    return std::tuple(wire::signature_of(method.info.layout),
+                      id_of(method.param_item_type.value_or(method.params)),
+                      id_of(method.result_item_type.value_or(method.results)));
+  };
+  merged.expose = merged.allows_anonymous = true;
+  for (const auto* const other : same) {
+    if (other->expose != same.front()->expose)
+      conflicts.insert(merged.info.name +
+                       " has different values of $Troupe.expose, so the strictest applies");
+    if (messages_of(*other) != messages_of(merged))
+      conflicts.insert(merged.info.name + " takes or returns other types in another version");
+    if (other->expose != true && merged.expose != false) merged.expose = other->expose;
+    // An imported method's ordinal is only a hint for routing. All replicas that have it announce the lowest.
+    if (!merged.proto_name.empty() && (other == same.front() || other->info.ordinal < merged.info.ordinal))
+      merged.info.ordinal = other->info.ordinal;
+    merged.allows_anonymous &= other->allows_anonymous;
+    if (other->info.traits.idempotency < merged.info.traits.idempotency)
+      merged.info.traits = other->info.traits;
+  }
+}
+
 }  // namespace
 
 std::string method_view::signature() const {
@@ -137,6 +182,29 @@ result<interface_view> interface_view::load_all(const std::string& service, std:
     return unreadable_schema(service, wire::describe_exception(failure));
   }
   return view;
+}
+
+result<interface_view> interface_view::merge(std::vector<const interface_view*> versions,
+                                             const std::function<bool(const interface_view&)>& is_usable) {
+  std::ranges::sort(versions, std::greater(), [](const auto* version) { return rank_of(*version); });
+  const auto& largest = *versions.front();
+  std::set<std::string> conflicts;
+  result<interface_view> merged = error{code::data_loss, ""};
+  (void)kj::runCatchingExceptions([&] {
+    schema_union all(largest.schema(), conflicts);
+    for (std::size_t i = 1; i < versions.size(); ++i) all.add(versions[i]->schema());
+    merged = load_all(largest.service(), largest.schema().getProto().getId(), all.nodes());
+  });
+  if (!merged || (is_usable && !is_usable(*merged))) {
+    conflicts.insert("the versions cannot be combined, so fields that the largest one lacks can be lost");
+    merged = load(largest.service(), largest.schema());
+    if (!merged) return merged;
+  }
+  for (auto& method : merged->methods_) take_safest_settings(method, versions, conflicts);
+  for (const auto& conflict : conflicts)
+    merged->conflicts_ +=
+        (merged->conflicts_.empty() ? "complete the rollout, or roll it back: " : "; ") + conflict;
+  return merged;
 }
 
 void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<std::uint64_t>& seen,

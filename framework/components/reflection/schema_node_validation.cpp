@@ -214,20 +214,6 @@ void check_ancestors(node_reader node, const node_map& nodes) {
 constexpr std::uint64_t word_bits = 64;
 constexpr std::uint64_t discriminant_bits = 16;
 
-bool is_pointer(schema::Type::Reader type) {
-  return type.isText() || type.isData() || type.isList() || type.isStruct() || type.isInterface() ||
-         type.isAnyPointer();
-}
-
-std::uint64_t width_in_bits(schema::Type::Reader type) {
-  if (type.isVoid()) return 0;
-  if (type.isBool()) return 1;
-  if (type.isInt8() || type.isUint8()) return 8;
-  if (type.isInt16() || type.isUint16() || type.isEnum()) return 16;
-  if (type.isInt32() || type.isUint32() || type.isFloat32()) return 32;
-  return word_bits;
-}
-
 /// Checks that the fields of one struct, including those of its groups, lie inside it and do not overlap.
 /// Overlapping pointer fields would make a small message read like an exponentially larger one.
 class layout_checker {
@@ -319,6 +305,20 @@ class layout_checker {
 };
 
 }  // namespace
+
+bool is_pointer(schema::Type::Reader type) {
+  return type.isText() || type.isData() || type.isList() || type.isStruct() || type.isInterface() ||
+         type.isAnyPointer();
+}
+
+std::uint64_t width_in_bits(schema::Type::Reader type) {
+  if (type.isVoid()) return 0;
+  if (type.isBool()) return 1;
+  if (type.isInt8() || type.isUint8()) return 8;
+  if (type.isInt16() || type.isUint16() || type.isEnum()) return 16;
+  if (type.isInt32() || type.isUint32() || type.isFloat32()) return 32;
+  return word_bits;
+}
 
 void node_validator::add(node_reader node) {
   check_display_name(node);

@@ -23,6 +23,10 @@ inline constexpr std::size_t max_schema_types = 4096;
 /// The limit on the methods of all interfaces that a service inherits or refers to.
 inline constexpr std::size_t max_schema_methods = 2048;
 
+bool is_pointer(capnp::schema::Type::Reader type);
+/// Returns the size of a field of this type.
+std::uint64_t width_in_bits(capnp::schema::Type::Reader type);
+
 /// Thrown by `node_validator` and `validate_loaded_types` for an invalid schema. They throw `kj::Exception`
 /// instead if the Cap'n Proto message that holds the schema is malformed.
 struct invalid_schema {

@@ -5,6 +5,10 @@
 #include <queue>
 #include <unordered_set>
 
+#include <capnp/message.h>
+
+#include <troupe/ids.hpp>
+
 namespace troupe::reflection {
 
 namespace {
@@ -79,6 +83,15 @@ std::vector<capnp::Schema> schema_nodes(capnp::InterfaceSchema interface) {
   node_collector collector;
   collector.add(interface);
   return collector.finish();
+}
+
+std::uint64_t schema_digest(capnp::InterfaceSchema interface) {
+  std::uint64_t digest = 0;
+  for (const auto& node : schema_nodes(interface)) {
+    const auto words = capnp::canonicalize(node.getProto());
+    digest = hash_of(words.begin(), words.asBytes().size(), digest);
+  }
+  return digest;
 }
 
 }  // namespace troupe::reflection

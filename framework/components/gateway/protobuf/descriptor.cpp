@@ -14,6 +14,7 @@
 
 #include "base/utf8.hpp"
 #include "gateway/protobuf/conversion.hpp"
+#include "gateway/protobuf/descriptor_union.hpp"
 #include "gateway/protobuf/encoder.hpp"
 #include "reflection/json_document.hpp"
 
@@ -229,7 +230,7 @@ result<std::shared_ptr<const descriptor_set>> descriptor_set::load(std::string_v
   const std::shared_ptr<descriptor_set> set(new descriptor_set(""));
   set->pool_
       .AllowUnknownDependencies();  // A server's reflection may lack the files that only define options.
-  for (const auto& file : embedded.file())
+  for (const auto& file : merge_file_versions(std::move(embedded)))
     if (const auto added = set->add_file(file); !added) return added.error();
   set->has_any_ = set->pool_.FindMessageTypeByName(std::string(any_type_name)) != nullptr;
   // An Any may hold a well-known type that no file imports.

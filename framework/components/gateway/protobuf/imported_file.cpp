@@ -128,9 +128,10 @@ class imported_builder {
     proto_field field{.name = descriptor.name(),
                       .json_name = descriptor.json_name(),
                       .number = static_cast<std::uint32_t>(descriptor.number()),
-                      .label = descriptor.is_repeated()    ? field_label::repeated
-                               : descriptor.has_presence() ? field_label::optional
-                                                           : field_label::none,
+                      .label = descriptor.is_repeated() ? field_label::repeated
+                               : descriptor.has_presence() || wire::is_optional(source)
+                                   ? field_label::optional
+                                   : field_label::none,
                       .source = source,
                       .is_packed = descriptor.is_packed(),
                       .is_required = descriptor.is_required()};

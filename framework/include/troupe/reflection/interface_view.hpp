@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -67,6 +68,15 @@ class interface_view {
   /// Loads an interface that is compiled into this program.
   static result<interface_view> load(const std::string& service, capnp::InterfaceSchema compiled);
 
+  /// Returns a view with every method and field of `versions`, which are those of one service's replicas. A
+  /// method is exposed, anonymous or idempotent only as far as all versions that have it agree. The order of
+  /// `versions` does not matter. If their union is invalid, or fails `is_usable`, only the largest version's
+  /// methods and fields are used. REQUIRES: `versions` is not empty.
+  static result<interface_view> merge(std::vector<const interface_view*> versions,
+                                      const std::function<bool(const interface_view&)>& is_usable = nullptr);
+  /// Describes the conflicts that `merge` has found, with the remedy. Empty if there are none.
+  const std::string& conflicts() const { return conflicts_; }
+
   const std::string& service() const { return service_; }
   /// Returns the load-balancing policy that the interface declares, or an empty string if it declares none.
   const std::string& policy() const { return policy_; }
@@ -88,6 +98,7 @@ class interface_view {
 
   std::string service_;
   std::string policy_;
+  std::string conflicts_;
   std::unique_ptr<capnp::SchemaLoader> loader_;  // owns the data that the schemas point to
   capnp::InterfaceSchema schema_;
   std::vector<method_view> methods_;
