@@ -27,9 +27,10 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
   services @2 () -> (services :List(ServiceInfo)) $Troupe.idempotency(readOnly);
   # Returns the services that this node hosts. `status` has their metrics.
 
-  describe @3 (service :Text) -> (interfaceId :UInt64, nodes :List(Schema.Node)) $Troupe.idempotency(readOnly);
+  describe @3 (service :Text) -> (interfaceId :UInt64, nodes :List(Schema.Node), digest :UInt64)
+      $Troupe.idempotency(readOnly);
   # Returns the schema of a service: its interface and all types that the interface refers to. Fails with NOT_FOUND if
-  # this node does not host the service.
+  # this node does not host the service. `digest` identifies the schema, and the node also gossips it.
 
   explain @4 (service :Text, method :UInt16 = .anyMethod, keyed :Bool, key :UInt64, interfaceId :UInt64 = 0,
               declaredPolicy :Text = "")
@@ -52,9 +53,13 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
   drain @7 (reason :Text) -> () $Troupe.idempotency(idempotent) $Troupe.allow(.operators);
   # Starts a graceful shutdown. The node stops accepting calls, finishes those in flight, leaves the cluster and exits.
 
-  trafficPolicies @8 (service :Text) -> (revisions :List(PolicyRevision)) $Troupe.idempotency(readOnly);
-  # Returns the last 10 revisions of a service's traffic policy, newest first. If `service` is empty, returns the newest
-  # revision of each service instead.
+  trafficPolicies @8 (service :Text)
+      -> (revisions :List(PolicyRevision), inEffect :List(PolicyRevision), isSaving :Bool, isSaved :Bool)
+      $Troupe.idempotency(readOnly);
+  # Returns the last 10 revisions that operators have applied to a service, newest first, and the policy that this node
+  # uses for it, if any. If `service` is empty, returns only the newest revision of each service instead.
+  # `isSaved` is true if the last write to this node's state directory succeeded, and
+  # `isSaving` while another is in progress.
 
   explainCall @9 (call :Text) -> (call :RecentCall) $Troupe.idempotency(readOnly) $Troupe.allow(.operators);
   # Returns a recent outgoing call by its id. Fails with NOT_FOUND if another node made the call, or if this node has
@@ -124,13 +129,16 @@ struct PolicyRevision {
 
   service @0 :Text;
   version @1 :UInt64;
-  # Two revisions have the same version if they were applied concurrently. The one that is listed first has won.
+  # One more than the version that the author has read. Revisions are ordered by their time, and not by this number.
   unixMicros @2 :UInt64;
-  # The time at which the revision was applied, or 0 if it is from the file that a node was started with.
+  # The time at which the revision was applied, or 0 if it is from a policy file.
   author @3 :Text;
-  # The principal that applied the revision, or the caller's name if it had none.
+  # The principal that applied the revision, or the caller's name if it had none. If the policy in effect is from a
+  # file, its author is "(file)", and its version is that of the newest revision.
   text @4 :Text;
   # The service's TOML table, with one line for each setting. It is empty if the policy has no settings.
+  signature @5 :Data;
+  # The signature of the author, if it has a certificate.
 }
 
 struct PolicyChange {
@@ -138,7 +146,10 @@ struct PolicyChange {
   baseVersion @1 :UInt64;
   # The newest version that the caller has read, or 0 if the service has none. The new version is the next number.
   text @2 :Text;
-  # The service's TOML table, of at most 16 KiB. An empty text removes the policy. The key `version` is ignored.
+  # The service's TOML table, of at most 16 KiB. An empty text removes the policy.
+  signature @3 :Data;
+  unixMicros @4 :UInt64;
+  # An operator's signature of the new revision, and the time in it. A cluster with certificates requires them.
 }
 
 struct ServiceOptions {
@@ -167,6 +178,14 @@ struct NodeStatus {
   metrics @9 :List(Metric);
   actions @10 :List(Action);
   # The last 16 changes that operators have made to this node, oldest first.
+  disagreements @11 :List(Disagreement);
+
+  struct Disagreement {
+    service @0 :Text;
+    topic @1 :Text;
+    # What differs between replicas or sources: "access rules", "schemas" or "traffic policies".
+    description @2 :Text;
+  }
 
   struct Certificate {
     option @0 :Text;

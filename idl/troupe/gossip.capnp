@@ -74,7 +74,7 @@ struct Packet {
   #   mix(node ^ mix(epoch ^ mix(incarnation ^ mix(registrationVersion + 1))))
   #
   # over all members that the sender considers alive or suspect, where `mix` is the finalizer of splitmix64, plus the
-  # sender's `Sync.policyDigest`. Equal digests mean equal views. If the digest of a `ping` differs from the
+  # sender's `Sync.valueDigest`. Equal digests mean equal views. If the digest of a `ping` differs from the
   # receiver's, the `ack` repeats the latest updates. Several consecutive mismatches trigger a `Sync`.
 
   updates @15 :List(Update);
@@ -166,6 +166,17 @@ struct Service {
   readiness @5 :Readiness;
   # Callers avoid a replica that is not ready.
 
+  schemaDigest @6 :UInt64;
+  # Identifies the schema that `Admin.describe` returns, including its annotations. 0 for the admin services.
+
+  accessRules @7 :Text;
+  # The replica's own access rules, which the other replicas enforce too. Each line has the methods of one rule,
+  # separated by commas, and then its principals, each after a space. A method is listed by its name and by its key in
+  # hexadecimal. The key of an imported method is the XXH3-64 hash of its signature. Roles are expanded.
+
+  config @8 :Text;
+  # The service's table in the replica's traffic policy file, if any.
+
   enum Readiness {
     ready @0;
     starting @1;
@@ -200,9 +211,9 @@ enum SyncKind {
   # Sent instead of the first `turn` if the initiator cannot be dialed. A node that knows no other member puts its own
   # `Update` into `open`. If that process is new to the responder, the responder first sends a `ping` to its address.
 
-  policies @9;
-  # Sent instead of the first `turn` if `Sync.policyDigest` differs from the responder's. Both sides then send only
-  # this kind, until the responder ends the exchange with its first `turn`. See `Policies`.
+  value @9;
+  # Sent instead of the first `turn` if `Sync.valueDigest` differs from the responder's. Both sides then send only
+  # this kind, until the responder ends the exchange with its first `turn`. See `Value`.
 }
 
 struct Sync {
@@ -240,7 +251,7 @@ struct Sync {
   targetEpoch @10 :UInt64;
   # In `ping`, `targetNode` and `targetEpoch` identify the member that is being probed.
   digest @11 :UInt64;
-  # In `open`, the sender's `Packet.digest` without `policyDigest`. If it equals the receiver's, the members agree.
+  # In `open`, the sender's `Packet.digest` without `valueDigest`. If it equals the receiver's, the members agree.
   members @12 :UInt32;
   # In `open`, the number of members in any state that the sender knows. The side that knows fewer sends `digests`.
   # In `list` and `changes`, the number of live members. It is 0 if the sender has not joined, has left or is isolated,
@@ -261,53 +272,33 @@ struct Sync {
   alternatives @20 :List(Address);
   # In `busy`, up to 8 other nodes to sync with.
 
-  policyDigest @21 :UInt64;
-  # In `open`, the sum, modulo 2^64, of the hashes of all the sender's `PolicyRevision`s.
-  policies @22 :Policies;
-  # Set in `policies`, `list` and `changes`.
+  valueDigest @21 :UInt64;
+  # In `open`, the sum, modulo 2^64, of the hashes of all the sender's entries of the `Value`.
+  value @22 :Value;
+  # Set in `value`, `list` and `changes`.
 }
 
-struct Policies {
-  # One step in the exchange of traffic policies. A revision is in one of 64 buckets, given by its hash modulo 64.
+struct Value {
+  # One step in the exchange of the replicated value. An entry is in one of 64 buckets, given by its hash modulo 64.
   #
   #   Received    Response
   #   `open`      `sums`
   #   `sums`      `hashes` for the buckets whose checksums differ
-  #   `hashes`    the `revisions` in those buckets that the peer lacks, and `hashes` unless they were sent before
-  #   other       the remaining `revisions`, if any
+  #   `hashes`    the `entries` in those buckets that the peer lacks, and `hashes` unless they were sent before
+  #   other       the remaining `entries`, if any
   #
-  # The initiator responds to every `policies` message, even with an empty one. The responder sends its first `turn`
+  # The initiator responds to every `value` message, even with an empty one. The responder sends its first `turn`
   # once it has nothing left to send and the initiator has not set `Sync.more`.
   #
-  # A subscription uses only `revisions`, for the newest revision of each service. They precede the `Sync.updates`.
+  # A subscription uses only `entries`. They precede the `Sync.updates`.
 
   sums @0 :List(UInt64);
   # Either empty, or for each of the 64 buckets the sum of its hashes, modulo 2^64.
   buckets @1 :UInt64;
-  # Bit N is set if `hashes` lists every revision that the sender has in bucket N.
+  # Bit N is set if `hashes` lists every entry that the sender has in bucket N.
   hashes @2 :List(UInt64);
-  revisions @3 :List(PolicyRevision);
-}
-
-struct PolicyRevision {
-  # One version of one service's traffic policy. Its hash is
-  #
-  #   XXH3(text, XXH3(author, XXH3(service, mix(version ^ mix(wallMicros + 1)))))
-  #
-  # where XXH3 is XXH3-64, and its second argument is the seed. Revisions are ordered by `version`, then by
-  # `wallMicros`, and then by their hash. A node keeps the 10 newest revisions of each service, for the first 1,024
-  # services in the byte order of their names.
-
-  service @0 :Text;
-  # 1 to 128 bytes.
-  version @1 :UInt64;
-  # At most 2^63 - 1.
-  wallMicros @2 :UInt64;
-  # The time of the change in microseconds since the Unix epoch, or 0 if the revision was given at start.
-  author @3 :Text;
-  # At most 512 bytes.
-  text @4 :Text;
-  # The policy in TOML, at most 16 KiB. Empty if the service has no policy.
+  entries @3 :List(Data);
+  # At most 32 KiB each. framework/core/traffic_policy/policy_store.hpp specifies their content and their hashes.
 }
 
 struct Digest {

@@ -20,6 +20,7 @@
 #include "net/tcp_transport_socket.hpp"
 #include "net/tls_transport_socket.hpp"
 #include "node/config/traffic_policy_file.hpp"
+#include "traffic_policy/policy_store.hpp"
 
 namespace compatibility::gossip {
 
@@ -35,16 +36,11 @@ constexpr std::pair<const char*, packet_kind> packet_kinds[] = {{"ping", packet_
                                                                 {"ack", packet_kind::ack},
                                                                 {"nack", packet_kind::nack},
                                                                 {"gossip", packet_kind::gossip}};
-constexpr std::pair<const char*, sync_kind> sync_kinds[] = {{"open", sync_kind::open},
-                                                            {"turn", sync_kind::turn},
-                                                            {"busy", sync_kind::busy},
-                                                            {"ping", sync_kind::ping},
-                                                            {"pong", sync_kind::pong},
-                                                            {"subscribe", sync_kind::subscribe},
-                                                            {"list", sync_kind::list},
-                                                            {"changes", sync_kind::changes},
-                                                            {"unreachable", sync_kind::unreachable},
-                                                            {"policies", sync_kind::policies}};
+constexpr std::pair<const char*, sync_kind> sync_kinds[] = {
+    {"open", sync_kind::open},     {"turn", sync_kind::turn},       {"busy", sync_kind::busy},
+    {"ping", sync_kind::ping},     {"pong", sync_kind::pong},       {"subscribe", sync_kind::subscribe},
+    {"list", sync_kind::list},     {"changes", sync_kind::changes}, {"unreachable", sync_kind::unreachable},
+    {"policies", sync_kind::value}};
 
 std::uint64_t cluster_id() { return membership::cluster_hash(cluster_name); }
 
@@ -101,16 +97,16 @@ membership::sync_message sample_sync(sync_kind kind) {
     message.tombstones = {{identity_of("cart-4"), 5, 6, member_state::left}};
     message.alternatives = {*parse_endpoint("10.0.0.3:7003")};
     message.more = true;
-  } else if (kind == sync_kind::policies) {
-    message.policies.revisions = {
-        {"shop.Cart", 2, 9, "ann", "[service.\"shop.Cart\"]\ntimeout = \"500ms\"\n"}};
-    membership::policy_store store;
-    REQUIRE(store.merge(message.policies.revisions));
-    message.policy_digest = store.digest();
-    message.policies.buckets = std::uint64_t{1} << store.digest() % membership::policy_bucket_count;
-    message.policies.sums = std::vector<std::uint64_t>(membership::policy_bucket_count);
-    message.policies.sums[store.digest() % membership::policy_bucket_count] = store.digest();
-    message.policies.hashes = {store.digest()};
+  } else if (kind == sync_kind::value) {
+    message.value.entries = {
+        encode_revision({"shop.Cart", 2, 9, "ann", "[service.\"shop.Cart\"]\ntimeout = \"500ms\"\n"})};
+    policy_store store;
+    store.merge(message.value.entries);
+    message.value_digest = store.digest();
+    message.value.buckets = std::uint64_t{1} << store.digest() % membership::value_bucket_count;
+    message.value.sums = std::vector<std::uint64_t>(membership::value_bucket_count);
+    message.value.sums[store.digest() % membership::value_bucket_count] = store.digest();
+    message.value.hashes = {store.digest()};
   }
   return message;
 }
@@ -183,7 +179,9 @@ TEST_CASE("recorded gossip packets, syncs and traffic policies have the same fie
           membership::decode_sync(recorded[name], cluster_id()).value() == sample_sync(entry.second), name);
     }
     const auto text =
-        membership::decode_sync(recorded["sync.policies"], cluster_id())->policies.revisions.at(0).text;
+        decode_revision(membership::decode_sync(recorded["sync.policies"], cluster_id())->value.entries.at(0))
+            .value()
+            .text;
     const auto table = parse_service_policy("shop.Cart", text, "", unknown_keys::rejected);
     CHECK(table.value().policy.all_methods.timeout == 500ms);
   });

@@ -8,7 +8,7 @@ add_custom_target(fuzzers)
 # Builds fuzz_<name> from <name>_fuzz.cpp. Its seeds are in corpus/<name>.
 function(troupe_add_fuzzer name)
   troupe_add_tool(fuzz_${name}
-    SOURCES ${name}_fuzz.cpp LINKS troupe_membership_codec troupe_membership_encryption ${ARGN})
+    SOURCES ${name}_fuzz.cpp LINKS troupe_traffic_policy troupe_membership_codec troupe_membership_encryption ${ARGN})
   target_include_directories(fuzz_${name}
     PRIVATE "${PROJECT_SOURCE_DIR}/framework/components" "${PROJECT_SOURCE_DIR}/tests")
   target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
@@ -37,7 +37,7 @@ foreach(part exposed_service http/openapi http/openapi_schemas)
   target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/components/gateway/${part}.cpp")
 endforeach()
 foreach(part interface_view json json_document json_encoder json_mapping schema_node_validation schema_text
-    schema_type_validation standard_forms)
+    schema_type_validation schema_union standard_forms)
   target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/components/reflection/${part}.cpp")
 endforeach()
 
@@ -53,7 +53,7 @@ foreach(fuzzer fuzz_protobuf fuzz_schema)
   target_link_libraries(${fuzzer} PRIVATE protobuf::libprotobuf)
 endforeach()
 foreach(part interface_view json_document json_mapping schema_node_validation schema_text
-    schema_type_validation standard_forms)
+    schema_type_validation schema_union standard_forms)
   target_sources(fuzz_protobuf PRIVATE "${PROJECT_SOURCE_DIR}/framework/components/reflection/${part}.cpp")
 endforeach()
 target_sources(fuzz_protobuf
@@ -62,6 +62,6 @@ target_compile_definitions(fuzz_protobuf PRIVATE
   PROTOS_DIR="${PROJECT_SOURCE_DIR}/tests/components/gateway/protobuf/protos"
   TROUPE_IDL_DIR="${PROJECT_SOURCE_DIR}/idl" CAPNP_INCLUDE_DIRECTORY="${CAPNP_INCLUDE_DIRECTORY}")
 
-troupe_add_tool(fuzz_seeds SOURCES seeds.cpp LINKS troupe_membership_codec troupe_net)
+troupe_add_tool(fuzz_seeds SOURCES seeds.cpp LINKS troupe_traffic_policy troupe_membership_codec troupe_net)
 target_include_directories(fuzz_seeds PRIVATE "${PROJECT_SOURCE_DIR}/tests")
 add_dependencies(fuzzers fuzz_seeds)

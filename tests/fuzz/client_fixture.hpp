@@ -12,6 +12,7 @@
 
 #include "gossip_fixture.hpp"
 #include "membership/inbound_streams.hpp"
+#include "traffic_policy/policy_store.hpp"
 
 namespace troupe::fuzz {
 
@@ -44,7 +45,7 @@ class client_harness final : security::gossip_encryption::owner {
     if ((flags & 32) != 0) streams_.on_closed(stream);
     expect(actions.empty(), "a client causes no packet, connection or event");
     expect(encryption_.keys() == keys_, "a client cannot change the keyring");
-    expect(core_.policies().digest() == 0, "a client cannot add a traffic policy");
+    expect(core_.value().digest() == 0, "a client cannot add a traffic policy");
     expect_same_list();
   }
 
@@ -104,7 +105,7 @@ class client_harness final : security::gossip_encryption::owner {
   const security::keyring keys_ = make_keys();
   security::packet_aead aead_{"fuzz", security::generate_salt(), 1};
   security::gossip_encryption encryption_{self_, "node-1", "fuzz", keys_, last_node, *this};
-  membership::swim core_{{}, self_, "node-1", address_of(1), 42, now_};
+  membership::swim core_{{}, self_, "node-1", address_of(1), 42, now_, std::make_shared<policy_store>()};
   membership::swim control_{{}, self_, "node-1", address_of(1), 42, now_};  // has no client
   membership::inbound_streams streams_{core_, encryption_, cluster_id()};
 };

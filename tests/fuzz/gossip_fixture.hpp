@@ -17,6 +17,7 @@
 #include "expect.hpp"
 #include "membership/codec/gossip_codec.hpp"
 #include "membership/swim/swim.hpp"
+#include "traffic_policy/policy_store.hpp"
 
 namespace troupe::fuzz {
 
@@ -137,9 +138,8 @@ class gossip_harness {
     self_ = current;
     expect(core_.self().attributes->name == "node-1", "a peer cannot change the node's name");
     expect(core_.self().registration->services.size() == 2, "a peer cannot change the node's registration");
-    core_.policies().for_each([](const auto& stored) {
-      expect(static_cast<bool>(validate(*stored.revision)), "a stored policy is within the limits");
-    });
+    for (const auto& stored : core_.value().entries())
+      expect(static_cast<bool>(decode_revision(*stored.bytes)), "a stored policy is within the limits");
     expect(core_.local_health() >= 0 && core_.local_health() <= options_.max_local_health_multiplier,
            "the local health score is within its bounds");
   }
@@ -147,7 +147,8 @@ class gossip_harness {
   membership::options options_ = make_options();
   identity self_{{1}, {10}};
   time_point now_{};
-  membership::swim core_{options_, self_, "node-1", address_of(1), 42, now_};
+  membership::swim core_{
+      options_, self_, "node-1", address_of(1), 42, now_, std::make_shared<policy_store>()};
   membership::actions actions_;
   std::optional<membership::sync_session> session_;
 };

@@ -89,6 +89,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   });
   if (!view) return 0;
   use_protobuf_mapping(*view);
+  static auto previous = view;  // Consecutive inputs are mostly variants of one schema.
+  if (const auto merged = reflection::interface_view::merge({previous.get(), view.get()}))
+    use_protobuf_mapping(*merged);
+  previous = view;
   expect_printable(view->policy());
   for (const auto& method : view->methods()) use_method(method);
   (void)reflection::schema_nodes(view->schema());

@@ -22,6 +22,7 @@
 #include "core/wire/forged_message.hpp"
 #include "gossip_fixture.hpp"
 #include "net/tls_transport_socket.hpp"
+#include "traffic_policy/policy_store.hpp"
 #include "wire/call.hpp"
 #include "wire/chunks.hpp"
 #include "wire/control_frames.hpp"
@@ -243,7 +244,8 @@ struct sync_peer {
   }
 
   time_point now{};
-  membership::swim core{{}, {{2}, {10}}, "node-2", fuzz::address_of(2), 7, now};
+  membership::swim core{
+      {}, {{2}, {10}}, "node-2", fuzz::address_of(2), 7, now, std::make_shared<policy_store>()};
   membership::actions actions;
 };
 
@@ -298,15 +300,14 @@ void write_syncs(const seed_directory& directory) {
     directory.write(std::string(name) + "_dialled", records);
   }
   sync_peer with_policies({});
-  with_policies.core.merge_policies(
-      {{"shop.Cart", 1, 5, "alice", "hedge = true"}, {"shop.Cart", 2, 6, "bob", ""}}, with_policies.now,
-      with_policies.actions);
+  with_policies.core.merge_value({encode_revision({"shop.Cart", 1, 5, "alice", "hedge = true"}),
+                                  encode_revision({"shop.Cart", 2, 6, "bob", ""})},
+                                 with_policies.now, with_policies.actions);
   auto policy_syncs = record_sync(with_policies, side::initiator);
   // In a second sync, the node under test has revisions that its peer lacks.
   policy_syncs.push_back({.kind = membership::sync_kind::open, .from = {{2}, {10}}, .log2_buckets = 4});
-  policy_syncs.push_back({.kind = membership::sync_kind::policies,
-                          .from = {{2}, {10}},
-                          .policies = {.buckets = ~std::uint64_t{0}}});
+  policy_syncs.push_back(
+      {.kind = membership::sync_kind::value, .from = {{2}, {10}}, .value = {.buckets = ~std::uint64_t{0}}});
   directory.write("policies", encode_records(policy_syncs));
   membership::sync_message ping;
   ping.kind = membership::sync_kind::ping;

@@ -198,55 +198,52 @@ TEST_CASE("traffic policy: after conflicting changes in a partition, all nodes a
     sim.check(sim.eventually([&] { return sim.has_converged(); }, 5min), "the partition heals");
     host_stock(sim, 1);
 
-    // The higher version wins, and otherwise the later change.
-    const bool has_first_won = changes == 2;
-    const auto winner = has_first_won ? "by_load 2" : "round_robin 1";
+    const auto winner = "round_robin 1";  // the later change, even if its version is lower
     sim.check(sim.eventually([&] { return all_nodes_use(sim, winner); }, 1min), "the nodes agree");
-    sim.check(sim.eventually([&] { return !stock.count(2'000).wait() == has_first_won; }, 1min),
+    sim.check(sim.eventually([&] { return static_cast<bool>(stock.count(2'000).wait()); }, 1min),
               "the client agrees");
     sim.check(sim.eventually([&] { return history_of(sim).size() == changes + 1; }, 1min),
               "the history keeps the change that has lost");
   });
 }
 
-TEST_CASE("traffic policy: a file given at start applies until the cluster has a higher version") {
+TEST_CASE("traffic policy: an edited file reaches the callers, unless it is invalid or overridden") {
   const scratch_directory directory;
-  const auto path = directory.write("policy.toml", header + "version = 7\npolicy = \"by_load\"\n").string();
   check_seeds(2, [&](simulation& sim) {
-    sim.options.traffic_policy = path;
+    const auto stock = sim.client<Stock>();  // The client has no file.
+    sim.options.traffic_policy = directory.write("policy.toml", header + "timeout = \"100ms\"").string();
     host_stock(sim, 2);
-    CHECK(all_nodes_use(sim, "by_load 7"));
-    CHECK(history_of(sim).size() == 1);
-    CHECK_FALSE(contains(sim.log("stock-*"), "supersedes"));
+    const auto allows_slow_call_with = [&](const std::string& text) {
+      directory.write("policy.toml", text);
+      sim.wait(5s);
+      return static_cast<bool>(stock.count(300).wait());
+    };
+    CHECK_FALSE(stock.count(300).wait());
+    CHECK(allows_slow_call_with(header + "timeout = \"2s\""));
+    CHECK_FALSE(allows_slow_call_with(header + "timeout = \"50ms\""));
+    CHECK(contains(sim.log("stock-1"), "audit: the traffic policy of shop.Stock is now from a file"));
+    CHECK_FALSE(contains(sim.log("stock-*"), "differ"));
+    CHECK_FALSE(allows_slow_call_with(header + "timout = 1"));
+    CHECK(contains(sim.log("stock-1"), "the new one is invalid"));
+    CHECK(allows_slow_call_with(""));
 
     sim.apply_traffic_policy(header + "policy = \"round_robin\"");
-    sim.restart(0);
-    CHECK(all_nodes_use(sim, "round_robin 8"));
-    CHECK(contains(sim.log("stock-1"), "(version 8) differs from the one in " + path));
-
-    for (const std::size_t index : {0, 1}) sim.kill(index);
-    for (const std::size_t index : {0, 1}) sim.restart(index);
-    CHECK(all_nodes_use(sim, "by_load 7"));
+    CHECK(allows_slow_call_with(header + "timeout = \"50ms\""));
+    CHECK(contains(sim.log("stock-1"), "overrides " + sim.options.traffic_policy));
+    sim.apply_traffic_policy(header);
+    CHECK_FALSE(stock.count(300).wait());
   });
 }
 
-TEST_CASE("traffic policy: an edited file replaces the cluster's policy only if its version is higher") {
+TEST_CASE("traffic policy: the file of a node that does not host a service affects only that node") {
   const scratch_directory directory;
   check_seeds(2, [&](simulation& sim) {
-    sim.options.traffic_policy = directory.write("policy.toml", header + "policy = \"by_load\"").string();
-    host_stock(sim, 2);
-    for (int attempts = 1; attempts <= 4; ++attempts) {
-      directory.write("policy.toml", header + "max_attempts = " + std::to_string(attempts));
-      sim.restart(1);
-      sim.wait(5s);
-      CHECK(all_nodes_use(sim, "by_load 0"));
-      CHECK(history_of(sim).size() == 1);
-    }
-    CHECK(contains(sim.log("stock-2"), "raise its 'version'"));
-    directory.write("policy.toml", header + "version = 1\npolicy = \"round_robin\"");
-    sim.restart(1);
+    const auto stock = host_stock(sim, 2);
+    sim.options.traffic_policy = directory.write("policy.toml", header + "rate_limit = 0.001").string();
+    sim.add("other", 1, [](troupe::node&) {});
     sim.wait(5s);
-    CHECK(all_nodes_use(sim, "round_robin 1"));
+    CHECK(count_successes(stock, 20) == 20);
+    CHECK(contains(sim.log("other-1"), "applies only to this node"));
   });
 }
 

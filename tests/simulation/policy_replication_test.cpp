@@ -18,7 +18,7 @@ namespace troupe::simulator::test::policies {
 cluster_options options_for(std::uint64_t seed) { return {.mode = *find_mode("troupe"), .seed = seed}; }
 
 bool has_equal_stores(const cluster& sim) {
-  const auto digest_of = [&](std::uint32_t node) { return sim.protocol(node).policies().digest(); };
+  const auto digest_of = [&](std::uint32_t node) { return sim.policies(node).digest(); };
   return std::ranges::all_of(sim.running_nodes(), [&](std::uint32_t node) {
     return digest_of(node) == digest_of(sim.running_nodes().front());
   });
@@ -26,6 +26,8 @@ bool has_equal_stores(const cluster& sim) {
 
 /// A client that subscribes to one node. Its connection has no delay or loss.
 struct client {
+  client() { view.copy_value_to(policies); }
+  std::shared_ptr<policy_store> policies = std::make_shared<policy_store>();
   std::uint32_t source = 0;
   std::optional<membership::member_feed> feed;  // empty while the client has no source
   membership::observer_view view{100};
@@ -82,12 +84,12 @@ class churning_cluster {
   std::vector<fault> faults_;
 };
 
-/// Returns the version and time of the newest revision of `service` on any node.
+/// Returns the time of the newest revision of `service` on any node.
 auto newest_anywhere(const cluster& sim, const std::string& service) {
-  std::pair<std::uint64_t, std::uint64_t> newest;
+  std::uint64_t newest = 0;
   for (const auto node : sim.running_nodes())
-    for (const auto& revision : sim.protocol(node).policies().history(service))
-      newest = std::max(newest, {revision.version, revision.wall_micros});
+    for (const auto& revision : sim.policies(node).history(service))
+      newest = std::max(newest, revision.wall_micros);
   return newest;
 }
 
@@ -118,10 +120,10 @@ TEST_CASE("after conflicting changes in a partition, all nodes and clients agree
     REQUIRE_MESSAGE(!violation, (violation ? violation->text : ""));
     REQUIRE(delay);
     world.poll_clients();
-    const auto current = sim.protocol(0).policies().current();
-    CHECK(std::pair(current.at(0).version, current.at(0).wall_micros) == winner);
-    for (const auto node : sim.running_nodes()) CHECK(sim.protocol(node).policies().current() == current);
-    for (const auto& [id, reader] : world.clients) CHECK(reader.view.policies().current() == current);
+    const auto current = sim.policies(0).current();
+    CHECK(current.at(0).wall_micros == winner);
+    for (const auto node : sim.running_nodes()) CHECK(sim.policies(node).current() == current);
+    for (const auto& [id, reader] : world.clients) CHECK(reader.policies->current() == current);
   }
 }
 
@@ -176,7 +178,7 @@ TEST_CASE("a policy survives if its node leaves right after it was applied") {
         1s, [&] { return sim.protocol(1).is_leave_done(); }, 1ms));
     sim.crash(1);
     REQUIRE(sim.run_until(10s, [&] { return has_equal_stores(sim); }));
-    CHECK(sim.protocol(0).policies().history("shop.Cart").size() == 2);
+    CHECK(sim.policies(0).history("shop.Cart").size() == 2);
   }
 }
 

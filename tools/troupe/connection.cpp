@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <deque>
 #include <map>
 
 #include "fan_out.hpp"
 #include "local_cluster/readiness.hpp"
 #include "local_clusters.hpp"
+#include "node/admin/managed_node.hpp"
+#include "node/keyring_loader.hpp"
 #include "node/node_access.hpp"
 #include "output.hpp"
 
@@ -171,22 +174,40 @@ connection::target connection::resolve_target(const std::string& name) const {
 }
 
 reflection::interface_view connection::describe(const std::string& service) const {
-  std::map<membership::interface_revision, std::vector<membership::member>, std::greater<>> by_revision;
+  std::map<std::uint64_t, std::vector<membership::member>> by_digest;
   for (const auto& member : members_serving(service))
-    by_revision[interface_revision_of(member, service)].push_back(member);
+    for (const auto& hosted : member.registration.services)
+      if (hosted.name == service) by_digest[hosted.schema_digest].push_back(member);
+  std::deque<reflection::interface_view> views;
+  std::vector<const reflection::interface_view*> versions;
   std::string last_error;
-  for (auto& [revision, replicas] : by_revision) {
+  for (auto& [digest, replicas] : by_digest) {
     if (replicas.size() > max_describe_targets) replicas.resize(max_describe_targets);
     const auto reply = first_success(replicas, [&](const auto& member) {
       return admin().describe(service).to_node(member.id.node).timeout(describe_timeout);
     });
     if (reply)
-      return value_or_throw(
-          reflection::interface_view::load(service, reply->getInterfaceId(), reply->getNodes()));
-    last_error = reply.error().message;
+      versions.push_back(&views.emplace_back(value_or_throw(
+          reflection::interface_view::load(service, reply->getInterfaceId(), reply->getNodes()))));
+    else
+      last_error = reply.error().message;
   }
-  throw command_error(exit_failed,
-                      "cannot fetch the schema of " + service + " from any replica: " + last_error);
+  if (views.empty())
+    throw command_error(exit_failed,
+                        "cannot fetch the schema of " + service + " from any replica: " + last_error);
+  if (!last_error.empty())
+    print_warning("cannot fetch one version of the schema of " + service + ": " + last_error);
+  if (views.size() == 1) return std::move(views.front());
+  auto merged = value_or_throw(reflection::interface_view::merge(versions));
+  if (!merged.conflicts().empty())
+    print_warning("the schemas of " + service + " differ: " + merged.conflicts());
+  return merged;
+}
+
+std::optional<security::credentials> connection::credentials() const {
+  const auto& trust = node_access(*observer_).managed().options.trust;
+  if (trust.certificate.empty()) return std::nullopt;
+  return value_or_throw(security::read_credentials(certificate_files_of(trust)));
 }
 
 }  // namespace troupe::command

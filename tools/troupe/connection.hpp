@@ -16,6 +16,7 @@
 #include "base/admin_services.hpp"
 #include "command.hpp"
 #include "membership/swim/member.hpp"
+#include "net/security/credentials.hpp"
 
 namespace troupe::command {
 
@@ -71,6 +72,9 @@ class connection {
   /// Fetches the schema of `service`, preferring replicas with the newest interface revision. Throws
   /// `command_error` if no replica returns it.
   reflection::interface_view describe(const std::string& service) const;
+
+  /// Returns the certificate with which this command has connected, if any.
+  std::optional<security::credentials> credentials() const;
 
   troupe::client<admin::Admin> admin() const { return observer_->client<admin::Admin>(); }
   troupe::client<admin::ActorAdmin> actor_admin() const { return observer_->client<admin::ActorAdmin>(); }

@@ -35,11 +35,12 @@ effective_settings::effective_settings(const connection& cluster, const reflecti
                                        const std::string& node_name)
     : interface_(interface) {
   const auto& service = interface.service();
-  const policy_client policies(
-      cluster, node_name.empty() ? cluster.members_serving(service) : cluster.live_members(node_name));
-  node_name_ = policies.source().name;
-  policy_ = policies.policy_of(service);
-  const auto id = policies.source().id.node;
+  const auto [source, policy] = read_policy_in_effect(
+      cluster, node_name.empty() ? cluster.members_serving(service) : cluster.live_members(node_name),
+      service);
+  node_name_ = source.name;
+  policy_ = policy;
+  const auto id = source.id.node;
   options_ = response_or_throw(cluster.admin().serviceOptions(service).to_node(id).wait());
   explanation_ = response_or_throw(cluster.admin()
                                        .explain(service, admin::ANY_METHOD, false, 0, 0, interface.policy())
@@ -47,7 +48,9 @@ effective_settings::effective_settings(const connection& cluster, const reflecti
                                        .wait());
 }
 
-std::string effective_settings::policy_source() const { return "policy v" + std::to_string(policy_.version); }
+std::string effective_settings::policy_source() const {
+  return policy_.version == 0 ? "policy file" : "policy v" + std::to_string(policy_.version);
+}
 
 effective_setting effective_settings::resolve_number(std::string key, std::optional<double> in_policy,
                                                      double in_options, double by_default) const {

@@ -21,15 +21,6 @@
 namespace troupe::gateway {
 
 using interface_ptr = std::shared_ptr<const reflection::interface_view>;
-struct found_interface {
-  interface_ptr schema;
-  node_id replica;  // the node that described it
-};
-using interface_result = result<found_interface>;
-/// Looks up the schema of a service. Errors: `not_found`; `unavailable`; `permission_denied` for the admin
-/// service.
-using interface_finder =
-    std::function<void(const std::string& service, std::function<void(interface_result)> on_done)>;
 /// Reports the sorted names of the services that have a live replica.
 using service_lister = std::function<void(std::function<void(std::vector<std::string>)> on_done)>;
 struct named_node {
@@ -45,7 +36,6 @@ struct node_interface {
   std::string cluster;
   reflection::dynamic_client cluster_client;
   std::shared_ptr<router::channel> channel;  // the one behind `cluster_client`
-  interface_finder find_interface;
   service_lister list_services;
   member_lister list_members;
   /// See `gossip_actor::inspect` and `gossip_actor::history`.
@@ -53,6 +43,8 @@ struct node_interface {
   std::function<void(std::uint64_t after, std::function<void(membership::gossip_actor::event_page)> on_done)>
       read_membership_events;
   std::function<std::uint64_t()> membership_version;  // increases whenever the membership changes
+  /// Reports how the schemas of a service's replicas conflict; see `disagreement_table::set`.
+  std::function<void(const std::string& service, const std::string& description)> report_conflicts;
   /// Records that the keys that verify JWTs have been loaded, for the readiness checks. Thread-safe.
   std::function<void()> report_jwt_keys;
   /// Starts a coroutine on the node, with a context that expires after `timeout`; see

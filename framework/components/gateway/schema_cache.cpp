@@ -3,21 +3,22 @@
 #include <string_view>
 #include <utility>
 
+#include <troupe/admin.troupe.hpp>
 #include <troupe/combinators.hpp>
 #include <troupe/timer.hpp>
 
 #include "actors/clock.hpp"
+#include "base/admin_services.hpp"
 #include "base/did_you_mean.hpp"
 #include "http/port/executor.hpp"
+#include "membership/swim/precedence.hpp"
 
 namespace troupe::gateway {
 
 namespace {
 
-constexpr duration refresh_interval = 5s;
-/// How long a call waits for a schema refresh before it falls back to the cached schema. Without this limit,
-/// an unresponsive replica would delay the call.
-constexpr duration refresh_timeout = 100ms;
+constexpr duration describe_timeout = 1s;
+constexpr duration describe_retry_delay = 250ms;
 /// A node that is joining may not know all services yet. For this long after startup, a lookup that finds no
 /// replica is retried.
 constexpr duration startup_grace_period = 2s;
@@ -34,6 +35,29 @@ error unknown_service_error(const std::string& service, const std::vector<servic
 
 bool has_exposed_methods(const service_result& found) { return found && !(*found)->methods().empty(); }
 
+task<result<interface_ptr>> fetch_schema(client<admin::Admin> admin, std::string service,
+                                         std::uint64_t digest, node_id replica) {
+  const auto reply = co_await admin.describe(service).to_node(replica).timeout(describe_timeout);
+  if (!reply || reply->getDigest() != digest)
+    co_return error{code::unavailable, "cannot fetch the schema of " + service + " from its replicas: " +
+                                           (reply ? "it has just changed" : reply.error().message)};
+  auto view = reflection::interface_view::load(service, reply->getInterfaceId(), reply->getNodes());
+  if (!view) co_return view.error();
+  co_return std::make_shared<const reflection::interface_view>(*std::move(view));
+}
+
+result<interface_ptr> union_of(const std::vector<interface_ptr>& versions) {
+  if (versions.size() == 1) return versions.front();
+  std::vector<const reflection::interface_view*> views;
+  for (const auto& view : versions) views.push_back(view.get());
+  auto merged = reflection::interface_view::merge(views, [](const auto& view) {
+    return view.methods().empty() || view.methods().front().proto_name.empty() ||
+           protobuf::service_mapping::create(view.service(), view.methods());
+  });
+  if (!merged) return merged.error();
+  return std::make_shared<const reflection::interface_view>(*std::move(merged));
+}
+
 }  // namespace
 
 schema_cache::schema_cache(const node_interface& node, const options& config, http::executor& tasks)
@@ -43,19 +67,11 @@ schema_cache::schema_cache(const node_interface& node, const options& config, ht
       log_hidden_(node.make_throttled_log()),
       started_at_(runtime::now()) {}
 
-const schema_cache::entry* schema_cache::fresh_entry(const std::string& service) const {
-  const auto position = entries_.find(service);
-  if (position == entries_.end()) return nullptr;
-  const auto& cached = position->second;
-  const bool is_fresh = cached.membership_version == node_.membership_version() &&
-                        runtime::now() - cached.fetched_at < refresh_interval;
-  return is_fresh ? &cached : nullptr;
-}
-
 service_ptr schema_cache::find_fresh(const std::string& service) const {
   const std::lock_guard lock(mutex_);
-  const auto* const cached = fresh_entry(service);
-  return cached != nullptr && !cached->schema->methods().empty() ? cached->schema : nullptr;
+  const auto cached = entries_.find(service);
+  if (cached == entries_.end() || cached->second.generation != current_generation()) return nullptr;
+  return cached->second.schema->methods().empty() ? nullptr : cached->second.schema;
 }
 
 task<service_result> schema_cache::find(std::string service, error_filter errors) {
@@ -88,63 +104,138 @@ void schema_cache::log_hidden(const reflection::method_view* method) {
                    : "; to expose it, mark it with $Troupe.expose(true) or add it to gateway.expose"));
 }
 
-schema_cache::cache_lookup schema_cache::look_up(const std::string& service) {
-  const std::lock_guard lock(mutex_);
-  if (const auto* const cached = fresh_entry(service)) return {cached->schema, nullptr};
-  const auto pending = start_fetch(service);
-  const auto position = entries_.find(service);
-  if (position == entries_.end()) return {nullptr, pending};
-  auto& cached = position->second;
-  cached.fetched_at = runtime::now();
-  const auto version = node_.membership_version();
-  const bool has_membership_changed = std::exchange(cached.membership_version, version) != version;
-  return {cached.schema, has_membership_changed ? pending : nullptr};
-}
-
 task<service_result> schema_cache::find_any(std::string service) {
-  const auto cached = look_up(service);
-  if (!cached.fetch) co_return cached.schema;
-  auto fetched = cached.fetch->finished.wait();
-  if (!cached.schema) {
-    co_await std::move(fetched);
-    co_return *cached.fetch->outcome;
+  // An admin service is meant for callers that hold the cluster key or a certificate.
+  if (is_admin_service(service))
+    co_return error{
+        code::permission_denied,
+        service +
+            " cannot be called directly through the gateway; use the troupe command or the /api endpoints"};
+  for (const auto generation = current_generation();;) {
+    const auto pending = start_refresh(service);
+    co_await pending->finished.wait();
+    if (pending->generation >= generation) co_return *pending->outcome;
   }
-  const auto in_time = co_await with_timeout(refresh_timeout, std::move(fetched));
-  if (in_time && *cached.fetch->outcome) co_return *cached.fetch->outcome;
-  co_return cached.schema;
 }
 
-std::shared_ptr<schema_cache::pending_fetch> schema_cache::start_fetch(const std::string& service) {
-  if (const auto found = fetches_.find(service); found != fetches_.end()) return found->second;
-  auto pending = fetches_[service] = std::make_shared<pending_fetch>();
-  tasks_.queue()->post([this, service, pending] { tasks_.spawn(complete_fetch(service, pending)); });
-  return pending;
-}
-
-task<> schema_cache::complete_fetch(std::string service, std::shared_ptr<pending_fetch> pending) {
-  auto outcome = co_await fetch(service);
-  pending->outcome = std::move(outcome);
+std::shared_ptr<schema_cache::pending_refresh> schema_cache::start_refresh(const std::string& service) {
   const std::lock_guard lock(mutex_);
-  fetches_.erase(service);
+  if (const auto found = refreshes_.find(service); found != refreshes_.end()) return found->second;
+  auto pending = std::make_shared<pending_refresh>();
+  if (const auto cached = entries_.find(service);
+      cached != entries_.end() && cached->second.generation == current_generation()) {
+    pending->outcome = cached->second.schema;
+    pending->generation = cached->second.generation;
+    pending->finished.set();
+    return pending;
+  }
+  tasks_.queue()->post([this, service, pending] { tasks_.spawn(refresh(service, pending)); });
+  return refreshes_[service] = pending;
+}
+
+task<> schema_cache::refresh(std::string service, std::shared_ptr<pending_refresh> pending) {
+  pending->generation = current_generation();
+  auto replicas = co_await find_replicas(service);
+  while (!replicas && !versions_.contains(service) && runtime::now() - started_at_ < startup_grace_period) {
+    co_await sleep(retry_delay);
+    replicas = co_await find_replicas(service);
+  }
+  if (replicas) {
+    if (versions_.empty()) tasks_.spawn(watch_membership());
+    auto& known = versions_[service].by_digest;
+    for (const auto& [digest, nodes] : *replicas) {
+      auto& target = known[digest];
+      if (target &&
+          (target->is_fetching || target->schema || target->schema.error().code != code::unavailable))
+        continue;
+      tasks_.spawn(fetch(service, digest, target = std::make_shared<version>()));
+    }
+    for (const auto& announced : *replicas) co_await known[announced.first]->was_tried.wait();
+    pending->outcome = merge_versions(service, *replicas);
+  } else {
+    pending->outcome = replicas.error();
+    if (versions_.contains(service)) node_.report_conflicts(service, "");
+  }
+  const std::lock_guard lock(mutex_);
+  if (!*pending->outcome && entries_.contains(service)) pending->outcome = entries_[service].schema;
+  if (*pending->outcome) entries_[service] = {**pending->outcome, pending->generation};
+  refreshes_.erase(service);
   pending->finished.set();
 }
 
-task<service_result> schema_cache::fetch(std::string service) {
-  while (true) {
-    const auto version = node_.membership_version();
-    const auto found = co_await http::await_callback<interface_result>(
-        [&](auto on_done) { node_.find_interface(service, on_done); });
-    if (found) {
-      auto schema = std::make_shared<const exposed_service>(found->schema, config_.expose, found->replica,
-                                                            config_.is_outbound);
-      const std::lock_guard lock(mutex_);
-      entries_.insert_or_assign(service, entry{schema, runtime::now(), version});
-      co_return schema;
+task<result<schema_cache::replicas_by_digest>> schema_cache::find_replicas(std::string service) {
+  const auto report =
+      co_await http::await_callback<membership::gossip_actor::report>(node_.inspect_membership);
+  replicas_by_digest replicas;
+  error absence{code::not_found, "unknown service '" + service + "'"};
+  for (const auto& member : report.members)
+    for (const auto& hosted : member.registration.services) {
+      if (hosted.name != service) continue;
+      if (membership::is_live(member.state)) {
+        auto& nodes = replicas[hosted.schema_digest];
+        const bool is_healthy = member.state == member_state::alive && member.mode != member_mode::draining;
+        nodes.insert(is_healthy ? nodes.begin() : nodes.end(), member.id.node);
+      } else {
+        absence = {code::unavailable, "no live node serves '" + service + "': node " + member.name + " is " +
+                                          std::string(to_string(member.state))};
+      }
     }
-    const bool has_no_replica =
-        found.error().code == code::not_found || found.error().code == code::unavailable;
-    if (!has_no_replica || runtime::now() - started_at_ >= startup_grace_period) co_return found.error();
-    co_await sleep(retry_delay);
+  if (!replicas.empty()) co_return replicas;
+  if (report.joined) co_return absence;
+  co_return error{code::unavailable, "cannot look up the service '" + service +
+                                         "', because this node has not joined its cluster yet"};
+}
+
+task<> schema_cache::fetch(std::string service, std::uint64_t digest, std::shared_ptr<version> target) {
+  constexpr std::size_t max_awaited_attempts = 3;
+  for (std::size_t attempt = 0;; ++attempt) {
+    const auto replicas = co_await find_replicas(service);
+    if (!replicas || !replicas->contains(digest)) break;
+    const auto& nodes = replicas->at(digest);
+    target->schema = co_await fetch_schema(client<admin::Admin>(node_.channel), service, digest,
+                                           nodes[attempt % nodes.size()]);
+    if (target->schema || target->schema.error().code != code::unavailable) break;
+    if (attempt + 1 < std::min(nodes.size(), max_awaited_attempts)) continue;
+    target->was_tried.set();
+    co_await sleep(describe_retry_delay);
+  }
+  ++fetch_count_;
+  target->is_fetching = false;
+  target->was_tried.set();
+}
+
+service_result schema_cache::merge_versions(const std::string& service, const replicas_by_digest& replicas) {
+  auto& known = versions_[service];
+  std::optional<error> failure;
+  for (const auto& [digest, nodes] : replicas)
+    if (const auto& schema = known.by_digest[digest]->schema; !schema) failure = schema.error();
+  // An unknown version may hide any method, so nothing that was hidden is exposed until it is known.
+  if (!failure)
+    std::erase_if(known.by_digest, [&](const auto& old) { return !replicas.contains(old.first); });
+  std::vector<interface_ptr> schemas;
+  for (const auto& [digest, fetched] : known.by_digest)
+    if (fetched->schema) schemas.push_back(*fetched->schema);
+  if ((known.merged || !failure) && schemas != known.merged_versions) {
+    if (const auto merged = union_of(schemas)) {
+      known.merged =
+          std::make_shared<const exposed_service>(*merged, config_.expose, node_id(), config_.is_outbound);
+      known.merged_versions = std::move(schemas);
+    } else {
+      failure = merged.error();
+    }
+  }
+  node_.report_conflicts(service,
+                         failure ? "one version is unknown; repair or stop its replicas: " + failure->message
+                                 : known.merged->full_schema().conflicts());
+  if (!known.merged) return *failure;
+  known.merged->set_replica(replicas.begin()->second.front());
+  return known.merged;
+}
+
+task<> schema_cache::watch_membership() {
+  while (true) {
+    co_await sleep(1s);
+    for (const auto& known : versions_) start_refresh(known.first);
   }
 }
 

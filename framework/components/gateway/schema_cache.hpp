@@ -1,13 +1,13 @@
-// A cache of service schemas. The first call to a service fetches its schema from a replica, and later calls
-// use the cached copy. The cache hands out only exposed methods (exposed_service.hpp), and treats a service
+// A cache of service schemas. It hands out only exposed methods (exposed_service.hpp), and treats a service
 // without any like one that does not exist.
 //
-// An entry is refreshed when the cluster's membership changes, because a new node may run a release with more
-// methods. An entry older than five seconds is used as it is and refreshed in the background
-// (stale-while-revalidate). Entries are kept after the last replica is gone, so that calls during an outage
-// still reach the router, which handles them and counts them in its metrics.
+// Replicas gossip a digest of their schema. The first call after a change of the membership compares the
+// digests, and waits until each new version has been fetched. Calls use the union of the running versions.
+// Entries are kept after the last replica is gone, so that calls during an outage still reach the router,
+// which handles them and counts them in its metrics.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -52,39 +52,51 @@ class schema_cache {
  private:
   struct entry {
     service_ptr schema;
-    time_point fetched_at;
-    // The node's count of membership changes when `schema` was last fetched.
-    std::uint64_t membership_version = 0;
+    std::uint64_t generation = 0;  // the value of `current_generation` at which `schema` was up to date
   };
-  /// A fetch in flight, which all requests for the same service share.
-  struct pending_fetch {
+  /// A refresh in flight, which all requests for the same service share.
+  struct pending_refresh {
     shared_event finished;
     std::optional<service_result> outcome;  // valid once `finished` is set
+    std::uint64_t generation = 0;           // likewise
   };
-  struct cache_lookup {
-    service_ptr schema;                    // null if it has never been fetched
-    std::shared_ptr<pending_fetch> fetch;  // null if the request need not wait for a fetch
+  struct version {
+    result<interface_ptr> schema = error{code::unavailable, "no replica with that version is left"};
+    shared_event was_tried;
+    bool is_fetching = true;
   };
+  struct version_set {
+    std::map<std::uint64_t, std::shared_ptr<version>> by_digest;
+    std::vector<interface_ptr> merged_versions;
+    service_ptr merged;
+  };
+  using replicas_by_digest = std::map<std::uint64_t, std::vector<node_id>>;
 
-  // These two functions require `mutex_` to be held.
-  const entry* fresh_entry(const std::string& service) const;
-  std::shared_ptr<pending_fetch> start_fetch(const std::string& service);
-
-  /// Returns the cached schema, and starts a fetch unless it is fresh.
-  cache_lookup look_up(const std::string& service);
+  std::uint64_t current_generation() const { return node_.membership_version() + fetch_count_; }
   /// Like `find`, but also returns hidden services.
   task<service_result> find_any(std::string service);
-  task<> complete_fetch(std::string service, std::shared_ptr<pending_fetch> pending);
-  task<service_result> fetch(std::string service);
+  /// Returns the refresh in flight, or a new one, or a finished one if the entry is up to date.
+  std::shared_ptr<pending_refresh> start_refresh(const std::string& service);
+
+  // These functions run on `tasks_`.
+  task<> refresh(std::string service, std::shared_ptr<pending_refresh> pending);
+  task<result<replicas_by_digest>> find_replicas(std::string service);
+  /// Keeps trying for as long as a replica announces `digest`.
+  task<> fetch(std::string service, std::uint64_t digest, std::shared_ptr<version> target);
+  service_result merge_versions(const std::string& service, const replicas_by_digest& replicas);
+  /// Keeps the services up to date that have had a call, even while they get none.
+  task<> watch_membership();
 
   const node_interface& node_;
   const options& config_;
   http::executor& tasks_;
   const http::log_function log_hidden_;
   const time_point started_at_;
+  std::map<std::string, version_set> versions_;  // used only on `tasks_`
+  std::atomic<std::uint64_t> fetch_count_ = 0;
   mutable std::mutex mutex_;              // guards the following members
   std::map<std::string, entry> entries_;  // failed lookups are not cached
-  std::map<std::string, std::shared_ptr<pending_fetch>> fetches_;
+  std::map<std::string, std::shared_ptr<pending_refresh>> refreshes_;
 };
 
 }  // namespace troupe::gateway

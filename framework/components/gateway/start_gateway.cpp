@@ -15,7 +15,6 @@
 #include "actors/clock.hpp"
 #include "base/admin_services.hpp"
 #include "gateway/call_port.hpp"
-#include "gateway/schema_resolver.hpp"
 #include "monitoring/readiness.hpp"
 #include "node/admin/http_extensions.hpp"
 #include "node/admin/managed_node.hpp"
@@ -51,16 +50,16 @@ node_interface make_node_interface(managed_node& node) {
       .cluster = node.shared->cluster,
       .cluster_client = reflection::dynamic_client(node.port),
       .channel = node.port,
-      .find_interface =
-          [&node](const std::string& service, std::function<void(interface_result)> on_done) {
-            std::make_shared<schema_resolver>(node.port, service, std::move(on_done))->start(node.gossip());
-          },
       .list_services = [&node](auto on_done) { read_members(node, live_service_names, std::move(on_done)); },
       .list_members = [&node](auto on_done) { read_members(node, live_nodes_of, std::move(on_done)); },
       .inspect_membership = [&node](auto on_done) { node.gossip().inspect(std::move(on_done)); },
       .read_membership_events = [&node](std::uint64_t after,
                                         auto on_done) { node.gossip().history(after, std::move(on_done)); },
       .membership_version = [&node] { return node.router().membership_version(); },
+      .report_conflicts =
+          [&node](const auto& service, const auto& description) {
+            node.disagreements.set({service, "schemas"}, description, *node.shared->log);
+          },
       .report_jwt_keys = [&node] { node.has_jwt_keys = true; },
       .run_task =
           [&node](std::string name, std::function<task<>(context&)> work, duration timeout) {

@@ -158,6 +158,10 @@ void cluster::start(std::size_t index) {
   slot.address = slot.running->address();
   for (std::size_t from = 0; from < size() && !slot.faults.empty(); ++from) apply_faults(from, index);
   if (!seeds.empty()) node_access(*slot.running).join(seeds);
+  // A node whose seeds have all stopped must be its own seed, or it would serve no calls.
+  if (size() > 1 &&
+      std::ranges::count_if(slots_, [](const node_slot& other) { return other.running != nullptr; }) == 1)
+    node_access(*slot.running).join({to_string(slot.address)});
   guard.allow_faults();
   try {
     slot.setup(*slot.running);

@@ -53,7 +53,7 @@ gossip_actor::gossip_actor(const runtime::node_context& shared, const gossip_opt
       keyring_(shared, options, make_poster()),
       encryption_(keyring_.encryption()),
       swim_(swim_options(options), shared.self, shared.name, shared.address, mix(shared.self.epoch().value),
-            runtime::now()),
+            runtime::now(), options.value),
       join_handshake_(shared),
       subscriber_(std::in_place, options.protocol.max_members, shared.seed_for(loop_)),
       inbound_(swim_, encryption_, cluster_hash_),
@@ -76,9 +76,7 @@ void gossip_actor::begin() {
     socket_->start();
   }
   timer_->start();
-  if (options_.role == node_role::observer)
-    subscriber_->view().merge_policies(std::exchange(options_.initial_policies, {}));
-  if (!options_.initial_policies.empty()) reported_policies_.reset();
+  if (options_.role == node_role::observer) subscriber_->view().copy_value_to(options_.value);
   if (options_.role == node_role::member)
     deadlines_.set(deadline::check_lag, runtime::now() + lag_check_interval);
   if (options_.role == node_role::member && !seeds_.empty())
@@ -184,13 +182,12 @@ void gossip_actor::flush_actions(time_point now) {
   }
   // Loop, because a connection that fails immediately may cause more actions.
   do {
-    share_initial_policies(now);
     while (!actions_.empty()) perform(std::exchange(actions_, {}), now, changes);
   } while (!outbound_.set_subscriptions(subscriber_ ? subscriber_->addresses() : std::set<endpoint>()));
   inbound_.flush(has_joined(), now);
   send_keyring_updates();
-  report_policies();
   if (!changes.empty()) callbacks_.on_members_changed(apply_filter(std::move(changes)));
+  if (callbacks_.on_joined && has_joined()) std::exchange(callbacks_.on_joined, nullptr)();
   if (ready_log_pending_ && has_joined()) {
     ready_log_pending_ = false;
     shared_.log->info("node {} has started", shared_.name);
@@ -261,9 +258,10 @@ void gossip_actor::on_member_list(const endpoint& peer, const membership::sync_m
   std::vector<membership::member> changed;
   subscriber_->receive(peer, message, now, changed);
   report_observed(std::move(changed), now);
-  if (options_.role == node_role::observer || !subscriber_->view().is_initialized()) return;
-  // A node that is its own seed counts as joined before its first sync, so it takes the policies from here.
-  swim_.merge_policies(subscriber_->view().policies().current(), now, actions_);
+  if (options_.role == node_role::observer) return;
+  // A node that is its own seed counts as joined before its first sync, so it takes the value from here.
+  swim_.merge_value(message.value.entries, now, actions_);
+  if (!subscriber_->view().is_initialized()) return;
   const auto duplicate = join_handshake_.find_duplicate(subscriber_->view());
   if (!duplicate) return join_cluster();
   subscriber_.reset();
@@ -284,7 +282,6 @@ void gossip_actor::report_observed(std::vector<membership::member> changed, time
     const auto reporter = members.find(member.reporter);
     history_.record_observed(member, reporter != members.end() ? reporter->second.name : "", now);
   }
-  report_policies();
   callbacks_.on_members_changed(apply_filter(std::move(changed)));
 }
 
@@ -465,44 +462,14 @@ void gossip_actor::set_version_label(std::string label) {
   });
 }
 
-// --- Traffic policies ----------------------------------------------------------------------------------
-
-const policy_store& gossip_actor::policies() const {
-  return options_.role == node_role::observer ? subscriber_->view().policies() : swim_.policies();
-}
-
-/// Waits until this node has joined, because only then does its store have the cluster's versions.
-void gossip_actor::share_initial_policies(time_point now) {
-  if (options_.initial_policies.empty() || !has_joined()) return;
-  swim_.merge_policies(policies().select_higher_versions(std::exchange(options_.initial_policies, {})), now,
-                       actions_);
-}
-
-void gossip_actor::report_policies() {
-  const auto digest = policies().current_digest();
-  if (std::exchange(reported_policies_, digest) == digest) return;
-  auto in_use = policies();
-  in_use.merge(in_use.select_higher_versions(options_.initial_policies));
-  callbacks_.on_policies_changed(in_use.current());
-}
-
-void gossip_actor::list_policies(std::string service,
-                                 std::function<void(std::vector<policy_revision>)> on_result) {
-  post([this, service = std::move(service), on_result = std::move(on_result)] {
-    on_result(service.empty() ? policies().current() : policies().history(service));
-  });
-}
-
-void gossip_actor::add_policies(std::vector<policy_revision> revisions,
+void gossip_actor::change_value(std::function<result<void>()> change,
                                 std::function<void(result<void>)> on_done) {
-  post([this, revisions = std::move(revisions), on_done = std::move(on_done)] {
-    const auto reject = [&](code status, const char* reason) {
-      on_done(error{status, "node " + shared_.name + reason + "; apply the traffic policy at a member"});
-    };
-    if (options_.role == node_role::observer)
-      return reject(code::failed_precondition, " is an observer (it only makes calls)");
-    if (!has_joined()) return reject(code::unavailable, " has not joined its cluster yet");
-    auto status = swim_.add_policies(revisions, runtime::now(), actions_);
+  post([this, change = std::move(change), on_done = std::move(on_done)] {
+    if (options_.role == node_role::observer || !has_joined() || !is_live(swim_.self().state))
+      return on_done(error{code::unavailable,
+                           "node " + shared_.name + " is not a member of a cluster now; use another node"});
+    auto status = change();
+    if (status) swim_.share_value(runtime::now(), actions_);
     flush_actions();
     on_done(std::move(status));
   });

@@ -2,7 +2,7 @@
 // to the UDP socket, the TCP streams, the list of seed nodes and gossip encryption. In an observer (a client
 // that does not gossip), it runs a subscription to a member's list instead.
 //
-// The actor pushes membership changes and traffic policies to the router. The router never polls.
+// The actor pushes membership changes to the router. The router never polls.
 //
 // The actor runs on the event loop. Its public methods are thread-safe: each queues its work for the actor
 // and returns immediately.
@@ -39,9 +39,6 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   struct collaborators {
     /// Receives the current state of each member that has changed.
     std::function<void(std::vector<membership::member>)> on_members_changed;
-    /// Receives the newest traffic policy revision of every service, at start if there are any, and whenever
-    /// one changes. If one message changes both policies and members, this callback runs first.
-    std::function<void(std::vector<policy_revision> current)> on_policies_changed;
     /// Reports that this node has switched to a new epoch (the number that tells its restarts apart).
     std::function<void(epoch)> on_new_epoch;
     /// Reports that this node cannot be a member of the cluster and must stop.
@@ -49,6 +46,8 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
     /// Removes the services that a member is not authorized to host, before the rest of this node sees the
     /// member. May be unset.
     std::function<void(membership::member&)> filter_services;
+    /// Called once, after `on_members_changed`, when this node has first joined its cluster. May be unset.
+    std::function<void()> on_joined{};
   };
 
   gossip_actor(const runtime::node_context& shared, const gossip_options& options, net::owned_fd udp_fd,
@@ -61,13 +60,10 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   /// Advertises the application's version.
   void set_version_label(std::string label);
   void set_mode(mode new_mode);
-  /// Reports the revisions of the traffic policy of `service`, newest first. If `service` is empty, reports
-  /// the newest revision of every service. An observer knows only the revisions of its current subscription.
-  void list_policies(std::string service, std::function<void(std::vector<policy_revision>)> on_result);
-  /// Adds either all of `revisions` or none, and replicates them. `on_done` runs after `on_policies_changed`,
-  /// and does not wait for other members. Errors: those of `policy_store::add`; `failed_precondition` on an
-  /// observer; `unavailable` if this node has not joined or has left.
-  void add_policies(std::vector<policy_revision> revisions, std::function<void(result<void>)> on_done);
+  /// Calls `change`, which modifies `gossip_options::value`, and replicates the result. `on_done` does not
+  /// wait for other members. Errors: those of `change`; `unavailable` unless this node is a member of its
+  /// cluster.
+  void change_value(std::function<result<void>()> change, std::function<void(result<void>)> on_done);
   /// Reports that traffic from `peers` arrived on a connection, which proves that they are alive.
   void report_alive(std::vector<identity> peers);
   /// Pings the member `target` over a new TCP connection, and reports whether it responded within 5 s. The
@@ -139,9 +135,6 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   void send_keyring_updates();
   void negotiate_key(time_point now);
   void report_observed(std::vector<membership::member> changed, time_point now);
-  const policy_store& policies() const;
-  void share_initial_policies(time_point now);
-  void report_policies();
   void start_join_check(time_point now);
   void join_cluster();
   void fail(error reason);
@@ -157,7 +150,7 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   void arm_timer();
 
   const runtime::node_context& shared_;
-  gossip_options options_;  // Its `initial_policies` are cleared once they have been offered to the store.
+  gossip_options options_;
   collaborators callbacks_;
   net::event_loop& loop_;
   std::string cluster_name_;  // Empty on a non-member node until it learns the name from a member.
@@ -175,8 +168,6 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   outbound_streams outbound_;
   seed_list seeds_;
   membership::event_history history_;
-  /// The `policy_store::current_digest` at the last `report_policies`. Empty if a report is due regardless.
-  std::optional<std::uint64_t> reported_policies_ = 0;
   std::function<void()> on_left_;
   std::multimap<identity, std::function<void(bool)>> address_checks_;  // the callbacks of `check_address`
   ring_buffer<duration> recent_loop_lags_{10};                         // one for each check

@@ -11,7 +11,7 @@
 
 #include "base/option_list.hpp"
 #include "membership/swim/options.hpp"
-#include "membership/swim/policy_store.hpp"
+#include "membership/swim/replicated_value.hpp"
 #include "net/security/keyring.hpp"
 #include "net/socket.hpp"
 
@@ -37,10 +37,7 @@ struct gossip_options {
   /// not wait for at shutdown.
   std::function<result<std::vector<endpoint>>(const std::string& name)> resolve = net::resolve;
   discovery_options discovery;
-  /// The traffic policies with which the node starts. A member uses them at once. After it has joined, it
-  /// adds those to the cluster for which the cluster has only a lower version, or none. An observer uses them
-  /// until it has those of a member. REQUIRES: `validate` accepts each of them.
-  std::vector<policy_revision> initial_policies;
+  std::shared_ptr<replicated_value> value = std::make_shared<replicated_value>();  // not null
 };
 
 option_list<discovery_options> discovery_option_list();

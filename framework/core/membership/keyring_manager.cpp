@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "actors/clock.hpp"
-#include "base/os/thread.hpp"
 #include "net/security/keyring_file.hpp"
 
 namespace troupe::membership {
@@ -33,10 +32,6 @@ keyring_manager::keyring_manager(const runtime::node_context& shared, const goss
   if (options.allow_plaintext) encryption_.allow_plaintext();
   if (options.requires_certificates) encryption_.disable_keyring_exchange();
   expire_keys();
-}
-
-keyring_manager::~keyring_manager() {
-  if (writer_.joinable()) writer_.join();
 }
 
 void keyring_manager::log_security_status() const {
@@ -75,17 +70,9 @@ void keyring_manager::on_keyring_changed(const security::keyring& keys) {
   save();
 }
 
-/// Writes the keyring file on a background thread, because disk I/O can block for a long time. Only one write
-/// runs at a time; a change during a write triggers another write afterwards.
 void keyring_manager::save() {
   if (path_.empty()) return;
-  if (write_state_ != write_state::idle) {
-    write_state_ = write_state::busy_and_outdated;
-    return;
-  }
-  if (writer_.joinable()) writer_.join();
-  write_state_ = write_state::busy;
-  const auto write = [this, path = path_, keys = encryption_.keys(), post = post_] {
+  writer_.submit([this, path = path_, keys = encryption_.keys(), post = post_] {
     const auto status = security::write_keyring_file(path, keys);
     post([this, write_error = status ? std::string() : status.error().message] {
       write_error_ = write_error;
@@ -93,15 +80,8 @@ void keyring_manager::save() {
         shared_.log->error(
             "{}; the keyring change was not saved, so this node will load its old keys if it restarts",
             write_error);
-      if (std::exchange(write_state_, write_state::idle) == write_state::busy_and_outdated) save();
     });
-  };
-  try {
-    writer_ = os::start_thread("keyring writer", write);
-  } catch (const os::thread_error& failure) {
-    shared_.log->error("{}; writing {} on the event loop instead", failure.what(), path_);
-    write();
-  }
+  });
 }
 
 keyring_manager::report keyring_manager::inspect() const {

@@ -9,11 +9,11 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "actors/node_context.hpp"
 #include "actors/pinned_actor.hpp"
+#include "base/os/background_writer.hpp"
 #include "membership/encryption/gossip_encryption.hpp"
 #include "membership/gossip_options.hpp"
 
@@ -23,8 +23,6 @@ class keyring_manager final : private security::gossip_encryption::owner {
  public:
   /// `post` queues a function to run later on the actor that owns this object.
   keyring_manager(const runtime::node_context& shared, const gossip_options& options, runtime::poster post);
-  /// Blocks until any write of the keyring file has finished.
-  ~keyring_manager() override;
 
   security::gossip_encryption& encryption() { return encryption_; }
   const security::gossip_encryption& encryption() const { return encryption_; }
@@ -54,8 +52,7 @@ class keyring_manager final : private security::gossip_encryption::owner {
   std::string path_;  // Empty if the keyring is not saved.
   std::function<void(const security::keyring&)> on_changed_;
   security::gossip_encryption encryption_;
-  std::thread writer_;
-  enum class write_state : std::uint8_t { idle, busy, busy_and_outdated } write_state_ = write_state::idle;
+  os::background_writer writer_;
   std::string write_error_;
 };
 

@@ -20,11 +20,13 @@ std::int64_t seconds_until(std::int64_t unix_seconds) {
 }  // namespace
 
 certificate_watch::certificate_watch(net::event_loop& loop, tls_contexts& contexts,
-                                     certificate_table& certificates, spdlog::logger& log,
-                                     security::certificate_files files, const security::credentials& current)
+                                     certificate_table& certificates, policy_manager& policies,
+                                     spdlog::logger& log, security::certificate_files files,
+                                     const security::credentials& current)
     : loop_(loop),
       tls_(contexts),
       certificates_(certificates),
+      policies_(policies),
       log_(log),
       files_(std::move(files)),
       principal_(current.subject),
@@ -86,6 +88,7 @@ void certificate_watch::reload() {
   if (!failure.empty()) return;
   set_validity(*loaded);
   roots_ = loaded->roots;
+  policies_.set_trust_anchors(roots_);
   last_warning_ = 0;
   tls_.update([credentials = std::move(*loaded)](net::tls& tls) { tls.set_credentials(credentials); });
   log_.info("reloaded certificate {}, which expires in {} days", files_.certificate,

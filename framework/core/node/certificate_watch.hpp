@@ -14,6 +14,7 @@
 #include "net/security/credentials.hpp"
 #include "net/timer.hpp"
 #include "node/admin/certificate_table.hpp"
+#include "node/admin/policy_manager.hpp"
 #include "node/tls_contexts.hpp"
 
 namespace troupe {
@@ -21,9 +22,9 @@ namespace troupe {
 class certificate_watch {
  public:
   /// Starts polling `files` once a second. `current` is the certificate in use. The watch keeps its entry
-  /// in `certificates` up to date. The first four arguments must outlive this object.
+  /// in `certificates` up to date. The first five arguments must outlive this object.
   certificate_watch(net::event_loop& loop, tls_contexts& contexts, certificate_table& certificates,
-                    spdlog::logger& log, security::certificate_files files,
+                    policy_manager& policies, spdlog::logger& log, security::certificate_files files,
                     const security::credentials& current);
 
   /// Stops polling and then calls `on_stopped` on the event loop. This object must stay alive until then.
@@ -45,6 +46,7 @@ class certificate_watch {
   net::event_loop& loop_;
   tls_contexts& tls_;
   certificate_table& certificates_;
+  policy_manager& policies_;
   spdlog::logger& log_;
   security::certificate_files files_;
   principal principal_;

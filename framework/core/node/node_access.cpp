@@ -24,24 +24,24 @@ std::vector<membership::member> node_access::members() const {
       .members;
 }
 
-std::vector<membership::policy_revision> node_access::traffic_policies() const {
-  return ask_actor<std::vector<membership::policy_revision>>(
-      [this](auto respond) { impl_.gossip().list_policies("", std::move(respond)); });
+std::vector<policy_revision> node_access::traffic_policies() const {
+  return ask_actor<policy_manager::report>(
+             [this](auto respond) { impl_.policies().list("", std::move(respond)); })
+      .revisions;
 }
 
-result<std::vector<membership::policy_revision>> node_access::apply_traffic_policies(
-    std::string_view text) const {
+result<std::vector<policy_revision>> node_access::apply_traffic_policies(std::string_view text) const {
   const auto tables = parse_traffic_policies(text, "traffic policy");
   if (!tables) return tables.error();
   const auto current = traffic_policies();
-  std::vector<membership::policy_revision> revisions;
+  std::vector<policy_revision> revisions;
   for (const auto& table : *tables) {
-    const auto newest = std::ranges::find(current, table.service, &membership::policy_revision::service);
+    const auto newest = std::ranges::find(current, table.service, &policy_revision::service);
     revisions.push_back({table.service, newest == current.end() ? 1 : newest->version + 1,
                          runtime::wall_micros(), impl_.shared->name, table.text});
   }
-  const auto added = ask_actor<result<void>>(
-      [&](auto respond) { impl_.gossip().add_policies(revisions, std::move(respond)); });
+  const auto added =
+      ask_actor<result<void>>([&](auto respond) { impl_.policies().add(revisions, std::move(respond)); });
   if (!added) return added.error();
   return revisions;
 }

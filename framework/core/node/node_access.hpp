@@ -12,8 +12,8 @@
 
 #include "actors/actor_runtime.hpp"
 #include "membership/swim/member.hpp"
-#include "membership/swim/policy_store.hpp"
 #include "router/calls/recent_calls.hpp"
+#include "traffic_policy/policy_store.hpp"
 
 namespace troupe {
 
@@ -36,10 +36,10 @@ class node_access {
   /// Like `node::members`, but returns everything that the membership protocol knows.
   std::vector<membership::member> members() const;
   /// Returns the newest revision of each service's traffic policy.
-  std::vector<membership::policy_revision> traffic_policies() const;
+  std::vector<policy_revision> traffic_policies() const;
   /// Gives each service in `text`, which has the format of a policy file, a new version of its policy.
   /// Returns the new revisions. Fails with `invalid_argument` if the text is invalid.
-  result<std::vector<membership::policy_revision>> apply_traffic_policies(std::string_view text) const;
+  result<std::vector<policy_revision>> apply_traffic_policies(std::string_view text) const;
   /// Returns the record of a recent call that this node made. `name` is the id from `call_error::call_id`.
   result<router::recent_call> find_call(const std::string& name) const;
   runtime::actor_runtime& engine() const;

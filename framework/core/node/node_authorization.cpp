@@ -7,6 +7,7 @@
 
 #include "base/admin_services.hpp"
 #include "base/did_you_mean.hpp"
+#include "wire/layout.hpp"
 
 namespace troupe {
 
@@ -66,8 +67,8 @@ result<security::authorizer> node_authorization::authorizer_for(const std::strin
   bool has_rules = false;
   for (const auto& method : interface.methods) {
     methods.push_back({method.interface_id, method.ordinal, method.name, method.allow,
-                       method.traits.criticality_or_normal(), method.traits.is_long_poll,
-                       method.is_streaming});
+                       method.traits.criticality_or_normal(), method.traits.is_long_poll, method.is_streaming,
+                       wire::signature_of(method.layout)});
     // Ignore the built-in annotations of the admin services when deciding whether to warn.
     // Otherwise every node without a certificate would warn that its rules are not enforced.
     const auto annotations = is_admin_service(service) ? std::string_view() : method.allow;
@@ -113,8 +114,7 @@ void node_authorization::warn_about_misspelled_rules(
 
 access_explanation node_authorization::explain(std::string_view principal, const end_user* user,
                                                const std::string& service,
-                                               const method_descriptor& method) const {
-  const auto policy = policy_->policy_for(service + "." + std::string(method.name), method.allow);
+                                               const security::method_policy& policy) const {
   const auto described = described_user(principal);
   if (user == nullptr && described) user = &*described;
   if (user != nullptr) {

@@ -38,7 +38,7 @@ class node_authorization {
 
   /// See `managed_node::explain_access`.
   access_explanation explain(std::string_view principal, const end_user* user, const std::string& service,
-                             const method_descriptor& method) const;
+                             const security::method_policy& policy) const;
 
   /// Removes each service that `member` advertises but that the option `served_by` does not allow it to
   /// serve, so that this node sends it no such calls. Must be called on the event loop.

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include "actors/clock.hpp"
@@ -26,6 +27,7 @@
 #include "node/logging/stderr_sink.hpp"
 #include "node/thread_counts.hpp"
 #include "router/node_change.hpp"
+#include "wire/schema_nodes.hpp"
 
 namespace troupe {
 
@@ -160,10 +162,11 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   if (const auto status = check_may_listen(options, *keys); !status) throw start_error(status.error());
   auto credentials = load_certificate(options, *keys);
   if (!credentials) throw start_error(credentials.error());
-  auto policies = policy_loader_.read_file(options.traffic_policy);
-  if (!policies) throw start_error(policies.error());
   set_default_names(options);
   const auto log = make_log(options);
+  auto manager = policy_manager::create(*this, log, *credentials);
+  if (!manager) throw start_error(manager.error());
+  policies_ = *std::move(manager);
   const auto certified = *credentials ? std::optional((*credentials)->subject) : std::nullopt;
   authorization_ = std::make_unique<node_authorization>(options.trust, certified, log);
   auto sockets = net::os_interface::current().listen(parse_endpoint(options.listen).value());
@@ -198,11 +201,11 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   port = router_->call_channel();
   port->node_name = shared->name;
   port->inherited_metadata = options.inherited_metadata;
-  create_gossip(std::move(sockets->udp), std::move(*keys), std::move(*policies));
+  create_gossip(std::move(sockets->udp), std::move(*keys));
   create_server(std::move(sockets->tcp));
   if (*credentials)
     certificate_watch_ =
-        std::make_unique<certificate_watch>(runtime_->loop(), *tls_, certificates, *shared->log,
+        std::make_unique<certificate_watch>(runtime_->loop(), *tls_, certificates, *policies_, *shared->log,
                                             certificate_files_of(options.trust), **credentials);
   start_actors();
   if (options.role == node_role::member) host_admin_service();
@@ -263,15 +266,14 @@ endpoint node_impl::open_outbound_port(const endpoint& address) {
   return bound;
 }
 
-void node_impl::create_gossip(net::owned_fd socket, security::keyring keys,
-                              std::vector<membership::policy_revision> initial_policies) {
+void node_impl::create_gossip(net::owned_fd socket, security::keyring keys) {
   membership::gossip_options gossip_settings;
   gossip_settings.role = options.role;
   gossip_settings.protocol = effective_membership_options(options);
   gossip_settings.discovery = options.discovery;
   gossip_settings.seeds = options.join;
   gossip_settings.keys = std::move(keys);
-  gossip_settings.initial_policies = std::move(initial_policies);
+  gossip_settings.value = policies_->store();
   gossip_settings.keyring_path = options.keyring;
   gossip_settings.allow_plaintext = options.trust.tls == tls_mode::permissive;
   gossip_settings.requires_certificates =
@@ -282,26 +284,26 @@ void node_impl::create_gossip(net::owned_fd socket, security::keyring keys,
   gossip_ = std::make_shared<membership::gossip_actor>(
       *shared, gossip_settings, std::move(socket),
       membership::gossip_actor::collaborators{
-          .on_members_changed =
-              [this](const std::vector<membership::member>& members) {
-                std::vector<router::node_change> changes;
-                for (const auto& member : members) changes.push_back(node_change_of(member));
-                router().update_nodes(changes);
-              },
-          .on_policies_changed =
-              [this](const std::vector<membership::policy_revision>& current) {
-                const auto policies = policy_loader_.update(current, *shared->log);
-                router().set_traffic_policies(policies);
-                server().set_traffic_policies(policies);
-              },
+          .on_members_changed = std::bind_front(&node_impl::on_members_changed, this),
           .on_new_epoch = [this](epoch new_epoch) { shared->self.set_epoch(new_epoch); },
           .on_fatal_error =
               [this](const std::string& reason) {
                 membership_denied = true;
                 request_shutdown(reason);
               },
-          .filter_services =
-              [this](membership::member& member) { authorization_->filter_services(member); }});
+          .filter_services = [this](membership::member& member) { authorization_->filter_services(member); },
+          .on_joined = [this] { server().set_joining(false); }});
+}
+
+void node_impl::on_members_changed(const std::vector<membership::member>& members) {
+  const auto changed_services = replicas.update(members);
+  policies_->on_replicas_changed(changed_services);  // before the router calls a new replica
+  std::vector<router::node_change> changes;
+  for (const auto& member : members) changes.push_back(node_change_of(member));
+  router().update_nodes(changes);
+  const std::lock_guard lock(services_mutex_);
+  for (auto& [name, record] : services_)
+    if (changed_services.contains(name)) update_methods(record);
 }
 
 void node_impl::create_server(net::owned_fd socket) {
@@ -332,7 +334,16 @@ void node_impl::start_actors() {
         [this](std::vector<identity> peers) { gossip().report_alive(std::move(peers)); });
   }
   if (!options.version_label.empty()) gossip().set_version_label(options.version_label);
+  if (!options.join.empty()) server().set_joining(true);
   router().start();
+  const auto announce = [this](const policy_manager::texts_by_service& texts) {
+    {
+      const std::lock_guard lock(publish_mutex_);
+      file_policies_ = texts;
+    }
+    publish_services();
+  };
+  runtime_->loop().post([this, announce] { policies_->start(announce); });
   runtime_->start(gossip_, runtime_->loop());
   server().start();
   task_runner_ = runtime_->spawn<task_runner>(runtime_->pool(), runtime_->make_run_queue(), port,
@@ -359,11 +370,9 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
                  "'role' option to 'member'"};
   if (const auto status = server::hosting_option_list().check(config); !status)
     return error{code::invalid_argument, name + ": " + status.error().message};
-  if (auto status = check_registration_size({name, interface.id, config.weight, interface.implemented()});
-      !status)
-    return status;
-  auto authorizer = authorization_->authorizer_for(name, interface);
-  if (!authorizer) return authorizer.error();
+  auto record = make_record(name, interface, config.weight);
+  if (!record) return record.error();
+  merge_access_rules(*record);
   auto chain = interceptors_of(name, config);
   if (!chain) return chain.error();
   server::service_spec spec{
@@ -373,7 +382,8 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
         return std::make_unique<coroutine_host>(factory(instance), channel, log, destinations, name,
                                                 interceptors);
       },
-      std::move(*authorizer)};
+      record->rules};
+  spec.methods_version = record->methods_version;
   spec.tuning = tuning_of(options).hosting;
   spec.formats = request_formats_of(interface);
   spec.has_start_hook = hooks.on_start;
@@ -383,51 +393,107 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
   if (!started) return started;
   {
     const std::lock_guard lock(services_mutex_);
-    services_.emplace(name, std::make_pair(&interface, config.weight));
+    update_methods(services_.emplace(name, *std::move(record)).first->second);
   }
   publish_services();
   return {};
 }
 
 result<void> node_impl::replace_interface(const std::string& service, const interface_descriptor* interface) {
-  if (interface != nullptr) {
-    auto authorizer = authorization_->authorizer_for(service, *interface);
-    if (!authorizer) return authorizer.error();
-    const server::service_spec spec{
-        .name = service, .authorizer = *std::move(authorizer), .formats = request_formats_of(*interface)};
-    wait_for_actor([&](auto on_applied) { server().set_methods(spec, std::move(on_applied)); });
-  }
-  {
+  auto record =
+      interface != nullptr ? make_record(service, *interface, 1) : service_record{.entry = {service}};
+  if (!record) return record.error();
+  wait_for_actor([&](auto on_applied) {
     const std::lock_guard lock(services_mutex_);
-    services_.at(service).first = interface;
-  }
+    record->entry.weight = services_.at(service).entry.weight;
+    update_methods(services_.at(service) = *record, std::move(on_applied));
+  });
   publish_services();
   return {};
+}
+
+result<node_impl::service_record> node_impl::make_record(const std::string& service,
+                                                         const interface_descriptor& interface,
+                                                         std::uint32_t weight) const {
+  auto rules = authorization_->authorizer_for(service, interface);
+  if (!rules) return rules.error();
+  membership::service_entry entry{service, interface.id, weight, interface.implemented()};
+  // Each node's admin services are its own, and not replicas of one service.
+  if (!is_admin_service(service)) {
+    entry.access_rules = rules->announcement();
+    if (interface.loaded != nullptr || interface.schema != nullptr)
+      entry.schema_digest = reflection::schema_digest(schema_of(interface));
+  }
+  auto entries = advertised_services();
+  std::erase_if(entries, [&](const auto& other) { return other.name == service; });
+  entries.push_back(entry);
+  if (const auto status = check_registration_size(std::move(entries)); !status) return status.error();
+  return service_record{&interface, std::move(entry), *std::move(rules)};
+}
+
+bool node_impl::merge_access_rules(service_record& record) {
+  std::map<std::string, std::string> others;  // a node's name for each distinct announcement
+  replicas.for_each(record.entry.name, [&](const replica_table::replica& other) {
+    if (other.node_name != shared->name && other.access_rules != record.entry.access_rules)
+      others.try_emplace(other.access_rules, other.node_name);
+  });
+  record.rules = record.own_rules;
+  auto version = mix(reinterpret_cast<std::uintptr_t>(record.interface));
+  std::string report;
+  for (const auto& [announcement, node_name] : others) {
+    const auto methods = record.rules.add_rules_of_replica(announcement);
+    if (methods.empty()) continue;
+    version = hash_of(announcement, version);
+    report = fmt::format(
+        "this node also enforces the rules of {} until all replicas have the same annotations and "
+        "options; that affects {}",
+        node_name, fmt::join(methods, ", "));
+  }
+  disagreements.set({record.entry.name, "access rules"}, report, *shared->log);
+  return std::exchange(record.methods_version, version) != version;
+}
+
+void node_impl::update_methods(service_record& record, std::function<void()> on_applied) {
+  if (!merge_access_rules(record) || record.interface == nullptr) return on_applied();
+  server().set_methods({.name = record.entry.name,
+                        .authorizer = record.rules,
+                        .formats = request_formats_of(*record.interface),
+                        .methods_version = record.methods_version},
+                       std::move(on_applied));
+}
+
+access_explanation node_impl::explain_access(std::string_view principal, const end_user* user,
+                                             const std::string& service,
+                                             const method_descriptor& method) const {
+  const std::lock_guard lock(services_mutex_);
+  const auto* const found = services_.at(service).rules.find(method.interface_id, method.ordinal);
+  if (found == nullptr) return {false, "this node no longer has the method"};
+  return authorization_->explain(principal, user, service, found->policy);
 }
 
 std::vector<membership::service_entry> node_impl::advertised_services() const {
   std::vector<membership::service_entry> entries;
   const std::lock_guard lock(services_mutex_);
-  for (const auto& [name, hosted] : services_) {
-    if (hosted.first == nullptr) continue;
+  for (const auto& [name, record] : services_) {
+    if (record.interface == nullptr) continue;
     const auto current = health.get(name);
-    entries.push_back({name, hosted.first->id, hosted.second, hosted.first->implemented(), current.stuck,
-                       current.status.state});
+    entries.emplace_back(record.entry).stuck = current.stuck;
+    entries.back().readiness = current.status.state;
   }
   return entries;
 }
 
-result<void> node_impl::check_registration_size(membership::service_entry new_service) const {
-  membership::registration registration{1, options.zone, advertised_services(), options.version_label};
-  registration.services.push_back(std::move(new_service));
+result<void> node_impl::check_registration_size(std::vector<membership::service_entry> services) const {
+  const membership::registration registration{1, options.zone, std::move(services), options.version_label};
   const auto max_bytes = effective_membership_options(options).max_registration_bytes;
   const auto bytes = membership::size_bound(registration);
   if (bytes <= max_bytes && registration.services.size() <= membership::max_services) return {};
   return error{code::resource_exhausted,
                "too many services on this node: " + std::to_string(registration.services.size()) +
-                   " services need a registration of " + std::to_string(bytes) +
-                   " bytes, but the limits are " + std::to_string(max_bytes) + " bytes and " +
-                   std::to_string(membership::max_services) + " services"};
+                   " services with their access rules and policies need a registration of " +
+                   std::to_string(bytes) + " bytes, but the limits are " + std::to_string(max_bytes) +
+                   " bytes and " + std::to_string(membership::max_services) +
+                   " services; host fewer, or use patterns in the rules"};
 }
 
 void node_impl::set_store_problem(const std::string& service, const std::string& reason) {
@@ -442,13 +508,21 @@ void node_impl::set_store_problem(const std::string& service, const std::string&
 
 void node_impl::publish_services() {
   const std::lock_guard lock(publish_mutex_);
-  gossip().publish(advertised_services());
+  auto entries = advertised_services();
+  for (auto& entry : entries)
+    if (const auto found = file_policies_.find(entry.name); found != file_policies_.end())
+      entry.config = found->second;
+  const auto fits = check_registration_size(entries);
+  if (!fits)
+    shared->log->error("callers do not get the policies in {}: {}", options.traffic_policy,
+                       fits.error().message);
+  gossip().publish(fits ? std::move(entries) : advertised_services());
 }
 
 const interface_descriptor* node_impl::interface_of(std::string_view service) const {
   const std::lock_guard lock(services_mutex_);
   const auto found = services_.find(service);
-  return found == services_.end() ? nullptr : found->second.first;
+  return found == services_.end() ? nullptr : found->second.interface;
 }
 
 void node_impl::mark_ready() {
@@ -456,7 +530,7 @@ void node_impl::mark_ready() {
   {
     const std::lock_guard lock(services_mutex_);
     for (const auto& [name, service] : services_)
-      if (service.first != nullptr) hosted.emplace(name, service.first);
+      if (service.interface != nullptr) hosted.emplace(name, service.interface);
   }
   authorization_->warn_about_misspelled_rules(hosted);
   gossip().set_mode(membership::mode::ready);
@@ -608,6 +682,8 @@ void node_impl::stop_actors() {
     runner->request_exit();
     runner->wait_for_exit();
   }
+  wait_for_actor(
+      [this](auto on_done) { runtime_->loop().post([this, on_done] { policies_->stop(), on_done(); }); });
   wait_for_actor([this](auto on_done) { gossip().stop(std::move(on_done)); });
   router().stop();
   if (certificate_watch_)

@@ -19,12 +19,12 @@
 #include "membership/gossip_actor.hpp"
 #include "node/admin/http_extensions.hpp"
 #include "node/admin/managed_node.hpp"
+#include "node/admin/policy_manager.hpp"
 #include "node/certificate_watch.hpp"
 #include "node/logging/call_log_buffer.hpp"
 #include "node/node_authorization.hpp"
 #include "node/task_runner.hpp"
 #include "node/tls_contexts.hpp"
-#include "node/traffic_policy_loader.hpp"
 #include "router/router_group.hpp"
 #include "server/server_group.hpp"
 
@@ -71,14 +71,13 @@ class node_impl final : public managed_node {
   server::server_group& server() override { return *server_; }
   router::router_group& router() override { return *router_; }
   membership::gossip_actor& gossip() override { return *gossip_; }
+  policy_manager& policies() const override { return *policies_; }
 
   const interface_descriptor* interface_of(std::string_view service) const override;
   std::vector<node_extension*> extensions() const override;
   access_explanation explain_access(std::string_view principal, const end_user* user,
                                     const std::string& service,
-                                    const method_descriptor& method) const override {
-    return authorization_->explain(principal, user, service, method);
-  }
+                                    const method_descriptor& method) const override;
   void run_task(std::string name, std::function<task<>(context&)> work, time_point deadline) override {
     task_runner_->run(std::move(name), std::move(work), deadline);
   }
@@ -95,6 +94,21 @@ class node_impl final : public managed_node {
   std::mutex hosting_mutex;  // while a thread holds it, the shutdown does not begin
 
  private:
+  struct service_record {
+    const interface_descriptor* interface = nullptr;  // null if the service is not advertised
+    membership::service_entry entry;                  // without the health and the configuration
+    security::authorizer own_rules;
+    security::authorizer rules{};       // including those of the other replicas
+    std::uint64_t methods_version = 0;  // see `service_spec`
+  };
+
+  result<service_record> make_record(const std::string& service, const interface_descriptor& interface,
+                                     std::uint32_t weight) const;
+  /// Adds the rules of the other replicas to `record`. Returns true if its methods must be replaced.
+  bool merge_access_rules(service_record& record);
+  /// Makes the server use the current interface and rules of `record`. REQUIRES: `services_mutex_` is held.
+  void update_methods(
+      service_record& record, std::function<void()> on_applied = [] {});
   /// Drains the extensions and the requests, and leaves the cluster. Returns the number of requests that
   /// were still in flight when the drain timed out.
   std::size_t drain_and_leave();
@@ -104,8 +118,8 @@ class node_impl final : public managed_node {
   /// Stops the extensions in the reverse order of their start.
   void stop_extensions(time_point deadline);
   void stop_actors();
-  void create_gossip(net::owned_fd socket, security::keyring keys,
-                     std::vector<membership::policy_revision> initial_policies);
+  void create_gossip(net::owned_fd socket, security::keyring keys);
+  void on_members_changed(const std::vector<membership::member>& members);
   void create_server(net::owned_fd socket);
   /// Starts the routers, the gossip actor and the servers. They call each other, so all must exist by then.
   void start_actors();
@@ -125,12 +139,11 @@ class node_impl final : public managed_node {
   /// on failure.
   void start_http(http_sockets sockets);
   std::vector<membership::service_entry> advertised_services() const;
-  /// Fails with `resource_exhausted` if adding `new_service` would make the list of services that this node
-  /// advertises by gossip (its registration) too large.
-  result<void> check_registration_size(membership::service_entry new_service) const;
+  /// Fails with `resource_exhausted` if `services` are too large for the registration that this node gossips.
+  result<void> check_registration_size(std::vector<membership::service_entry> services) const;
   void publish_services();
 
-  traffic_policy_loader policy_loader_;  // only the gossip actor uses it once it has started
+  std::unique_ptr<policy_manager> policies_;
   std::unique_ptr<tls_contexts> tls_;
   std::unique_ptr<certificate_watch> certificate_watch_;  // null if the node has no certificate
   std::unique_ptr<runtime::actor_runtime> runtime_;
@@ -149,10 +162,9 @@ class node_impl final : public managed_node {
   std::atomic<bool> stopped_{false};    // set when shutdown begins
   std::atomic<bool> has_hooks_{false};  // a hosted service overrides `on_start` or `on_stop`
   std::mutex publish_mutex_;            // keeps an older list of services from overtaking a newer one
+  policy_manager::texts_by_service file_policies_;  // guarded by `publish_mutex_`
   mutable std::mutex services_mutex_;
-  /// The interface and the weight of each hosted service, by name. If the interface is null, the service is
-  /// not advertised.
-  std::map<std::string, std::pair<const interface_descriptor*, std::uint32_t>, std::less<>> services_;
+  std::map<std::string, service_record, std::less<>> services_;
 };
 
 }  // namespace troupe

@@ -67,8 +67,8 @@ void router_group::stop() {
 }
 
 void router_group::update_nodes(const std::vector<node_change>& changes) {
-  for (const auto& actor : actors_) actor->update_nodes(changes);
   ++membership_version_;
+  for (const auto& actor : actors_) actor->update_nodes(changes);
 }
 
 void router_group::set_traffic_policies(std::shared_ptr<const rpc::traffic_policies> policies) {

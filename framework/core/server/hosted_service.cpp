@@ -14,7 +14,7 @@ hosted_service::hosted_service(service_spec specification, std::size_t loop_coun
       admission(admission_options_of(spec.config, spec.tuning)),
       instances(spec.config.instances),
       mutex_(loop_count > 1 ? std::make_unique<runtime::adaptive_mutex>() : nullptr) {
-  set_methods(spec.authorizer, spec.formats);
+  set_methods(spec);
   auto options = admission_options_of(spec.config, spec.tuning);
   if (spec.choose_instance) {
     options.workers = 1;
@@ -57,14 +57,15 @@ const hosted_method* hosted_service::find_imported_method(std::string_view signa
   return nullptr;
 }
 
-void hosted_service::set_methods(const security::authorizer& authorizer,
-                                 const std::vector<request_format>& formats) {
-  auto& methods = method_versions_.emplace_back(authorizer.methods().size());
-  for (std::uint32_t i = 0; i < methods.size(); ++i) {
-    static_cast<security::authorizer::method&>(methods[i]) = authorizer.methods()[i];
+void hosted_service::set_methods(const service_spec& source) {
+  const auto [entry, is_new] =
+      method_versions_.try_emplace(source.methods_version, source.authorizer.methods().size());
+  auto& methods = entry->second;
+  for (std::uint32_t i = 0; is_new && i < methods.size(); ++i) {
+    static_cast<security::authorizer::method&>(methods[i]) = source.authorizer.methods()[i];
     methods[i].service = spec.name;
     methods[i].number = i + 1;
-    if (i < formats.size()) static_cast<request_format&>(methods[i]) = formats[i];
+    if (i < source.formats.size()) static_cast<request_format&>(methods[i]) = source.formats[i];
     methods[i].hash = mix(mix(methods[i].interface_id) + methods[i].ordinal);
   }
   methods_.store(&methods, std::memory_order_release);

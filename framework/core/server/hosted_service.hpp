@@ -56,6 +56,7 @@ struct service_spec {
   instance_chooser choose_instance;  // If null, the instances share one queue.
   service_tuning tuning{};
   std::vector<request_format> formats{};  // In the order of the authorizer's methods. May be empty.
+  std::uint64_t methods_version = 0;      // Equal for equal values of `authorizer` and `formats`.
 };
 
 /// One instance of a service: an actor that runs the service's handlers, never more than one at a time.
@@ -94,7 +95,7 @@ struct hosted_service {
   /// Returns the method with this `wire::signature_of`, or null.
   const hosted_method* find_imported_method(std::string_view signature) const;
   /// Replaces the methods that `spec` has declared. Requests that have arrived keep their `hosted_method`.
-  void set_methods(const security::authorizer& authorizer, const std::vector<request_format>& formats);
+  void set_methods(const service_spec& source);
 
   const service_spec spec;
   admission::service_admission admission;
@@ -115,8 +116,8 @@ struct hosted_service {
   std::function<void(result<void>)> on_ready;  // Set until the first instance has started or failed to start.
 
  private:
-  std::deque<std::vector<hosted_method>> method_versions_;
-  std::atomic<const std::vector<hosted_method>*> methods_{nullptr};  // the last of those
+  std::map<std::uint64_t, std::vector<hosted_method>> method_versions_;
+  std::atomic<const std::vector<hosted_method>*> methods_{nullptr};  // one of those
   std::unique_ptr<runtime::adaptive_mutex> mutex_;
 };
 

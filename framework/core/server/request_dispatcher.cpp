@@ -8,6 +8,7 @@
 #include <troupe/principal.hpp>
 
 #include "actors/clock.hpp"
+#include "base/admin_services.hpp"
 #include "base/format_bytes.hpp"
 #include "base/rpc/call_chain.hpp"
 #include "server/delegation.hpp"
@@ -170,6 +171,12 @@ bool request_dispatcher::authorize(incoming_request& request, const sender& call
     return false;
   }
   request.set_method(*method);
+  if (is_joining_ && !is_admin_service(service.spec.name) &&
+      !(caller.peer.is_local && request.on_behalf_of().empty())) {
+    request.fail(code::unavailable, "node " + shared_.name + " has not joined its cluster yet",
+                 rpc::attempt_outcome::rejected);
+    return false;
+  }
   const auto allowed = request.claims_user() || !request.on_behalf_of().empty()
                            ? authorize_delegated(request, caller, authorizer, *method, shared_.cluster)
                            : authorizer.authorize(*method, caller.peer, {});

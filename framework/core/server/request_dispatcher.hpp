@@ -113,6 +113,9 @@ class request_dispatcher {
   }
   /// Returns the number of requests in flight plus the number of streams that a client is still reading.
   std::size_t in_flight() const { return admission_.in_flight() + streams_ - orphaned_streams_; }
+  /// A node that is joining does not know the other replicas' access rules yet. It accepts only the calls of
+  /// its own application, and those to the admin services.
+  void set_joining(bool is_joining) { is_joining_ = is_joining; }
 
  private:
   /// Checks that the method exists and that `caller` may call it. For a call forwarded by a gateway, also
@@ -191,6 +194,7 @@ class request_dispatcher {
   node_usage& usage_;
   runtime::permit request_bytes_;  // This loop's part of `node_usage::request_bytes`.
   runtime::rate_limited_logger log_denial_;
+  bool is_joining_ = false;
   std::uint64_t priority_counter_;  // Hashed to draw random shedding priorities.
   /// Requests held back by an injected fault.
   std::multimap<time_point, std::unique_ptr<incoming_request>> delayed_;

@@ -93,7 +93,7 @@ void server_actor::set_methods(service_spec spec, std::function<void()> on_appli
   post([this, spec = std::move(spec), on_applied = std::move(on_applied)] {
     if (auto* const found = find_service(supervisor_.services(), spec.name)) {
       const auto guard = found->lock();
-      found->set_methods(spec.authorizer, spec.formats);
+      found->set_methods(spec);
     }
     on_applied();
   });

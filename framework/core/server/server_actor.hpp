@@ -74,6 +74,9 @@ class server_actor final : public runtime::pinned_actor {
   /// Gives `service` new token buckets, or removes its rate limit if `limiter` is null. Does nothing if this
   /// node does not host the service.
   void set_rate_limiter(std::string service, std::shared_ptr<admission::rate_limiter> limiter);
+  void set_joining(bool is_joining) {
+    post([this, is_joining] { dispatcher_.set_joining(is_joining); });
+  }
   /// Gives the hosted service `spec.name` the methods in `spec.authorizer` and `spec.formats`.
   void set_methods(service_spec spec, std::function<void()> on_applied);
   /// Starts a graceful shutdown: rejects new requests and notifies every connected peer. Calls `on_drained`

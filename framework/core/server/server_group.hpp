@@ -39,6 +39,10 @@ class server_group {
 
   void host(const service_spec& spec, std::function<void(result<void>)> on_ready);
   void set_methods(const service_spec& spec, std::function<void()> on_applied);
+  /// See `request_dispatcher::set_joining`.
+  void set_joining(bool is_joining) {
+    for (const auto& actor : actors_) actor->set_joining(is_joining);
+  }
   void set_fault(const std::string& service, admission::injected_fault fault,
                  std::function<void(result<void>)> on_applied);
 

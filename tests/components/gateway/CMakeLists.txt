@@ -22,9 +22,10 @@ troupe_add_test(gateway
     http/request_headers_test.cpp
     http/typed_error_test.cpp
     http/upload_window_test.cpp
+    rollout_test.cpp
     stream_memory_test.cpp
     streams_test.cpp
-  LINKS troupe_test_schemas troupe_static_dashboard troupe_static_sqlite
+  LINKS troupe_test_schemas troupe_static_dashboard troupe_static_sqlite troupe_test_random_schema
     nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL nghttp2::nghttp2
   SECONDS 180 LOOPS
   SUITES slow curl pyjwt)

@@ -61,7 +61,6 @@ class joining_node {
     context_.address = sockets->bound;
     actor_ = engine_.spawn<gossip_actor>(engine_.loop(), context_, options, std::move(sockets->udp),
                                          gossip_actor::collaborators{.on_members_changed = [](auto) {},
-                                                                     .on_policies_changed = [](auto) {},
                                                                      .on_new_epoch = [](auto) {},
                                                                      .on_fatal_error = [](const auto&) {}});
   }

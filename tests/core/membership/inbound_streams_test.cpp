@@ -51,8 +51,8 @@ sync_message random_client_message(random_source& random) {
   if (random.below(4) == 0) message.from = {node_id_of("fuzz", "node-2"), {10}};
   message.target = identity_of(1);
   message.log2_buckets = 4;
-  message.policy_digest = random.below(2);
-  if (random.below(2) == 0) message.policies.revisions = {make_revision("shop.Cart", 1)};
+  message.value_digest = random.below(2);
+  if (random.below(2) == 0) message.value.entries = encoded({make_revision("shop.Cart", 1)});
   for (auto remaining = random.below(4); remaining > 0; --remaining) {
     const auto claim =
         make_update(random_node(), static_cast<state>(random.below(4)), 5, 10 + random.below(2));
@@ -100,7 +100,7 @@ TEST_CASE("only a node may sync, only under its own id, and not within a subscri
   CHECK(contains(env.close_reason, "lacks the sender's node id"));
   env.send(4, {.kind = sync_kind::subscribe, .updates = {make_update(2)}});
   CHECK(contains(env.close_reason, "must be empty"));
-  env.send(4, {.kind = sync_kind::subscribe, .policies = {.revisions = {make_revision("shop.Cart", 1)}}});
+  env.send(4, {.kind = sync_kind::subscribe, .value = {.entries = encoded({make_revision("shop.Cart", 1)})}});
   CHECK(contains(env.close_reason, "must be empty"));
   CHECK(env.responses.empty());
   env.send(5, {.kind = sync_kind::subscribe});

@@ -6,6 +6,7 @@ troupe_add_test(node
     hostile_test.cpp
     joining_test.cpp
     node_test.cpp
+    policy_authority_test.cpp
     process_test.cpp
     protocol_test.cpp
     run_test.cpp

@@ -2,6 +2,7 @@
 #include <string>
 
 #include "cli_fixture.hpp"
+#include "traffic_policy/policy_store.hpp"
 
 TEST_CASE("policy applies a file, compares it, and rolls it back") {
   const cli_fixture cli;
@@ -62,7 +63,7 @@ TEST_CASE("policy checks a file against the running services and names the line"
 
 TEST_CASE("a cluster file can name a policy file, and describe tells its settings from the options") {
   const cli_fixture cli;
-  cli.directory().write("policy.toml", "[service.\"hello.Greeter\"]\nversion = 4\npolicy = \"by_load\"\n");
+  cli.directory().write("policy.toml", "[service.\"hello.Greeter\"]\npolicy = \"by_load\"\n");
   cli.directory().write("cluster.toml", R"([cluster]
 name = "hello"
 traffic_policy = "policy.toml"
@@ -78,14 +79,14 @@ run = "hello_greeter"
   const auto described = cli.run_ok("describe hello.Greeter -o json").as_json();
   CHECK(described.at("node").get<std::string>() == "greeter-1");
   const auto& settings = described.at("settings");
-  CHECK(settings.at("policy").dump() == R"({"value":"by_load","source":"policy v4"})");
+  CHECK(settings.at("policy").dump() == R"({"value":"by_load","source":"policy file"})");
   CHECK(settings.at("rate_limit").dump() == R"({"value":"50","source":"options"})");
   CHECK(settings.at("weights.cost").dump() == R"({"value":"1","source":"default"})");
   CHECK(described.at("methods")[0].at("settings").at("max_attempts").dump() ==
         R"({"value":"2","source":"options"})");
 }
 
-TEST_CASE("describe, explain and policy show every setting of a file without a version") {
+TEST_CASE("describe, explain and policy show every setting of a file") {
   const cli_fixture cli;
   const std::string header = "[service.\"hello.Greeter\"]\n";
   cli.directory().write("policy.toml", header + R"(metrics.lag = { weight = 1, max = 5 }
@@ -107,8 +108,8 @@ arguments = ["--version-label", "v2"]
   cli.run_ok("up --no-gateway .");
   const auto settings = cli.run_ok("describe hello.Greeter -o json").as_json().at("settings");
   for (const auto* key : {"metrics.lag.max", "canary.v2", "rate_limit_burst"})
-    CHECK(settings.at(key).dump() == R"({"value":"5","source":"policy v0"})");
-  CHECK(settings.at("replicas.stable-1").dump() == R"({"value":"50","source":"policy v0"})");
+    CHECK(settings.at(key).dump() == R"({"value":"5","source":"policy file"})");
+  CHECK(settings.at("replicas.stable-1").dump() == R"({"value":"50","source":"policy file"})");
   const auto explained = cli.run_ok("explain hello.Greeter").out;
   CHECK(contains(explained, "(no recent report)"));
   CHECK(contains(explained, "callers move traffic gradually"));
@@ -117,9 +118,38 @@ arguments = ["--version-label", "v2"]
     return cli.run_ok("policy hello.Greeter -o json").as_json().at("versions").at("stable-1").dump();
   };
   CHECK(version() == "0");
-  cli.directory().write("policy.toml", header + "canary.v2 = 0\nreplicas.stable-1 = 0");
-  CHECK(contains(cli.run("policy apply policy.toml").err, "every replica"));
-  cli.directory().write("policy.toml", header);
-  cli.run_ok("policy apply policy.toml");
-  CHECK(version() == "null");
+  cli.directory().write("new.toml", header + "canary.v2 = 0\nreplicas.stable-1 = 0");
+  CHECK(contains(cli.run("policy apply new.toml").err, "every replica"));
+  cli.directory().write("new.toml", header);
+  CHECK(contains(cli.run("policy apply new.toml").err, "does not override the policy file"));
+  CHECK(contains(cli.run_ok("policy replica hello.Greeter stable-1 20").err, "which this change overrides"));
+  CHECK(version() == "1");
+  CHECK(contains(cli.run_ok("policy apply policy.toml").err, "applies again"));
+  CHECK(version() == "0");
+}
+
+TEST_CASE("policy signs its changes, and warns if no node has saved them") {
+  const cli_fixture cli;
+  cli.directory().write("cluster.toml",
+                        "[cluster]\nname = \"hello\"\ncertificates = true\n"
+                        "[[node]]\nname = \"greeter\"\nrun = \"hello_greeter\"\n");
+  cli.run_ok("up --no-gateway .");
+  CHECK(cli.run_ok("policy hello.Greeter by_load").err == "");
+  cli.run_ok("restart greeter-1");
+  cli.run_ok("policy sign");
+  CHECK(contains(cli.run_ok("policy show").out,
+                 "# version 2\n[service.\"hello.Greeter\"]\npolicy = \"by_load\""));
+
+  troupe::policy_store forged;
+  forged.merge({troupe::encode_revision({"hello.Greeter", ~std::uint64_t{0}, 1, "operator:ann",
+                                         "[service.\"hello.Greeter\"]\nrate_limit = 1\n"})});
+  cli.directory().write(".troupe/hello/nodes/greeter-1/hello.policies", forged.serialize());
+  cli.run_ok("restart greeter-1");
+  for (const auto* const command : {"policy sign", "policy hello.Greeter by_load"})
+    CHECK(contains(cli.run(command).err, "that no trusted operator has signed"));
+  cli.directory().write("empty.toml", "[service.\"hello.Greeter\"]");
+  CHECK(contains(cli.run_ok("policy apply empty.toml").out, "in effect on greeter-1"));
+
+  std::filesystem::remove_all(cli.directory().path() / ".troupe/hello/nodes");
+  CHECK(contains(cli.run_ok("policy hello.Greeter round_robin").err, "lost if all nodes stop"));
 }

@@ -58,9 +58,10 @@ struct three_replica_fixture {
     REQUIRE(cluster);
     nodes = cluster->nodes();
     REQUIRE(nodes.size() == 3);
-    const auto expected = "--name one-2 --cluster test --listen " + nodes[1].address + " --join " +
-                          nodes[0].address + " --join " + nodes[2].address +
-                          " --log-level warn --allow-faults true --shard 2/3\n";
+    const auto expected =
+        "--name one-2 --cluster test --listen " + nodes[1].address + " --join " + nodes[0].address +
+        " --join " + nodes[2].address + " --log-level warn --allow-faults true --state-directory " +
+        (nodes[1].log.parent_path().parent_path() / "nodes/one-2").string() + " --shard 2/3\n";
     REQUIRE(eventually([&] { return contents_of(nodes[1].log) == expected; }));
   }
 

@@ -12,7 +12,7 @@ set_source_files_properties(${other_sources} PROPERTIES UNITY_GROUP other)
 target_include_directories(troupe_simulator PUBLIC "${PROJECT_SOURCE_DIR}/tools/dev")
 target_compile_definitions(troupe_simulator PRIVATE TROUPE_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios")
 target_link_libraries(troupe_simulator
-  PUBLIC troupe_router_calls troupe_admission troupe_membership_swim troupe_chart
+  PUBLIC troupe_router_calls troupe_admission troupe_traffic_policy troupe_membership_swim troupe_chart
   PRIVATE troupe_scenario_reader nlohmann_json::nlohmann_json Threads::Threads)
 troupe_set_warnings(troupe_simulator)
 

@@ -1,6 +1,8 @@
 // `troupe can-i` checks whether a principal is authorized to call a method, without calling it.
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include <troupe/principal.hpp>
 
@@ -32,6 +34,22 @@ std::string parse_caller(const std::string& text) {
                       "'" + text +
                           "' is not a valid principal; expected node:NAME, client:NAME, operator:NAME, "
                           "user:SUBJECT, claim:NAME=VALUE or anonymous");
+}
+
+/// Warns if the replicas announce different access rules, or if their schemas conflict, as on exposure.
+void warn_if_replicas_differ(const connection& cluster, const std::string& service) {
+  std::map<std::string, std::vector<std::string>> by_rules;
+  std::set<std::uint64_t> schemas;
+  for (const auto& replica : cluster.members_serving(service))
+    for (const auto& hosted : replica.registration.services)
+      if (hosted.name == service)
+        by_rules[hosted.access_rules].push_back(replica.name), schemas.insert(hosted.schema_digest);
+  std::vector<std::string> groups;
+  for (const auto& [rules, nodes] : by_rules) groups.push_back(join_strings(nodes));
+  if (groups.size() > 1)
+    print_warning("the access rules of " + service + " differ (" + join_strings(groups, " / ") +
+                  "), so each replica enforces all of them");
+  if (schemas.size() > 1) (void)cluster.describe(service);
 }
 
 void check_authorization(const common_options& common, const can_i_options& options) {
@@ -80,6 +98,7 @@ void check_authorization(const common_options& common, const can_i_options& opti
   else
     output.print();
   if (last_error && !any_responded) throw command_error(exit_code_of(*last_error), last_error->explain());
+  warn_if_replicas_differ(cluster, service);
   if (!allowed)
     throw command_error(exit_failed, principal_name + " is not allowed to call " + options.method);
 }

@@ -19,7 +19,6 @@ namespace troupe::command {
 namespace {
 
 using json = nlohmann::ordered_json;
-using membership::policy_revision;
 
 // --- The load-balancing policy -------------------------------------------------------------------------
 
@@ -73,11 +72,11 @@ void show_node_policies(const common_options& common, const policy_options& opti
     const auto weights = non_default_weights(explanation);
     report["policies"][node] = name;
     report["setBy"][node] = set_by;
-    // An explanation has version 0 both without a policy and with one from a file that has no version.
+    // An explanation has version 0 both without a policy and with one from a file.
     const auto version = explanation.getPolicyVersion();
-    const bool has_policy = version > 0 || (histories[i] && histories[i]->getRevisions().size() > 0 &&
-                                            histories[i]->getRevisions()[0].getText().size() > 0);
-    const auto version_text = has_policy ? std::to_string(version) : "none";
+    const bool has_policy = version > 0 || (histories[i] && histories[i]->getInEffect().size() > 0 &&
+                                            histories[i]->getInEffect()[0].getText().size() > 0);
+    const auto version_text = version > 0 ? std::to_string(version) : has_policy ? "file" : "none";
     report["versions"][node] = has_policy ? json(version) : json();
     report["weights"][node] = weights;
     output.add_row({node, name.empty() ? "-" : name, set_by, responses[i] ? version_text : "-",
@@ -157,7 +156,10 @@ void show_policy_file(const common_options& common, const policy_arguments& argu
   for (const auto& revision :
        arguments.service.empty() ? policies.newest() : std::vector{policies.newest_of(arguments.service)}) {
     revisions.push_back(revision_json(revision));
-    tables.push_back(format_policy_table(revision.service, revision.version, revision.text));
+    tables.push_back((revision.author == policy_file_author
+                          ? "# from a policy file\n"
+                          : "# version " + std::to_string(revision.version) + "\n") +
+                     format_policy_table(revision.service, revision.text));
   }
   auto text = tables.empty() ? "# No service has a traffic policy.\n" : join_strings(tables, "\n");
   text.pop_back();
@@ -176,10 +178,15 @@ void apply_policy_file(const common_options& common, const policy_arguments& arg
   policy_client(cluster).apply(common, tables);
 }
 
+void sign_policies(const common_options& common, const policy_arguments&) {
+  const connection cluster(common);
+  policy_client(cluster).sign_all(common);
+}
+
 /// Describes how `revision` differs from its predecessor, or lists its settings if that is unknown.
 std::string format_revision_changes(const std::vector<policy_revision>& history,
                                     const policy_revision& revision) {
-  if (const auto previous = membership::revision_before(history, revision.version))
+  if (const auto previous = revision_before(history, revision.version))
     return join_strings(diff_policies(previous->text, revision.text), "; ");
   return "(all settings) " + join_strings(policy_settings_of(revision.text), "; ");
 }
@@ -198,7 +205,7 @@ void show_policy_history(const common_options& common, const policy_arguments& a
   const policy_client policies(cluster);
   require_known_service(cluster, policies, arguments.service);
   const auto history = policies.history(arguments.service);
-  const auto lost = membership::find_lost_revisions(history);
+  const auto lost = find_lost_revisions(history);
   json revisions = json::array();
   table output({{"VERSION", align::right}, {"TIME (UTC)"}, {"AUTHOR"}, {"CHANGES"}});
   for (std::size_t i = 0; i < history.size(); ++i) {
@@ -220,9 +227,9 @@ void roll_back_policy(const common_options& common, const policy_arguments& argu
   const connection cluster(common);
   const policy_client policies(cluster);
   require_known_service(cluster, policies, service);
-  const auto target = membership::revision_before(
-      policies.history(service),
-      arguments.version ? *arguments.version + 1 : policies.newest_of(service).version);
+  const auto target =
+      revision_before(policies.history(service),
+                      arguments.version ? *arguments.version + 1 : policies.newest_of(service).version);
   if (!target || target->version != arguments.version.value_or(target->version))
     throw command_error(exit_not_found,
                         "the history of " + service + " has no " +
@@ -263,6 +270,9 @@ void add_policy_subcommands(command_line cli) {
                     "Services that the file does not list keep their policies. An empty table removes one.\n",
                     apply_policy_file);
   for (auto* command : {diff, apply}) command->add_option("FILE", arguments->file, "policy file")->required();
+  add("sign",
+      "Apply all current policies again with this operator's certificate, as after a change of the CA",
+      "  troupe policy sign\n", sign_policies);
   auto* history = add("history", "List the last 10 versions of a service's traffic policy",
                       "  troupe policy history shop.Cart\n", show_policy_history);
   auto* rollback = add("rollback", "Apply an earlier version of a service's traffic policy as a new version",
@@ -307,7 +317,7 @@ void add_policy_command(command_line& cli) {
       "  troupe policy shop.Cart round_robin\n"
       "  troupe policy shop.Cart dynamic_score --weight load=.8\n"
       "  troupe policy shop.Cart --reset\n\n"
-      "The cluster keeps a policy while any member runs.\n\n"
+      "Nodes with a --state-directory keep the policies across a restart.\n\n"
       "For global options, see troupe --help");
   // This callback runs after that of a subcommand.
   command->callback([command, action = &cli.action, &common = cli.common, options] {

@@ -156,7 +156,7 @@ std::uint16_t port_of(const node_group& group, unsigned number, std::uint16_t fr
 /// Removes the cluster's own files, then the directory and its parent .troupe if they are empty.
 void remove_state_directory(const fs::path& directory) {
   std::error_code ignored;
-  fs::remove_all(directory / "logs", ignored);
+  for (const auto* subdirectory : {"logs", "nodes"}) fs::remove_all(directory / subdirectory, ignored);
   remove_secrets(directory);
   for (const auto* file : {"state.json", "state.json.new", "lock"}) fs::remove(directory / file, ignored);
   fs::remove(directory, ignored);
@@ -372,7 +372,9 @@ result<void> local_cluster::start(const cluster_state& state, node_record& node)
   const auto secrets = prepare_node_secrets(directory_, state, node);
   if (!secrets) return secrets.error();
   auto defaults = *secrets;
-  defaults.insert(defaults.end(), {{"log-level", state.log_level}, {"allow-faults", "true"}});
+  defaults.insert(defaults.end(), {{"log-level", state.log_level},
+                                   {"allow-faults", "true"},
+                                   {"state-directory", (directory_ / "nodes" / node.name).string()}});
   // A gateway without its own tokens or client CA gets this cluster's generated token file, so that the user
   // can authenticate as the operator. Requests without a token stay allowed, unless the gateway expects JWTs.
   const auto* const anonymous = sets_option(*group, "gateway.jwt.jwks") ? "false" : "true";

@@ -109,6 +109,24 @@ void find_refused_polls(const cluster_history& history, std::vector<problem>& pr
                       "The dashboard has no data from " + list_names(names), detail});
 }
 
+/// Many nodes report the same disagreement, so each service has one problem, with one report of each topic.
+void find_disagreements(const cluster_history& history, std::vector<problem>& problems) {
+  std::map<std::string, std::map<std::string, std::string>> reports;
+  for (const auto& [name, node] : history.nodes())
+    if (node.status && !node.departed_at && !is_down(node))
+      for (const auto& entry : node.status->disagreements)
+        reports[entry.service].try_emplace(entry.topic, "On " + name + ": " + entry.description + ".");
+  for (const auto& [service, by_topic] : reports) {
+    std::string topics, detail;
+    for (const auto& [topic, report] : by_topic) {
+      topics += (topics.empty() ? "" : " and ") + topic;
+      detail += (detail.empty() ? "" : " ") + report;
+    }
+    problems.push_back({problem_kind::disagreement, severity::warning, service, "",
+                        "The " + topics + " of " + service + " differ", detail});
+  }
+}
+
 }  // namespace
 
 std::vector<problem> find_problems(const cluster_history& history) {
@@ -126,6 +144,7 @@ bool is_down(const node_history& node) {
 void find_node_problems(const cluster_history& history, std::vector<problem>& problems) {
   find_isolation(history, problems);
   find_refused_polls(history, problems);
+  find_disagreements(history, problems);
   for (const auto& [name, node] : history.nodes()) {
     if (is_down(node)) problems.push_back(describe_down_node(name, node, history.now()));
     if (node.departed_at) continue;

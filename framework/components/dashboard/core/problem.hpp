@@ -30,6 +30,7 @@ enum class problem_kind : std::uint8_t {
   node_restarted,
   dead_letters,
   certificate,
+  disagreement,
   no_status,
 };
 std::string_view to_string(problem_kind kind);

@@ -151,10 +151,9 @@ function renderCallerOptions({callers}) {
 function renderTrafficPolicy(service, [revision]) {
   shownPolicy = revision ?? {service, version: "0", text: ""};
   const {version, author, text} = shownPolicy;
-  setText(
-    byId("policy-version"),
-    text ? `Version ${version}, by ${author}. It applies to all callers.` : "This service has no traffic policy.",
-  );
+  const source =
+    author === "(file)" ? "From a policy file." : `Version ${version}, by ${author}. It applies to all callers.`;
+  setText(byId("policy-version"), text ? source : "This service has no traffic policy.");
   setTextOrHide(byId("policy-text"), text);
 }
 
@@ -209,9 +208,9 @@ export async function refresh({summary, isCurrent}) {
     );
   const method = methodSelect.value || busiestMethodOf(await explain(service, anyMethod), details) || anyMethod;
   const explanation = await explain(service, method);
-  const {revisions} = await query("trafficPolicies", {node: callerSelect.value, message: {service}});
+  const {inEffect} = await query("trafficPolicies", {node: callerSelect.value, message: {service}});
   if (!isCurrent()) return;
-  renderTrafficPolicy(service, revisions);
+  renderTrafficPolicy(service, inEffect ?? []);
   renderMethodOptions(explanation);
   methodSelect.value = method;
   renderExplanation(explanation);

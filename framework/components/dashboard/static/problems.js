@@ -19,6 +19,7 @@ const labels = {
   node_restarted: "restarted",
   dead_letters: "dead letters",
   certificate: "certificate",
+  disagreement: "replicas differ",
 };
 const nodeKinds = ["node_down", "node_restarted", "certificate"];
 const maxServiceLinks = 3;

@@ -1,7 +1,7 @@
 // A service's traffic policy: the settings that an operator changes while the cluster runs, comparable to a
 // gRPC service config. They override the IDL and the nodes' options. An unset member overrides nothing.
 //
-// node/config/traffic_policy_file.hpp parses the policy, and membership/swim/policy_store.hpp replicates its
+// node/config/traffic_policy_file.hpp parses the policy, and traffic_policy/policy_store.hpp replicates its
 // text. See framework/docs/guides/traffic-policy.md.
 #pragma once
 

@@ -39,7 +39,6 @@ constexpr std::size_t min_update_bytes = 80;
 constexpr std::size_t digest_bytes = 40;
 constexpr std::size_t want_bytes = 16;
 constexpr std::size_t address_bytes = 24;
-constexpr std::size_t min_revision_bytes = 40;
 
 std::uint64_t address_half(const endpoint& socket_address, std::size_t start) {
   std::uint64_t value = 0;
@@ -69,6 +68,9 @@ void write(idl::Registration::Builder builder, const membership::registration& s
     services[i].setName(to_text_reader(service.name));
     services[i].setInterfaceId(service.interface_id);
     services[i].setWeight(service.weight);
+    services[i].setSchemaDigest(service.schema_digest);
+    if (!service.access_rules.empty()) services[i].setAccessRules(to_text_reader(service.access_rules));
+    if (!service.config.empty()) services[i].setConfig(to_text_reader(service.config));
     services[i].setStuck(service.stuck);
     services[i].setReadiness(static_cast<idl::Service::Readiness>(service.readiness));
     services[i].setMethods(kj::arrayPtr(service.methods.bounds.data(), service.methods.bounds.size()));
@@ -124,6 +126,9 @@ result<membership::registration> read_registration(idl::Registration::Reader rea
     auto name = read_name(service.getName(), max_service_name_bytes, "the service name");
     if (!name) return name.error();
     parsed.services.push_back({std::move(*name), service.getInterfaceId(), service.getWeight()});
+    parsed.services.back().schema_digest = service.getSchemaDigest();
+    parsed.services.back().access_rules = text_of(service.getAccessRules());
+    parsed.services.back().config = text_of(service.getConfig());
     parsed.services.back().stuck = service.getStuck();
     // A state that a newer release has added counts as not ready.
     parsed.services.back().readiness =
@@ -255,32 +260,25 @@ result<void> read_sums(idl::Sync::Reader reader, sync_message& message) {
   return {};
 }
 
-void write(idl::Policies::Builder builder, const policy_message& source) {
+void write(idl::Value::Builder builder, const value_message& source) {
   builder.setSums(kj::arrayPtr(source.sums.data(), source.sums.size()));
   builder.setBuckets(source.buckets);
   builder.setHashes(kj::arrayPtr(source.hashes.data(), source.hashes.size()));
-  auto revisions = builder.initRevisions(static_cast<unsigned>(source.revisions.size()));
-  for (unsigned i = 0; i < revisions.size(); ++i) {
-    const auto& revision = source.revisions[i];
-    revisions[i].setService(to_text_reader(revision.service));
-    revisions[i].setVersion(revision.version);
-    revisions[i].setWallMicros(revision.wall_micros);
-    revisions[i].setAuthor(to_text_reader(revision.author));
-    revisions[i].setText(to_text_reader(revision.text));
-  }
+  auto entries = builder.initEntries(static_cast<unsigned>(source.entries.size()));
+  for (unsigned i = 0; i < entries.size(); ++i) entries.set(i, to_text_reader(source.entries[i]).asBytes());
 }
 
-result<void> read_policies(idl::Policies::Reader reader, std::size_t bytes, policy_message& policies) {
-  for (const auto sum : reader.getSums()) policies.sums.push_back(sum);
-  policies.buckets = reader.getBuckets();
-  for (const auto hash : reader.getHashes()) policies.hashes.push_back(hash);
-  const auto revisions = reader.getRevisions();
-  if (auto status = check_list_size(revisions, min_revision_bytes, bytes); !status) return status;
-  for (const auto revision : revisions) {
-    policies.revisions.push_back({text_of(revision.getService()), revision.getVersion(),
-                                  revision.getWallMicros(), text_of(revision.getAuthor()),
-                                  text_of(revision.getText())});
-    if (auto status = validate(policies.revisions.back()); !status) return status;
+result<void> read_value(idl::Value::Reader reader, std::size_t bytes, value_message& value) {
+  for (const auto sum : reader.getSums()) value.sums.push_back(sum);
+  value.buckets = reader.getBuckets();
+  for (const auto hash : reader.getHashes()) value.hashes.push_back(hash);
+  const auto entries = reader.getEntries();
+  if (auto status = check_list_size(entries, sizeof(capnp::word), bytes); !status) return status;
+  for (const auto entry : entries) {
+    if (entry.size() > replicated_value::max_entry_bytes)
+      return protocol_error("an entry of the replicated value has " + std::to_string(entry.size()) +
+                            " bytes");
+    value.entries.emplace_back(entry.begin(), entry.end());
   }
   return {};
 }
@@ -288,8 +286,7 @@ result<void> read_policies(idl::Policies::Reader reader, std::size_t bytes, poli
 result<sync_message> read(idl::Sync::Reader reader, std::size_t bytes, std::uint64_t cluster) {
   if (auto status = check_header(reader.getProtocol(), reader.getCluster(), cluster); !status)
     return status.error();
-  if (reader.getKind() > idl::SyncKind::POLICIES)
-    return protocol_error("unknown membership sync message kind");
+  if (reader.getKind() > idl::SyncKind::VALUE) return protocol_error("unknown membership sync message kind");
   sync_message message;
   message.kind = static_cast<membership::sync_kind>(reader.getKind());
   message.from = {{reader.getNode()}, {reader.getEpoch()}};
@@ -297,7 +294,7 @@ result<sync_message> read(idl::Sync::Reader reader, std::size_t bytes, std::uint
   message.log2_buckets = reader.getBits();
   message.member_count = reader.getMembers();
   message.digest = reader.getDigest();
-  message.policy_digest = reader.getPolicyDigest();
+  message.value_digest = reader.getValueDigest();
   message.more = reader.getMore();
   if (auto status = read_sums(reader, message); !status) return status.error();
   message.covered_level = reader.getCoveredLevel();
@@ -315,8 +312,7 @@ result<sync_message> read(idl::Sync::Reader reader, std::size_t bytes, std::uint
     message.alternatives.push_back(
         make_endpoint(alternative.getHigh(), alternative.getLow(), alternative.getPort()));
   if (auto status = read_updates(reader.getUpdates(), bytes, message.updates); !status) return status.error();
-  if (auto status = read_policies(reader.getPolicies(), bytes, message.policies); !status)
-    return status.error();
+  if (auto status = read_value(reader.getValue(), bytes, message.value); !status) return status.error();
   return message;
 }
 
@@ -391,8 +387,8 @@ std::vector<std::byte> encode(const sync_message& source, std::uint64_t cluster)
   builder.setTargetEpoch(source.target.epoch.value);
   builder.setDigest(source.digest);
   builder.setMembers(source.member_count);
-  builder.setPolicyDigest(source.policy_digest);
-  if (!source.policies.empty()) write(builder.initPolicies(), source.policies);
+  builder.setValueDigest(source.value_digest);
+  if (!source.value.empty()) write(builder.initValue(), source.value);
   // Empty lists are left unset, so that they take no space in the message.
   const auto write_list = [](const auto& entries, auto&& init, auto&& set) {
     if (entries.empty()) return;

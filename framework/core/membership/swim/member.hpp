@@ -29,13 +29,6 @@ struct member {
   duration round_trip{0};    // smoothed round-trip time; 0 until measured
 };
 
-/// Identifies how recent a cluster member's version of a service interface is. During a rolling upgrade, the
-/// schema is fetched from the member with the greatest revision. `first` is one more than the highest ordinal
-/// among the interface's non-inherited methods. `second` is the total number of methods.
-using interface_revision = std::pair<std::uint64_t, std::uint64_t>;
-/// Returns the revision of `service` on `host`, or {0, 0} if `host` does not list the service's methods.
-interface_revision interface_revision_of(const member& host, std::string_view service);
-
 /// The kinds of change to a member.
 enum class event_kind : std::uint8_t {
   joined,  // a new node, or a known node that has restarted

@@ -36,11 +36,11 @@ void member_feed::schedule(subscriber_id id, time_point due) {
 }
 
 bool member_feed::is_behind(const position& reader) const {
-  return reader.sent < last_change_ || reader.sent_policies < source_.policies().last_change();
+  return reader.sent < last_change_ || reader.sent_value < source_.value().last_change();
 }
 
 std::optional<member_feed::response> member_feed::take_due(bool has_joined, time_point now) {
-  const std::pair latest{last_change_, source_.policies().last_change()};
+  const std::pair latest{last_change_, source_.value().last_change()};
   if (std::exchange(last_announced_, latest) != latest)
     for (const auto& [id, reader] : positions_)
       if (reader.due != never && is_behind(reader)) schedule(id, now);
@@ -62,7 +62,7 @@ sync_message member_feed::compose(position& reader) const {
     message.kind = sync_kind::list;
     reader = {.needs_list = false, .listed_at = last_change_};
   }
-  append_policies(message, reader);
+  append_value(message, reader);
   if (message.more) return message;
   auto available_bytes = max_sync_message_bytes - size_bound(message);
   for (auto next = changes_.upper_bound(reader.sent); next != changes_.end(); ++next) {
@@ -82,17 +82,17 @@ sync_message member_feed::compose(position& reader) const {
   return message;
 }
 
-/// Appends the unsent policies that fit, and sets `message.more` if others remain.
-void member_feed::append_policies(sync_message& message, position& reader) const {
+/// Appends the unsent entries that fit, and sets `message.more` if others remain.
+void member_feed::append_value(sync_message& message, position& reader) const {
   std::size_t bytes = 0;
-  for (const auto& unsent : source_.policies().changes_after(reader.sent_policies)) {
-    bytes += size_bound(*unsent.revision);
-    message.more = bytes > max_policy_page_bytes;
+  for (const auto& unsent : source_.value().changes_after(reader.sent_value)) {
+    bytes += sync_entry_bytes + unsent.bytes->size();
+    message.more = bytes > max_value_page_bytes;
     if (message.more) return;
-    message.policies.revisions.push_back(*unsent.revision);
-    reader.sent_policies = unsent.change;
+    message.value.entries.push_back(*unsent.bytes);
+    reader.sent_value = unsent.change;
   }
-  reader.sent_policies = source_.policies().last_change();
+  reader.sent_value = source_.value().last_change();
 }
 
 }  // namespace troupe::membership

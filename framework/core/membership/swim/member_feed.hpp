@@ -7,7 +7,7 @@
 // latest number of each member, and a subscriber is just a position in that sequence. A subscriber that reads
 // slowly therefore skips intermediate states, and one that does not read at all has no queue that could grow.
 //
-// The feed sends the current traffic policies in the same way, and always before the members.
+// The feed sends the replicated value in the same way, and always before the members.
 //
 // This class does no I/O and is not thread-safe.
 #pragma once
@@ -50,7 +50,7 @@ class member_feed {
     sync_message message;
   };
   /// Returns the next response that is due, if any. Call it until it returns nothing, after `record`,
-  /// `request` or a change of the policies, and at `next_deadline()`. `has_joined` is true if this node has
+  /// `request` or a change of the value, and at `next_deadline()`. `has_joined` is true if this node has
   /// joined its cluster.
   std::optional<response> take_due(bool has_joined, time_point now);
   time_point next_deadline() const { return waiting_.empty() ? never : waiting_.begin()->first; }
@@ -59,20 +59,20 @@ class member_feed {
   using change_number = std::uint64_t;
   struct position {
     bool needs_list = true;
-    change_number listed_at = 0;      // the latest change when the full list was started
-    change_number sent = 0;           // the latest change that has been sent
-    change_number sent_policies = 0;  // the latest `policy_store::last_change` that has been sent
-    time_point due = never;           // when the pending request gets its response
+    change_number listed_at = 0;   // the latest change when the full list was started
+    change_number sent = 0;        // the latest change that has been sent
+    change_number sent_value = 0;  // the latest `replicated_value::last_change` that has been sent
+    time_point due = never;        // when the pending request gets its response
   };
 
   void schedule(subscriber_id id, time_point due);
   bool is_behind(const position& reader) const;
   sync_message compose(position& reader) const;
-  void append_policies(sync_message& message, position& reader) const;
+  void append_value(sync_message& message, position& reader) const;
 
   const swim& source_;
   change_number last_change_ = 0;
-  /// The latest changes of the members and of the policies for which the waiting requests were made due.
+  /// The latest changes of the members and of the value for which the waiting requests were made due.
   std::pair<change_number, change_number> last_announced_;
   change_number last_removed_ = 0;  // the latest change of a member that is no longer in the list
   std::map<node_id, change_number> change_of_member_;

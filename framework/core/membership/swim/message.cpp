@@ -13,12 +13,15 @@ namespace {
 constexpr std::size_t word_bytes = 8;
 constexpr std::size_t update_fixed_bytes = 10 * word_bytes;       // 8 data words, 2 pointers
 constexpr std::size_t registration_fixed_bytes = 4 * word_bytes;  // 1 data word, 3 pointers
-constexpr std::size_t service_fixed_bytes = 4 * word_bytes;       // 2 data words, 2 pointers
+constexpr std::size_t service_fixed_bytes = 7 * word_bytes;       // 3 data words, 4 pointers
 constexpr std::size_t list_tag_bytes = word_bytes;
 
 /// Cap'n Proto terminates a string with a zero byte and pads it to a whole number of words.
 constexpr std::size_t text_bytes(std::size_t length) {
   return (length + 1 + word_bytes - 1) / word_bytes * word_bytes;
+}
+std::size_t optional_text_bytes(const std::string& text) {
+  return text.empty() ? 0 : text_bytes(text.size());
 }
 
 }  // namespace
@@ -38,10 +41,10 @@ bool operator==(const update& lhs, const update& rhs) {
 std::size_t size_bound(const registration& value) {
   std::size_t bytes = registration_fixed_bytes + text_bytes(value.zone.size()) + list_tag_bytes;
   for (const auto& service : value.services)
-    bytes +=
-        service_fixed_bytes + text_bytes(service.name.size()) + service.methods.bounds.size() * word_bytes;
-  if (!value.version_label.empty()) bytes += text_bytes(value.version_label.size());
-  return bytes;
+    bytes += service_fixed_bytes + text_bytes(service.name.size()) +
+             service.methods.bounds.size() * word_bytes + optional_text_bytes(service.access_rules) +
+             optional_text_bytes(service.config);
+  return bytes + optional_text_bytes(value.version_label);
 }
 
 std::size_t size_bound(const update& value) {

@@ -30,6 +30,8 @@ struct service_entry {
   method_set methods;
   bool stuck = false;  // true if the service has work but makes no progress
   ready_state readiness = ready_state::ready;
+  std::uint64_t schema_digest = 0;
+  std::string access_rules{}, config{};  // opaque to membership; see `Service` in gossip.capnp
   friend bool operator==(const service_entry&, const service_entry&) = default;
 };
 
@@ -83,7 +85,7 @@ struct packet {
   std::uint64_t sequence = 0;   // matches an ack or a nack to its ping or ping request
   identity target;              // the member being probed
   endpoint target_address;      // in a ping request, the address of `target`
-  std::uint64_t digest = 0;     // in a ping or an ack, a hash of the sender's live members and policies
+  std::uint64_t digest = 0;     // in a ping or an ack, a hash of the sender's live members and value
   std::vector<update> updates;  // piggybacked updates
   identity receiver;            // not transmitted, but encryption binds the packet to this receiver
 };

@@ -10,19 +10,21 @@ namespace troupe::membership {
 void observer_view::apply(const sync_message& message, time_point now, std::vector<member>& changed) {
   if (message.kind == sync_kind::list) {
     for (const auto& [node, record] : members_) unlisted_.insert(node);
-    listed_policies_ = {};
+    listed_entries_.emplace();
   }
-  listed_policies_.merge(message.policies.revisions);
-  policies_.merge(message.policies.revisions);
+  value_->merge(message.value.entries);
+  for (const auto& entry : message.value.entries)
+    if (listed_entries_ && listed_entries_->size() < replicated_value::max_entries)
+      listed_entries_->push_back(entry);
   for (const auto& member_update : message.updates)
     if (apply_update(member_update, now)) changed.push_back(members_.at(member_update.subject.node));
   if (message.more) return;
   initialized_ = true;
-  // A sender that has not joined does not know the other members and the policies yet, so their absence
+  // A sender that has not joined does not know the other members and the value yet, so their absence
   // means nothing.
   if (message.member_count == 0) return;
   remove_unlisted(now, changed);
-  if (policies_.digest() != listed_policies_.digest()) policies_ = listed_policies_;
+  if (listed_entries_) value_->replace(*std::exchange(listed_entries_, std::nullopt));
 }
 
 /// Copies `member_update` into the member list. Returns true if the member changed.

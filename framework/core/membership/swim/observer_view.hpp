@@ -5,12 +5,13 @@
 // exception to copying: while the observer itself hears from a member that is reported dead, it only marks
 // the member suspect. During a partition each side declares the other dead, but the observer may reach both.
 //
-// The view also copies the member's current traffic policies. A complete list replaces them, even with older
-// revisions, so that a client follows a cluster that has restarted with other policies.
+// The view also copies the member's replicated value. A complete list replaces it, so that a client follows a
+// cluster that has restarted with another value.
 #pragma once
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -28,9 +29,7 @@ class observer_view {
   explicit observer_view(std::size_t max_members) : max_members_(max_members) {}
 
   const std::map<node_id, member>& members() const { return members_; }
-  const policy_store& policies() const { return policies_; }
-  /// Adds policies that apply until a member that has joined its cluster sends a complete list.
-  void merge_policies(const std::vector<policy_revision>& revisions) { policies_.merge(revisions); }
+  void copy_value_to(std::shared_ptr<replicated_value> value) { value_ = std::move(value); }
   /// Returns true once a full member list has been received.
   bool is_initialized() const { return initialized_; }
   /// Prevents `peer` from being marked dead before `until`. Call it after receiving data from the peer.
@@ -59,8 +58,8 @@ class observer_view {
   std::set<node_id> overruled_;  // members that are reported dead, but are shown as suspect
   std::map<node_id, time_point> alive_until_;
   std::map<node_id, time_point> lost_at_;
-  policy_store policies_;
-  policy_store listed_policies_;  // the revisions received since the last `list`
+  std::shared_ptr<replicated_value> value_ = std::make_shared<replicated_value>();
+  std::optional<std::vector<std::string>> listed_entries_;  // set until the current list is complete
   bool initialized_ = false;
 };
 

@@ -58,7 +58,7 @@ struct tuning {
 
   /// The maximum encoded size of a node's registration (its list of services and its zone). A registration
   /// that does not fit into a packet is fetched over TCP, so it spreads more slowly.
-  std::size_t max_registration_bytes = 16'384;
+  std::size_t max_registration_bytes = 65'536;
 
   /// How long a dead member stays in the member list and is contacted periodically, as in Serf. After that
   /// only its tombstone remains, so a longer partition can heal only through the seed nodes.

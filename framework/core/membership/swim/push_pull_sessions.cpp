@@ -52,13 +52,13 @@ push_pull_sessions::push_pull_sessions(const options& settings, time_point now)
 
 sync_session push_pull_sessions::begin(const member_table& table, const options& settings,
                                        endpoint peer_address, sync_message& opening,
-                                       std::uint64_t policy_digest) {
+                                       std::uint64_t value_digest) {
   sync_session session(sync_session::side::initiator, table.self_identity(), peer_address,
                        settings.max_members);
   // A node that has no peers yet is joining, and learns only what the cluster already knows. It must not
   // rebroadcast those updates, or each joining node would gossip the entire member list.
   session.rebroadcasts = !table.is_alone();
-  opening = session.open(table_view(table), policy_digest);
+  opening = session.open(table_view(table), value_digest);
   return session;
 }
 

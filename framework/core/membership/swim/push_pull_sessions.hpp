@@ -32,7 +32,7 @@ class push_pull_sessions {
   /// These functions create the two sides of a state exchange (sync). `begin` creates the initiator's session
   /// and stores its first message in `opening`. `serve` creates the responder's session.
   static sync_session begin(const member_table& table, const options& settings, endpoint peer_address,
-                            sync_message& opening, std::uint64_t policy_digest);
+                            sync_message& opening, std::uint64_t value_digest);
   static sync_session serve(const member_table& table, const options& settings);
   /// Ends the session of a state exchange (sync), so that it no longer counts toward
   /// `options::max_concurrent_syncs`. Call it once per session, however the session ended. Returns false if

@@ -11,15 +11,15 @@ namespace troupe::membership {
 
 namespace {
 
-/// The longest time for which a leaving node waits to pass its new traffic policies to a peer.
-constexpr duration policy_handoff_timeout = 1s;
+/// The longest time for which a leaving node waits to pass its change of the replicated value to a peer.
+constexpr duration value_handoff_timeout = 1s;
 
 }  // namespace
 
 /// Several initializers draw from `random_`, so reordering the data members changes the behavior for a given
 /// random seed.
 swim::swim(const options& settings, identity self, std::string name, endpoint address, std::uint64_t seed,
-           time_point now)
+           time_point now, std::shared_ptr<replicated_value> value)
     : settings_(settings),
       first_epoch_(self.epoch),
       started_at_(now),
@@ -29,6 +29,7 @@ swim::swim(const options& settings, identity self, std::string name, endpoint ad
       sync_schedule_(now + jittered(settings.push_pull_interval, random_), now),
       seeds_(now + jittered(settings.probe_interval, random_)),
       table_(self, settings.max_tombstones),
+      value_(std::move(value)),
       reap_queue_(now),
       health_(settings.max_local_health_multiplier),
       gossip_(settings, now),
@@ -46,8 +47,8 @@ swim::swim(const options& settings, identity self, std::string name, endpoint ad
 }
 
 swim_context swim::make_context(time_point now, actions& out) {
-  return {settings_, random_, table_,           policies_, reap_queue_, probe_history_,
-          health_,   gossip_, sync_schedule_,   events_,   stats_,      next_sequence_,
+  return {settings_, random_, table_,           *value_, reap_queue_, probe_history_,
+          health_,   gossip_, sync_schedule_,   events_, stats_,      next_sequence_,
           now,       out,     max_epoch_at(now)};
 }
 
@@ -127,18 +128,15 @@ void swim::set_mode(mode new_mode, time_point now, actions& out) {
   release_events(context);
 }
 
-void swim::merge_policies(const std::vector<policy_revision>& revisions, time_point now, actions& out) {
-  if (policies_.merge(revisions)) sync_schedule_.push_policies(make_context(now, out));
+void swim::merge_value(const std::vector<std::string>& entries, time_point now, actions& out) {
+  const auto previous_digest = value_->digest();
+  value_->merge(entries);
+  if (value_->digest() != previous_digest) sync_schedule_.push_value(make_context(now, out));
 }
 
-result<void> swim::add_policies(const std::vector<policy_revision>& revisions, time_point now, actions& out) {
-  if (!table_.is_running())
-    return error{code::unavailable, "node " + self().attributes->name +
-                                        " has left the cluster; apply the traffic policy at another node"};
-  if (auto status = policies_.add(revisions); !status || revisions.empty()) return status;
-  has_unshared_policies_ = true;
-  sync_schedule_.push_policies(make_context(now, out));
-  return {};
+void swim::share_value(time_point now, actions& out) {
+  has_unshared_change_ = true;
+  sync_schedule_.push_value(make_context(now, out));
 }
 
 void swim::record_contact(identity peer, time_point now) { table_.record_contact(peer, now); }
@@ -283,9 +281,9 @@ void swim::release_events(const swim_context& context) {
 void swim::leave(time_point now, actions& out) {
   if (!table_.is_running()) return;
   const auto context = make_context(now, out);
-  if (!has_unshared_policies_ || table_.is_alone()) return announce_leave(context);
-  leave_at_ = std::min(leave_at_, now + policy_handoff_timeout);
-  sync_schedule_.push_policies(context);
+  if (!has_unshared_change_ || table_.is_alone()) return announce_leave(context);
+  leave_at_ = std::min(leave_at_, now + value_handoff_timeout);
+  sync_schedule_.push_value(context);
 }
 
 void swim::announce_leave(const swim_context& context) {
@@ -504,7 +502,7 @@ void swim::apply_merge_result(const merge_result& merged, const swim_context& co
 // --- Syncs -----------------------------------------------------------------------------------------
 
 sync_session swim::begin_sync(endpoint peer_address, sync_message& opening) const {
-  return push_pull_sessions::begin(table_, settings_, peer_address, opening, policies_.digest());
+  return push_pull_sessions::begin(table_, settings_, peer_address, opening, value_->digest());
 }
 
 sync_session swim::serve_sync() const { return push_pull_sessions::serve(table_, settings_); }
@@ -561,17 +559,16 @@ result<std::optional<sync_message>> swim::receive_sync(sync_session& session, co
   // A node with a wrong address must not join by being dialed at another one, such as its DNS record.
   if (message.kind == sync_kind::open && (address_error() || !sync_sessions_.admit(session, context)))
     return push_pull_sessions::reject_as_busy(session, context);
-  const bool is_about_policies =
-      message.kind == sync_kind::policies ||
-      (message.kind == sync_kind::open && message.policy_digest != policies_.digest());
-  return is_about_policies ? exchange_policies(session, message, context)
-                           : exchange_members(session, message, context);
+  const bool is_about_value = message.kind == sync_kind::value ||
+                              (message.kind == sync_kind::open && message.value_digest != value_->digest());
+  return is_about_value ? exchange_value(session, message, context)
+                        : exchange_members(session, message, context);
 }
 
-push_pull_sessions::reply_result swim::exchange_policies(sync_session& session, const sync_message& message,
-                                                         const swim_context& context) {
-  merge_policies(message.policies.revisions, context.now, context.out);
-  sync_outcome outcome{.reply = session.respond_with_policies(message, policies_)};
+push_pull_sessions::reply_result swim::exchange_value(sync_session& session, const sync_message& message,
+                                                      const swim_context& context) {
+  merge_value(message.value.entries, context.now, context.out);
+  sync_outcome outcome{.reply = session.respond_with_value(message, *value_)};
   if (!outcome.reply) return exchange_members(session, session.take_opening(), context);
   sync_sessions_.apply_outcome(session, outcome, context);
   return std::move(outcome.reply);
@@ -579,8 +576,8 @@ push_pull_sessions::reply_result swim::exchange_policies(sync_session& session, 
 
 push_pull_sessions::reply_result swim::exchange_members(sync_session& session, const sync_message& message,
                                                         const swim_context& context) {
-  if (session.policy_digest() == policies_.digest()) {
-    has_unshared_policies_ = false;
+  if (session.value_digest() == value_->digest()) {
+    has_unshared_change_ = false;
     if (leave_at_ != never) leave_at_ = context.now;
   }
   if (table_.is_running()) merge_sync_updates(session, message, context);

@@ -1,5 +1,5 @@
-// The membership protocol: SWIM with the Lifeguard extensions, plus service registrations and traffic
-// policies.
+// The membership protocol: SWIM with the Lifeguard extensions, plus service registrations and one
+// replicated value.
 //
 // `swim` is a sans-IO state machine and is not thread-safe. The caller passes in packets, sync messages and
 // the current time, and receives the packets to send, the connections to open and the events in an `actions`
@@ -12,7 +12,6 @@
 //   failure detection  prober, indirect_probes, failure_detector (open_suspicions)
 //   self-diagnosis     probe_history, isolation (partition_check), local_health
 //   dissemination      state_merger, gossiper (dissemination), sync_schedule, push_pull_sessions
-//   traffic policies   policy_store
 //   events             event_batch
 //   shutdown           graceful_leave
 //
@@ -44,11 +43,11 @@
 #include "membership/swim/member_table.hpp"
 #include "membership/swim/message.hpp"
 #include "membership/swim/options.hpp"
-#include "membership/swim/policy_store.hpp"
 #include "membership/swim/probe_history.hpp"
 #include "membership/swim/prober.hpp"
 #include "membership/swim/push_pull_sessions.hpp"
 #include "membership/swim/reap_queue.hpp"
+#include "membership/swim/replicated_value.hpp"
 #include "membership/swim/seeds.hpp"
 #include "membership/swim/state_merger.hpp"
 #include "membership/swim/swim_context.hpp"
@@ -63,7 +62,7 @@ class swim {
   /// members connect to, and `seed` seeds the random number generator.
   /// REQUIRES: `settings` and `name` are valid, and `self` has a node id and a start timestamp (epoch).
   swim(const options& settings, identity self, std::string name, endpoint address, std::uint64_t seed,
-       time_point now);
+       time_point now, std::shared_ptr<replicated_value> value = std::make_shared<replicated_value>());
 
   /// Ensures that this node's epoch (its start timestamp) is above `previous`, the epoch of an earlier run
   /// whose clock may have been ahead. Otherwise peers would take this run for the older one. Call it before
@@ -128,14 +127,15 @@ class swim {
   }
   void set_mode(mode new_mode, time_point now, actions& out);
 
-  /// Calls `policy_store::merge` or `policy_store::add`, and pushes any change to other members.
-  void merge_policies(const std::vector<policy_revision>& revisions, time_point now, actions& out);
-  result<void> add_policies(const std::vector<policy_revision>& revisions, time_point now, actions& out);
-  const policy_store& policies() const { return policies_; }
+  /// Merges a peer's entries into the replicated value, and pushes any change to other members.
+  void merge_value(const std::vector<std::string>& entries, time_point now, actions& out);
+  /// Pushes the replicated value to other members. Call it after this node has changed the value.
+  void share_value(time_point now, actions& out);
+  const replicated_value& value() const { return *value_; }
 
   /// Leaves the cluster permanently. The announcement is repeated until `options::leave_fanout` peers have
   /// acknowledged it or `graceful_leave::leave_timeout` has elapsed. If no peer is known to have the
-  /// revisions from `add_policies`, this node first waits up to 1 s for a sync that delivers them.
+  /// change from `share_value`, this node first waits up to 1 s for a sync that delivers it.
   void leave(time_point now, actions& out);
   /// Returns true once this node has left and awaits no more acknowledgements.
   bool is_leave_done() const;
@@ -193,8 +193,8 @@ class swim {
                     const swim_context& context);
   void receive_ack(const packet& incoming, const endpoint& reply_to, const swim_context& context);
   void on_contact(const swim_context& context);
-  push_pull_sessions::reply_result exchange_policies(sync_session& session, const sync_message& message,
-                                                     const swim_context& context);
+  push_pull_sessions::reply_result exchange_value(sync_session& session, const sync_message& message,
+                                                  const swim_context& context);
   push_pull_sessions::reply_result exchange_members(sync_session& session, const sync_message& message,
                                                     const swim_context& context);
   void merge_sync_updates(sync_session& session, const sync_message& message, const swim_context& context);
@@ -220,7 +220,7 @@ class swim {
   seeds seeds_;
 
   member_table table_;
-  policy_store policies_;
+  std::shared_ptr<replicated_value> value_;
   reap_queue reap_queue_;
   probe_history probe_history_;
   membership::local_health health_;
@@ -234,8 +234,8 @@ class swim {
   state_merger merger_;
   push_pull_sessions sync_sessions_;
   graceful_leave leave_;
-  bool has_unshared_policies_ = false;  // true from `add_policies` until a sync shows that a peer has them
-  time_point leave_at_ = never;         // set if `leave` waits for that sync
+  bool has_unshared_change_ = false;  // true from `share_value` until a sync shows that a peer has it
+  time_point leave_at_ = never;       // set if `leave` waits for that sync
   bool verifies_successors_ = false;
   std::optional<actions::tcp_ping> successor_ping_;  // set while it is in flight
 };

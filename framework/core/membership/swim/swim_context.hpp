@@ -20,9 +20,9 @@
 #include "membership/swim/local_health.hpp"
 #include "membership/swim/member_table.hpp"
 #include "membership/swim/options.hpp"
-#include "membership/swim/policy_store.hpp"
 #include "membership/swim/probe_history.hpp"
 #include "membership/swim/reap_queue.hpp"
+#include "membership/swim/replicated_value.hpp"
 #include "membership/swim/sync_schedule.hpp"
 
 namespace troupe::membership {
@@ -40,7 +40,7 @@ struct swim_context {
   const options& settings;
   random_source& random;
   member_table& table;
-  const policy_store& policies;
+  const replicated_value& value;
   membership::reap_queue& reaper;
   probe_history& probes;
   local_health& health;
@@ -58,8 +58,8 @@ struct swim_context {
 
   // Packets.
 
-  /// Returns the hash that pings and acks carry. It covers the live members and the traffic policies.
-  std::uint64_t digest() const { return table.digest().total() + policies.digest(); }
+  /// Returns the hash that pings and acks carry. It covers the live members and the replicated value.
+  std::uint64_t digest() const { return table.digest().total() + value.digest(); }
   packet make_packet(packet_kind kind) const;
   /// Returns a ping with a new sequence number.
   packet make_ping(const identity& target) const;

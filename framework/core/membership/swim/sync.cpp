@@ -27,7 +27,7 @@ bool expects_reply(const sync_message& message) {
 bool is_empty(const sync_message& message) {
   return message.sums.empty() && message.covered.empty() && message.digests.empty() &&
          message.wants.empty() && message.updates.empty() && message.tombstones.empty() &&
-         message.policies.empty();
+         message.value.empty();
 }
 
 error malformed(std::string description) { return {code::invalid_argument, std::move(description)}; }
@@ -59,10 +59,10 @@ result<void> sync_session::admit(const sync_message& message) {
     return out_of_order("received a membership sync message before the sync was opened");
   const bool is_opening = message.kind == sync_kind::open || message.kind == sync_kind::ping;
   const bool is_refusal = message.kind == sync_kind::busy || message.kind == sync_kind::unreachable;
-  const bool is_policies = message.kind == sync_kind::policies;
-  const bool is_response = message.kind == sync_kind::turn || (is_first && (is_refusal || is_policies));
+  const bool is_value = message.kind == sync_kind::value;
+  const bool is_response = message.kind == sync_kind::turn || (is_first && (is_refusal || is_value));
   const bool awaits_opening = is_first && side_ == side::responder;
-  if (!(awaits_opening ? is_opening : opening_ ? is_policies : is_response))
+  if (!(awaits_opening ? is_opening : opening_ ? is_value : is_response))
     return out_of_order("unexpected membership sync message of kind " +
                         std::to_string(static_cast<int>(message.kind)) + " at this stage of the sync");
   if (!message.from.node || !message.from.epoch)
@@ -80,10 +80,10 @@ result<void> sync_session::admit(const sync_message& message) {
   if (message.kind == sync_kind::open) {
     log2_buckets_ = message.log2_buckets;
     peer_member_count_ = message.member_count;
-    policy_digest_ = message.policy_digest;
+    value_digest_ = message.value_digest;
   }
   peer_ = message.from;
-  if (!is_policies) phase_ = phase::exchanging;
+  if (!is_value) phase_ = phase::exchanging;
   return {};
 }
 
@@ -94,9 +94,9 @@ result<void> sync_session::check_sums(const sync_message& message) const {
     return malformed("invalid membership sync bucket count 2^" + std::to_string(message.log2_buckets) +
                      "; it must be from 2^" + std::to_string(view_digest::min_bits) + " to 2^" +
                      std::to_string(view_digest::max_bits));
-  if (const auto count = message.policies.sums.size(); count != 0 && count != policy_bucket_count)
-    return malformed("membership sync message has " + std::to_string(count) + " policy checksums; expected " +
-                     std::to_string(policy_bucket_count));
+  if (const auto count = message.value.sums.size(); count != 0 && count != value_bucket_count)
+    return malformed("membership sync message has " + std::to_string(count) + " value checksums; expected " +
+                     std::to_string(value_bucket_count));
   if (message.sums.empty()) return {};
   if (!is_opening && (side_ == side::responder || phase_ != phase::opened))
     return out_of_order("membership sync message has range sums, which are not expected at this stage");
@@ -149,7 +149,7 @@ result<void> sync_session::count_entries(const sync_message& message) {
 
 // --- Building messages -----------------------------------------------------------------------------
 
-sync_message sync_session::open(const sync_view& view, std::uint64_t policy_digest) {
+sync_message sync_session::open(const sync_view& view, std::uint64_t value_digest) {
   TROUPE_INVARIANT(side_ == side::initiator && phase_ == phase::unopened);
   phase_ = phase::opened;
   log2_buckets_ = view_digest::bits_for(view.size());
@@ -159,7 +159,7 @@ sync_message sync_session::open(const sync_view& view, std::uint64_t policy_dige
   opening.log2_buckets = static_cast<std::uint8_t>(log2_buckets_);
   opening.member_count = static_cast<std::uint32_t>(view.size());
   opening.digest = view.digest().total();
-  opening.policy_digest = policy_digest_ = policy_digest;
+  opening.value_digest = value_digest_ = value_digest;
   if (view.size() <= max_opening_digests) {
     opening.covered.push_back(0);
     view.for_each([&](const sync_digest& local) { opening.digests.push_back(local); });
@@ -191,15 +191,14 @@ sync_outcome sync_session::respond(const sync_message& message, const sync_view&
   return outcome;
 }
 
-std::optional<sync_message> sync_session::respond_with_policies(const sync_message& message,
-                                                                const policy_store& store) {
+std::optional<sync_message> sync_session::respond_with_value(const sync_message& message,
+                                                             const replicated_value& store) {
   const bool is_opening = message.kind == sync_kind::open;
   if (is_opening) opening_ = message;
-  sync_message reply{.kind = sync_kind::policies, .from = self_};
-  reply.policies =
-      is_opening ? policy_exchange::begin(store) : policy_exchange_.respond(message.policies, store);
-  reply.more = policy_exchange_.has_more();
-  if (side_ == side::responder && reply.policies.empty() && !message.more) return std::nullopt;
+  sync_message reply{.kind = sync_kind::value, .from = self_};
+  reply.value = is_opening ? value_exchange::begin(store) : value_exchange_.respond(message.value, store);
+  reply.more = value_exchange_.has_more();
+  if (side_ == side::responder && reply.value.empty() && !message.more) return std::nullopt;
   return reply;
 }
 

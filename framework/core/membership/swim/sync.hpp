@@ -19,8 +19,8 @@
 //   turn {the requested updates}                 ->
 //                                                <-   turn {newer updates, or nothing}
 //
-// If the two nodes' traffic policies differ, they exchange those before the responder replies to `open`
-// (policy_exchange.hpp).
+// If the two nodes' replicated values differ, they exchange those before the responder replies to `open`
+// (value_exchange.hpp).
 //
 // The gossip actor and the simulator drive a sync as follows:
 //
@@ -53,9 +53,9 @@
 #include <troupe/time.hpp>
 
 #include "membership/swim/message.hpp"
-#include "membership/swim/policy_exchange.hpp"
 #include "membership/swim/precedence.hpp"
 #include "membership/swim/sync_message.hpp"
+#include "membership/swim/value_exchange.hpp"
 #include "membership/swim/view_digest.hpp"
 
 namespace troupe::membership {
@@ -97,8 +97,8 @@ class sync_session {
   sync_session(side local_side, identity self, endpoint peer_address, std::size_t max_members);
 
   /// Returns the first message of this state exchange. Called on the node that initiates the exchange.
-  /// `policy_digest` is its `policy_store::digest`.
-  sync_message open(const sync_view& view, std::uint64_t policy_digest);
+  /// `value_digest` is its `replicated_value::digest`.
+  sync_message open(const sync_view& view, std::uint64_t value_digest);
 
   /// Validates a received message. Call it for every message before any other processing. Returns
   /// `failed_precondition` if the message is out of order, `invalid_argument` if it is malformed, and
@@ -109,15 +109,15 @@ class sync_session {
   /// updates and tombstones (records of members that died or left) into `view`.
   sync_outcome respond(const sync_message& message, const sync_view& view);
 
-  /// Computes the reply to a `policies` message, or to an `open` whose policy digest differs from that of
-  /// `store`. Returns nothing if the policy exchange is complete, and the caller must then handle the message
-  /// from `take_opening`. REQUIRES: the caller has already merged the message's revisions into `store`.
-  std::optional<sync_message> respond_with_policies(const sync_message& message, const policy_store& store);
-  /// Returns the `open` message whose response the policy exchange has delayed.
+  /// Computes the reply to a `value` message, or to an `open` whose value digest differs from that of
+  /// `store`. Returns nothing if the value exchange is complete, and the caller must then handle the message
+  /// from `take_opening`. REQUIRES: the caller has already merged the message's entries into `store`.
+  std::optional<sync_message> respond_with_value(const sync_message& message, const replicated_value& store);
+  /// Returns the `open` message whose response the value exchange has delayed.
   sync_message take_opening() { return *std::exchange(opening_, std::nullopt); }
-  /// Returns the policy digest in the `open` message. Once the member lists are being compared, both nodes
-  /// have the revisions that it covers.
-  std::uint64_t policy_digest() const { return policy_digest_; }
+  /// Returns the value digest in the `open` message. Once the member lists are being compared, both nodes
+  /// have the entries that it covers.
+  std::uint64_t value_digest() const { return value_digest_; }
 
   /// Returns true if this state exchange (sync) is over, so that no more messages will be sent or received.
   bool is_done() const { return done_; }
@@ -172,9 +172,9 @@ class sync_session {
   int log2_buckets_ = 0;
   std::uint32_t peer_member_count_ = 0;
 
-  std::uint64_t policy_digest_ = 0;
-  policy_exchange policy_exchange_;
-  std::optional<sync_message> opening_;  // set on the responder during the policy exchange
+  std::uint64_t value_digest_ = 0;
+  value_exchange value_exchange_;
+  std::optional<sync_message> opening_;  // set on the responder during the value exchange
 
   // Totals received from the peer in this session.
   std::size_t digests_received_ = 0, updates_received_ = 0, wants_received_ = 0, tombstones_received_ = 0;

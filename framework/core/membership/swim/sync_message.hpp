@@ -1,5 +1,5 @@
 // The messages that membership sends over TCP, as plain values. With them, two nodes reconcile their member
-// lists (sync.hpp) and traffic policies (policy_exchange.hpp), or a subscriber reads both (member_feed.hpp).
+// lists (sync.hpp) and replicated values (value_exchange.hpp), or a subscriber reads both (member_feed.hpp).
 // The gossip codec converts the messages to and from the wire format.
 #pragma once
 
@@ -11,7 +11,7 @@
 #include <troupe/ids.hpp>
 
 #include "membership/swim/message.hpp"
-#include "membership/swim/policy_store.hpp"
+#include "membership/swim/replicated_value.hpp"
 #include "membership/swim/view_digest.hpp"
 
 namespace troupe::membership {
@@ -26,22 +26,22 @@ enum class sync_kind : std::uint8_t {
   list,         // the start of the full member list, in response to `subscribe`
   changes,      // any later response to `subscribe`
   unreachable,  // the responder cannot connect to the address with which the initiator wants to join
-  policies,     // a message of the policy exchange, which comes between `open` and the first `turn`
+  value,        // a message of the value exchange, which comes between `open` and the first `turn`
 };
 
-/// The part of a `sync_message` that replicates traffic policies. A subscription uses only `revisions`.
-struct policy_message {
-  /// Either empty, or the checksum of each bucket. A revision is in the bucket given by its hash modulo
-  /// `policy_bucket_count`, and a checksum is the sum of those hashes.
+/// The part of a `sync_message` that carries the replicated value. A subscription uses only `entries`.
+struct value_message {
+  /// Either empty, or the checksum of each bucket. An entry is in the bucket given by its hash modulo
+  /// `value_bucket_count`, and a checksum is the sum of those hashes.
   std::vector<std::uint64_t> sums;
   std::uint64_t buckets = 0;          // a bit for each bucket that `hashes` covers
-  std::vector<std::uint64_t> hashes;  // of all the sender's revisions in `buckets`
-  std::vector<policy_revision> revisions;
+  std::vector<std::uint64_t> hashes;  // of all the sender's entries in `buckets`
+  std::vector<std::string> entries;
 
-  bool empty() const { return *this == policy_message{}; }
-  friend bool operator==(const policy_message&, const policy_message&) = default;
+  bool empty() const { return *this == value_message{}; }
+  friend bool operator==(const value_message&, const value_message&) = default;
 };
-inline constexpr std::size_t policy_bucket_count = 64;
+inline constexpr std::size_t value_bucket_count = 64;
 
 /// One message of a full state exchange (sync) or a subscription. Unused fields are empty or zero. The
 /// message's encoded size, as estimated by `size_bound`, is at most `max_sync_message_bytes`.
@@ -55,8 +55,8 @@ struct sync_message {
   /// In an `open` message, the size of the sender's member list. In `list` and `changes`, the number of live
   /// members, or 0 if the sender's list may be incomplete.
   std::uint32_t member_count = 0;
-  std::uint64_t digest = 0;         // in an `open` message, the hash of the initiator's whole member list
-  std::uint64_t policy_digest = 0;  // in an `open` message, the initiator's `policy_store::digest`
+  std::uint64_t digest = 0;        // in an `open` message, the hash of the initiator's whole member list
+  std::uint64_t value_digest = 0;  // in an `open` message, the initiator's `replicated_value::digest`
 
   /// The checksum of the members in one range of hash buckets, which lets two nodes find where their member
   /// lists differ. The buckets are divided into 2^`sums_level` equal ranges. The `open` message has a
@@ -88,7 +88,7 @@ struct sync_message {
   /// The ID, version and state of each dead or left member for which the receiver needs no full update.
   std::vector<sync_digest> tombstones;
   std::vector<endpoint> alternatives;  // if the sender replies `busy`: other members to ask instead
-  policy_message policies;
+  value_message value;
   bool more = false;  // true if the sender has entries that did not fit in this message
 
   friend bool operator==(const sync_message&, const sync_message&) = default;
@@ -103,17 +103,16 @@ inline constexpr std::size_t sync_want_bytes = 16;
 inline constexpr std::size_t sync_sum_bytes = 10;
 inline constexpr std::size_t sync_range_bytes = 2;
 inline constexpr std::size_t sync_address_bytes = 24;
-inline constexpr std::size_t sync_policies_bytes = 40;  // a `policy_message` without its list entries
-inline constexpr std::size_t sync_revision_bytes = 64;  // a `policy_revision` without its characters
+inline constexpr std::size_t sync_value_bytes = 40;  // a `value_message` without its list entries
+inline constexpr std::size_t sync_entry_bytes = 16;  // the pointer and the padding of an entry
 /// Returns an upper bound on the encoded size, in bytes.
-std::size_t size_bound(const policy_revision& revision);
 std::size_t size_bound(const sync_message& message);
 
 inline constexpr std::size_t max_sync_message_bytes = 256 << 10;
 inline constexpr std::size_t max_sync_alternatives = 8;
-/// The limit for the revisions in one message. It leaves space for the hashes of a full policy store.
-inline constexpr std::size_t max_policy_page_bytes =
-    max_sync_message_bytes - sync_message_overhead_bytes - sync_policies_bytes -
-    max_policy_services * max_policy_history * sizeof(std::uint64_t);
+/// The limit for the entries in one message. It leaves space for the hashes of a full value.
+inline constexpr std::size_t max_value_page_bytes = max_sync_message_bytes - sync_message_overhead_bytes -
+                                                    sync_value_bytes -
+                                                    replicated_value::max_entries * sizeof(std::uint64_t);
 
 }  // namespace troupe::membership

@@ -73,7 +73,7 @@ void sync_schedule::on_joined(const swim_context& context) {
                             context.now + jittered(context.settings.probe_interval, context.random));
 }
 
-void sync_schedule::push_policies(const swim_context& context) {
+void sync_schedule::push_value(const swim_context& context) {
   if (!context.table.is_running() || context.table.is_alone()) return;
   pushes_left_ = retransmit_limit(context.settings, context.table.live_count(), 0);
   if (!alarms_.is_set(alarm::push)) begin_push_round(context);

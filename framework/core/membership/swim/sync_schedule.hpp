@@ -1,6 +1,6 @@
 // Decides when to start a full state exchange (sync), and with which peer. Syncs run periodically, more often
 // just after this node joins, and on demand if a peer appears to have state that this node lacks, or if
-// this node has a new traffic policy. The protocol is in sync.hpp.
+// the replicated value has changed. The protocol is in sync.hpp.
 #pragma once
 
 #include <cstdint>
@@ -29,10 +29,10 @@ class sync_schedule {
   /// Schedules the next few full state exchanges (syncs) one probe interval apart, to discover nodes that
   /// joined at the same time as this node.
   void on_joined(const swim_context& context);
-  /// Spreads a change of the policy store like gossip, but over TCP. Syncs with `gossip_fanout` random
+  /// Spreads a change of the replicated value like gossip, but over TCP. Syncs with `gossip_fanout` random
   /// members at once, and repeats that every `gossip_interval` until `retransmit_limit` syncs have started.
   /// Further changes extend the rounds, but do not make them more frequent.
-  void push_policies(const swim_context& context);
+  void push_value(const swim_context& context);
   /// Resets the count of member list hash mismatches, because the lists agree after a full state exchange.
   void on_sync_completed() { mismatches_ = 0; }
   /// Arranges to retry a failed exchange of member lists (a sync). The next ping or ack whose member list
@@ -53,7 +53,7 @@ class sync_schedule {
 
   int mismatches_ = 0;       // consecutive pings and acks whose member list hash differed from ours
   int fast_syncs_left_ = 0;  // full state exchanges left at the faster rate used after joining
-  int pushes_left_ = 0;      // syncs that `push_policies` has yet to start
+  int pushes_left_ = 0;      // syncs that `push_value` has yet to start
   endpoint deferred_peer_;   // the peer of a member list exchange that the rate limit has postponed, if any
   time_point next_request_allowed_;
   deadline_set<alarm> alarms_;

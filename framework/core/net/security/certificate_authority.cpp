@@ -79,18 +79,6 @@ certificate make_certificate(const private_key& subject_key, const std::string& 
 }
 
 /// Encodes `key` (unless it is null) and then `certificates` as one PEM string.
-std::string to_pem(const private_key& key, const std::vector<certificate>& certificates) {
-  const std::unique_ptr<BIO, decltype(&BIO_free)> output(BIO_new(BIO_s_secmem()), &BIO_free);
-  TROUPE_INVARIANT(output != nullptr);
-  if (key)
-    TROUPE_INVARIANT(
-        PEM_write_bio_PKCS8PrivateKey(output.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) == 1);
-  for (const auto& cert : certificates) TROUPE_INVARIANT(PEM_write_bio_X509(output.get(), cert.get()) == 1);
-  std::string text(BIO_ctrl_pending(output.get()), '\0');
-  BIO_read(output.get(), text.data(), static_cast<int>(text.size()));
-  return text;
-}
-
 validity_period make_period(std::int64_t now, duration validity) {
   return {now - backdate_seconds, now + std::chrono::duration_cast<std::chrono::seconds>(validity).count()};
 }

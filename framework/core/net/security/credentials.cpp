@@ -175,6 +175,18 @@ result<credentials> parse_credentials(std::string_view pem) {
   return make_credentials(std::move(*pair), {});
 }
 
+std::string to_pem(const private_key& key, const std::vector<certificate>& certificates) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> output(BIO_new(BIO_s_secmem()), &BIO_free);
+  TROUPE_INVARIANT(output != nullptr);
+  if (key)
+    TROUPE_INVARIANT(
+        PEM_write_bio_PKCS8PrivateKey(output.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr) == 1);
+  for (const auto& cert : certificates) TROUPE_INVARIANT(PEM_write_bio_X509(output.get(), cert.get()) == 1);
+  std::string text(BIO_ctrl_pending(output.get()), '\0');
+  BIO_read(output.get(), text.data(), static_cast<int>(text.size()));
+  return text;
+}
+
 result<void> verify_chain(const credentials& chain, std::int64_t now) {
   const std::unique_ptr<X509_STORE, decltype(&X509_STORE_free)> trust_store(X509_STORE_new(),
                                                                             &X509_STORE_free);

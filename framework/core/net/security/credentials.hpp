@@ -90,6 +90,8 @@ std::string cluster_of_ca(const x509_st& root);
 std::vector<certificate> parse_certificates(std::string_view pem);
 /// Returns the first private key in `pem`, or null if the key is missing or encrypted.
 private_key parse_private_key(std::string_view pem);
+/// Returns `key`, which may be null, and `certificates` in PEM.
+std::string to_pem(const private_key& key, const std::vector<certificate>& certificates);
 /// Returns true if `cert` is self-signed.
 bool is_root(const certificate& cert);
 

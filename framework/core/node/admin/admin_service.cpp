@@ -17,6 +17,7 @@
 #include "base/os/resource_limits.hpp"
 #include "base/os/resource_usage.hpp"
 #include "net/network_fault_injector.hpp"
+#include "node/admin/policy_manager.hpp"
 #include "node/admin/serialization.hpp"
 #include "node/config/traffic_policy_file.hpp"
 #include "wire/schema_nodes.hpp"
@@ -67,8 +68,16 @@ void write_actions(admin::NodeStatus::Builder status, const std::vector<operator
   }
 }
 
-capnp::InterfaceSchema schema_of(const interface_descriptor& interface) {
-  return interface.loaded != nullptr ? interface.loaded->schema() : interface.schema();
+void write_disagreements(admin::NodeStatus::Builder status, const disagreement_table& table) {
+  const auto disagreements = table.list();
+  auto list = status.initDisagreements(static_cast<capnp::uint>(disagreements.size()));
+  capnp::uint index = 0;
+  for (const auto& [subject, description] : disagreements) {
+    auto builder = list[index++];
+    builder.setService(subject.first);
+    builder.setTopic(subject.second);
+    builder.setDescription(description);
+  }
 }
 
 }  // namespace
@@ -127,6 +136,7 @@ task<> admin_service::describe(context& ctx, DescribeParams::Reader params,
   const auto schema = schema_of(*interface);
   const auto schemas = reflection::schema_nodes(schema);
   results.setInterfaceId(interface->id);
+  results.setDigest(reflection::schema_digest(schema));
   auto nodes = results.initNodes(static_cast<capnp::uint>(schemas.size()));
   for (capnp::uint i = 0; i < nodes.size(); ++i) nodes.setWithCaveats(i, schemas[i].getProto());
 }
@@ -398,6 +408,7 @@ task<> admin_service::status(context&, StatusParams::Reader, StatusResults::Buil
   builder.setMemoryLimitBytes(resource_limits_->second);
   builder.setEventLoopLagMicros(to_micros(snapshot.gossip.loop_lag));
   write_certificates(builder, node_.certificates);
+  write_disagreements(builder, node_.disagreements);
   write_actions(builder, node_.actions.list());
   const auto& hosted = snapshot.servers.front().services;
   write_services(builder.initServices(static_cast<capnp::uint>(hosted.size())), hosted, store_error::hidden);
@@ -408,12 +419,15 @@ task<> admin_service::status(context&, StatusParams::Reader, StatusResults::Buil
 
 task<> admin_service::trafficPolicies(context&, TrafficPoliciesParams::Reader params,
                                       TrafficPoliciesResults::Builder results) {
-  const auto revisions = co_await await_callback<std::vector<membership::policy_revision>>(
+  const auto report = co_await await_callback<policy_manager::report>(
       [this, service = text_of(params.getService())](auto on_result) {
-        node_.gossip().list_policies(service, std::move(on_result));
+        node_.policies().list(service, std::move(on_result));
       });
-  auto list = results.initRevisions(static_cast<capnp::uint>(revisions.size()));
-  for (capnp::uint i = 0; i < list.size(); ++i) write_revision(list[i], revisions[i]);
+  auto list = results.initRevisions(static_cast<capnp::uint>(report.revisions.size()));
+  for (capnp::uint i = 0; i < list.size(); ++i) write_revision(list[i], report.revisions[i]);
+  if (report.in_effect) write_revision(results.initInEffect(1)[0], *report.in_effect);
+  results.setIsSaving(report.is_saving);
+  results.setIsSaved(report.is_saved);
 }
 
 task<> admin_service::applyTrafficPolicies(context& ctx, ApplyTrafficPoliciesParams::Reader params,
@@ -427,16 +441,19 @@ task<> admin_service::applyTrafficPolicies(context& ctx, ApplyTrafficPoliciesPar
                        "'changes' is empty; list at least one policy (under /api, pass the parameters in the "
                        "query parameter 'message', because the body is ignored)");
   const auto author = ctx.peer_identity() != nullptr ? short_name(*ctx.peer_identity()) : ctx.caller();
-  std::vector<membership::policy_revision> revisions;
+  std::vector<policy_revision> revisions;
   for (const auto change : params.getChanges()) {
     const auto name = text_of(change.getService());
     const auto table = parse_service_policy(name, wire::view_of(change.getText()), "the policy of " + name,
                                             unknown_keys::rejected);
     if (!table) co_return ctx.fail(table.error());
-    revisions.push_back({name, change.getBaseVersion() + 1, runtime::wall_micros(), author, table->text});
+    revisions.push_back({name, change.getBaseVersion() + 1,
+                         change.hasSignature() ? change.getUnixMicros() : runtime::wall_micros(), author,
+                         change.hasSignature() ? text_of(change.getText()) : table->text,
+                         std::string(wire::bytes_of(change.getSignature()))});
   }
   const auto added = co_await await_callback<result<void>>(
-      [this, &revisions](auto on_result) { node_.gossip().add_policies(revisions, std::move(on_result)); });
+      [this, &revisions](auto on_result) { node_.policies().add(revisions, std::move(on_result)); });
   if (!added) co_return ctx.fail(added.error());
   // Only this node records the change, so it appears once on the dashboard.
   for (const auto& revision : revisions)

@@ -7,18 +7,21 @@
 
 namespace troupe {
 
+std::shared_ptr<spdlog::logger> make_audit_log(spdlog::logger& node_log) {
+  auto log = node_log.clone(node_log.name());
+  if (log->level() != spdlog::level::off) log->set_level(spdlog::level::info);
+  return log;
+}
+
 void write_audit_line(spdlog::logger& node_log, context& ctx, std::string_view service,
                       std::string_view method, const std::string& target) {
   const auto& address = detail::context_access::request(ctx).caller_address();
   const auto* const peer_identity = ctx.peer_identity();
-  // Use a copy of the logger, so that a log level above info does not suppress audit lines.
-  const auto log = node_log.clone(node_log.name());
-  if (log->level() != spdlog::level::off) log->set_level(spdlog::level::info);
-  log->info("audit: {} called {}.{}{}{} from {}",
-            peer_identity != nullptr ? to_string(*peer_identity) : ctx.caller(), service, method,
-            target.empty() ? "" : " for " + target,
-            ctx.forwarded_by().empty() ? "" : " through gateway " + ctx.forwarded_by(),
-            address != endpoint{} ? to_string(address) : "this node");
+  make_audit_log(node_log)->info("audit: {} called {}.{}{}{} from {}",
+                                 peer_identity != nullptr ? to_string(*peer_identity) : ctx.caller(), service,
+                                 method, target.empty() ? "" : " for " + target,
+                                 ctx.forwarded_by().empty() ? "" : " through gateway " + ctx.forwarded_by(),
+                                 address != endpoint{} ? to_string(address) : "this node");
 }
 
 void operator_actions::record(std::string service, std::string description) {

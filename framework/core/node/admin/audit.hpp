@@ -12,6 +12,9 @@
 
 namespace troupe {
 
+/// Returns a copy of `node_log` that writes lines of the level info, unless logging is off.
+std::shared_ptr<spdlog::logger> make_audit_log(spdlog::logger& node_log);
+
 /// Logs who called `method` of `service`, and from which address. `target` names what the call changes, or is
 /// empty.
 void write_audit_line(spdlog::logger& node_log, context& ctx, std::string_view service,

@@ -19,12 +19,20 @@
 #include "membership/gossip_actor.hpp"
 #include "node/admin/audit.hpp"
 #include "node/admin/certificate_table.hpp"
+#include "node/admin/disagreement_table.hpp"
 #include "node/admin/node_extension.hpp"
+#include "node/admin/replica_table.hpp"
 #include "node/logging/call_log_buffer.hpp"
 #include "router/router_group.hpp"
 #include "server/server_group.hpp"
 
 namespace troupe {
+
+class policy_manager;
+
+inline capnp::InterfaceSchema schema_of(const interface_descriptor& interface) {
+  return interface.loaded != nullptr ? interface.loaded->schema() : interface.schema();
+}
 
 /// An authorization decision and a human-readable reason for it.
 struct access_explanation {
@@ -41,6 +49,7 @@ class managed_node {
   virtual server::server_group& server() = 0;
   virtual router::router_group& router() = 0;
   virtual membership::gossip_actor& gossip() = 0;
+  virtual policy_manager& policies() const = 0;
 
   /// Returns the interface descriptor of `service`, or null if the node does not host the service.
   virtual const interface_descriptor* interface_of(std::string_view service) const = 0;
@@ -69,6 +78,8 @@ class managed_node {
   /// The readiness of the hosted services, and whether they are stuck.
   server::service_health_table health;
   certificate_table certificates;
+  replica_table replicas;
+  disagreement_table disagreements;
   operator_actions actions;
   /// Set once the gateway has loaded the keys that verify JWTs. If it needs them, the node is not ready
   /// before.

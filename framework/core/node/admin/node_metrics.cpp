@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/clock.hpp"
+#include "node/admin/policy_manager.hpp"
 
 namespace troupe {
 
@@ -145,10 +146,14 @@ void add_node(metric_set& metrics, const node_snapshot& snapshot, const managed_
   using enum metric_kind;
   add_metrics(metrics, {{"version", TROUPE_VERSION}},
               {{gauge, "build_info", 1, "Always 1; the version label gives the Troupe release"}});
-  add_metrics(metrics, {},
-              {{gauge, "uptime_seconds", runtime::now() - node.started(), "Time since the node started"},
-               {gauge, "event_loop_delay_seconds", snapshot.loop_delay,
-                "Time that this query waited for the loops"}});
+  add_metrics(
+      metrics, {},
+      {{gauge, "uptime_seconds", runtime::now() - node.started(), "Time since the node started"},
+       {gauge, "event_loop_delay_seconds", snapshot.loop_delay, "Time that this query waited for the loops"},
+       {gauge, "disagreements", node.disagreements.list().size(),
+        "Differing access rules, schemas or traffic policies"},
+       {metric_kind::counter, "rejected_policy_revisions", node.policies().rejected_count(),
+        "Revisions that were malformed or not signed by an operator"}});
   if (const auto certificates = node.certificates.list(); certificates.contains("certificate")) {
     const auto seconds_left =
         certificates.at("certificate").not_after - static_cast<std::int64_t>(runtime::wall_seconds());

@@ -172,12 +172,13 @@ void write_event(admin::MemberEvent::Builder builder, const membership::past_eve
   builder.setServices(static_cast<std::uint32_t>(event.service_count));
 }
 
-void write_revision(admin::PolicyRevision::Builder builder, const membership::policy_revision& revision) {
+void write_revision(admin::PolicyRevision::Builder builder, const policy_revision& revision) {
   builder.setService(revision.service);
   builder.setVersion(revision.version);
   builder.setUnixMicros(revision.wall_micros);
   builder.setAuthor(revision.author);
   builder.setText(revision.text);
+  builder.setSignature(kj::arrayPtr(revision.signature.data(), revision.signature.size()).asBytes());
 }
 
 void write_metrics(admin::NodeStatus::Builder status, metric_set metrics) {

@@ -7,11 +7,11 @@
 #include <troupe/admin.troupe.hpp>
 
 #include "membership/gossip_actor.hpp"
-#include "membership/swim/policy_store.hpp"
 #include "membership/swim/swim.hpp"
 #include "node/admin/node_metrics.hpp"
 #include "node/logging/call_log_buffer.hpp"
 #include "router/router_actor.hpp"
+#include "traffic_policy/policy_store.hpp"
 
 namespace troupe {
 
@@ -21,7 +21,7 @@ void write_member(admin::Member::Builder builder, const membership::member& memb
                   const std::vector<membership::member>& members, time_point now);
 void write_log_line(admin::LogLine::Builder builder, const call_log_line& line);
 void write_event(admin::MemberEvent::Builder builder, const membership::past_event& event, time_point now);
-void write_revision(admin::PolicyRevision::Builder builder, const membership::policy_revision& revision);
+void write_revision(admin::PolicyRevision::Builder builder, const policy_revision& revision);
 /// Omits the series that are zero.
 void write_metrics(admin::NodeStatus::Builder status, metric_set metrics);
 /// Writes the metrics that have no labels.

@@ -138,6 +138,11 @@ node_status read_unchecked(admin::NodeStatus::Reader reader, time_point now) {
                 status.certificates.push_back({read_name(certificate.getOption()),
                                                certificate.getSecondsLeft(), certificate.getNeedsRenewal()});
               });
+  visit_first(max_other_entries, reader.getDisagreements(),
+              [&](admin::NodeStatus::Disagreement::Reader entry) {
+                status.disagreements.push_back({read_name(entry.getService()), read_message(entry.getTopic()),
+                                                read_message(entry.getDescription())});
+              });
   visit_first(max_other_entries, reader.getActions(), [&](admin::NodeStatus::Action::Reader action) {
     status.actions.push_back({action.getNumber(), now - read_micros(action.getAgoMicros()),
                               read_name(action.getService()), read_message(action.getDescription())});

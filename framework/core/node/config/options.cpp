@@ -68,8 +68,13 @@ constexpr std::array node_option_table = {
         "of the calls to the replicas that have a given label."),
     option_of<&node_options::traffic_policy>(
         "traffic_policy", any_value(),
-        "The file with the traffic policies that this node starts with. The cluster's policy for a service "
-        "applies unless the file has a higher version. Create the file with 'troupe policy show'."),
+        "A file with traffic policies, which the node reloads when it changes. Callers also get the policies "
+        "of "
+        "the services that this node hosts. A policy that an operator applies overrides the file."),
+    option_of<&node_options::state_directory>(
+        "state_directory", any_value(),
+        "A directory of this node's own, in which it saves the traffic policies that operators apply. If no "
+        "node has one, those are lost when all nodes stop."),
     option_of<&node_options::keyring>(
         "keyring", any_value(),
         "The file that holds the cluster keys, which encrypt connections and gossip. The node rewrites the "

@@ -17,11 +17,11 @@
 #include "base/option_list.hpp"
 #include "base/redaction.hpp"
 #include "base/rpc/load_metrics.hpp"
-#include "membership/swim/policy_store.hpp"
 #include "node/config/toml.hpp"
 #include "node/config/toml_parser.hpp"
 #include "router/calls/service_options.hpp"
 #include "server/service_config.hpp"
+#include "traffic_policy/policy_store.hpp"
 
 namespace troupe {
 
@@ -29,9 +29,8 @@ namespace {
 
 // --- The keys ------------------------------------------------------------------------------------------
 
-/// Twice the size of all policies of a full store, which leaves room for versions and comments.
-constexpr std::size_t max_policy_file_bytes =
-    2 * membership::max_policy_services * membership::max_policy_text_bytes;
+/// Twice the size of all policies of a full store, which leaves space for comments.
+constexpr std::size_t max_policy_file_bytes = 2 * max_policy_services * max_policy_text_bytes;
 constexpr std::size_t max_method_name_bytes = 128;
 constexpr int last_code = static_cast<int>(code::unauthenticated);
 
@@ -142,7 +141,7 @@ class policy_parser {
       if (key.str() != "service")
         reject_key({std::string(key.str()), {}, value}, {"service"});
       else
-        for (const auto& service : entries_of({"service", {}, value}, membership::max_policy_services))
+        for (const auto& service : entries_of({"service", {}, value}, max_policy_services))
           tables.push_back(read_service({service.name, {}, service.value}));
     }
     if (failure_) return *failure_;
@@ -228,15 +227,14 @@ class policy_parser {
     for (const auto& setting : entries_of(service)) read_setting(setting, policy);
     check_total_weight(service, policy);
     auto text = format_traffic_policy(service.name, policy);
-    if (text.size() > membership::max_policy_text_bytes)
+    if (text.size() > max_policy_text_bytes)
       fail(service, "the policy of " + service.name + " has " + std::to_string(text.size()) +
-                        " bytes, but the limit is " + std::to_string(membership::max_policy_text_bytes) +
+                        " bytes, but the limit is " + std::to_string(max_policy_text_bytes) +
                         "; set common values once for all methods");
     return {service.name, std::move(policy), std::move(text), locations_};
   }
 
   void read_setting(const entry& setting, rpc::traffic_policy& policy) {
-    if (setting.name == "version") return read_version(setting, policy.version);
     if (setting.name == "weights") return read_weights(setting, policy.weights);
     if (setting.name == "metrics") return read_metrics(setting, policy.metrics);
     if (setting.name == "canary") return read_canaries(setting, policy.shares);
@@ -248,17 +246,8 @@ class policy_parser {
     if (try_read_scalar(setting, service_keys, &policy) ||
         try_read_method_setting(setting, policy.all_methods))
       return;
-    const key_list other_keys = {"version", "weights", "metrics", "canary", "replicas", "method", "retry_on"};
+    const key_list other_keys = {"weights", "metrics", "canary", "replicas", "method", "retry_on"};
     reject_key(setting, key_names(method_keys, key_names(service_keys, other_keys)));
-  }
-
-  /// Does not use an `option`, whose values are doubles and cannot hold every version.
-  void read_version(const entry& setting, std::uint64_t& version) {
-    const auto* const number = setting.value.as_integer();
-    if (number == nullptr || number->get() < 0)
-      return fail(setting, "version is '" + scalar_to_string(setting.value).value_or("...") +
-                               "'; use an integer of at least 0, without quotes");
-    version = static_cast<std::uint64_t>(number->get());
   }
 
   void read_weights(const entry& table, std::vector<weight_setting>& weights) {
@@ -402,10 +391,10 @@ result<std::vector<policy_table>> read_traffic_policy_file(const std::string& pa
 
 result<policy_table> parse_service_policy(const std::string& service, std::string_view text,
                                           const std::string& source, unknown_keys mode) {
-  if (text.size() > membership::max_policy_text_bytes)
+  if (text.size() > max_policy_text_bytes)
     return error{code::invalid_argument, "the policy of " + service + " has " + std::to_string(text.size()) +
                                              " bytes, but the limit is " +
-                                             std::to_string(membership::max_policy_text_bytes)};
+                                             std::to_string(max_policy_text_bytes)};
   auto tables = policy_parser(source, mode).parse(text);
   // An empty table has the same meaning as none, and its header gets the name of the service checked.
   if (tables && tables->empty()) tables = policy_parser({}, mode).parse(format_header(service));
@@ -434,8 +423,8 @@ std::string format_traffic_policy(const std::string& service, const rpc::traffic
   return lines.empty() ? "" : format_header(service) + lines;
 }
 
-std::string format_policy_table(const std::string& service, std::uint64_t version, std::string_view text) {
-  auto table = format_header(service) + "version = " + std::to_string(version) + "\n";
+std::string format_policy_table(const std::string& service, std::string_view text) {
+  auto table = format_header(service);
   for (const auto& setting : policy_settings_of(text)) table += setting + "\n";
   return table;
 }

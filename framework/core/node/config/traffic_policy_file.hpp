@@ -28,8 +28,8 @@ namespace troupe {
 /// The validated policy of one service.
 struct policy_table {
   std::string service;
-  rpc::traffic_policy policy;  // its version is that of the key `version`, or 0
-  std::string text;            // canonical
+  rpc::traffic_policy policy;
+  std::string text;  // canonical
   /// The prefix for messages about a key, such as "policy.toml, line 3, column 10: ". The keys are relative
   /// to the service's table, as in "method.get.timeout". The empty key stands for the table itself.
   std::map<std::string, std::string> locations;
@@ -54,8 +54,8 @@ result<policy_table> parse_service_policy(const std::string& service, std::strin
 
 /// Returns the text of `policy`, without its version. The text is canonical if the policy came from a parser.
 std::string format_traffic_policy(const std::string& service, const rpc::traffic_policy& policy);
-/// Returns a table for a file, which consists of the header, `version` and the settings of a canonical text.
-std::string format_policy_table(const std::string& service, std::uint64_t version, std::string_view text);
+/// Returns a table for a file, which consists of the header and the settings of a canonical text.
+std::string format_policy_table(const std::string& service, std::string_view text);
 /// Returns the lines of a canonical text, without the header.
 std::vector<std::string> policy_settings_of(std::string_view text);
 /// Returns the gRPC names of `codes`, in the order of their numbers.

@@ -6,6 +6,7 @@
 #include <troupe/principal.hpp>
 
 #include "base/admin_services.hpp"
+#include "base/escape.hpp"
 #include "base/glob.hpp"
 #include "base/method_names.hpp"
 #include "base/name_validation.hpp"
@@ -15,17 +16,6 @@ namespace troupe::security {
 namespace {
 
 constexpr std::string_view role_prefix = "role:", user_prefix = "user:", claim_prefix = "claim:";
-
-/// Splits `text` at `separator`, dropping empty parts.
-std::vector<std::string> split(std::string_view text, std::string_view separator) {
-  std::vector<std::string> parts;
-  while (!text.empty()) {
-    const auto part = text.substr(0, text.find(separator));
-    text.remove_prefix(std::min(part.size() + separator.size(), text.size()));
-    if (!part.empty()) parts.emplace_back(part);
-  }
-  return parts;
-}
 
 std::string trim(std::string_view text) {
   const auto first = text.find_first_not_of(' ');
@@ -57,6 +47,7 @@ bool matches_user(std::string_view pattern, const end_user& user) {
 }
 
 bool is_principal_pattern(std::string_view text) {
+  if (text.find('\n') != std::string_view::npos) return false;
   if (text.starts_with(user_prefix)) return text.size() > user_prefix.size();
   if (is_claim_pattern(text)) return text.find('=') > claim_prefix.size() && text.find('=') < text.size() - 1;
   if (text == principal_kind::anonymous) return true;
@@ -162,6 +153,16 @@ std::string validate_rule(std::string_view option, std::string_view subject,
 
 }  // namespace
 
+std::vector<std::string> split(std::string_view text, std::string_view separator) {
+  std::vector<std::string> parts;
+  while (!text.empty()) {
+    const auto part = text.substr(0, text.find(separator));
+    text.remove_prefix(std::min(part.size() + separator.size(), text.size()));
+    if (!part.empty()) parts.emplace_back(part);
+  }
+  return parts;
+}
+
 bool principal_list::contains(std::string_view principal) const {
   return std::any_of(patterns.begin(), patterns.end(), [&](const std::string& pattern) {
     return pattern == principal_kind::anonymous || glob_matches(pattern, principal);
@@ -191,6 +192,28 @@ std::string method_policy::explain(std::string_view principal, const end_user* u
     if (list.admits(principal, user) == allowed)
       sources += (sources.empty() ? "" : allowed ? " and " : " or ") + list.source;
   return (allowed ? "listed in " : "not listed in ") + sources;
+}
+
+std::set<std::string> method_policy::canonical_rules() const {
+  std::set<std::string> rules;
+  for (const auto& list : lists_) {
+    std::string rule;
+    for (const auto& pattern : std::set(list.patterns.begin(), list.patterns.end())) rule += " " + pattern;
+    rules.insert(std::move(rule));
+  }
+  return rules;
+}
+
+bool method_policy::add_rule_of_replica(const std::string& rule) {
+  constexpr std::size_t max_rules = 64;  // bounds the time and memory that other nodes can cause
+  if (lists_.size() > max_rules || canonical_rules().contains(rule)) return false;
+  principal_list list{split(rule, " "),
+                      "the rule '" + summarize_message(trim(rule)) + "' of another replica"};
+  std::erase_if(list.patterns, [](const auto& pattern) { return !is_principal_pattern(pattern); });
+  if (lists_.size() == max_rules) list = {{}, "the rules of other replicas, of which there are too many"};
+  lists_users_ |= list.lists_users();
+  lists_.push_back(std::move(list));
+  return true;
 }
 
 result<authorization_policy> authorization_policy::parse(const authorization_rules& rules) {

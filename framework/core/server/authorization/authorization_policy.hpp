@@ -17,10 +17,11 @@
 // A rule may end with " # comment". Error messages include the comment, so rules loaded from a file use it to
 // record their file and line.
 //
-// All classes here are immutable after construction, and therefore thread-safe.
+// The const functions are thread-safe.
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,6 +33,9 @@ namespace troupe::security {
 
 /// Stands for the principal of a sender that has no certificate, and so cannot prove its name.
 inline constexpr std::string_view uncertified_caller = "a caller without a certificate";
+
+/// Returns the parts of `text` that are not empty.
+std::vector<std::string> split(std::string_view text, std::string_view separator);
 
 /// The unparsed rules. Each field holds the value of the configuration option with the same name.
 struct authorization_rules {
@@ -70,6 +74,10 @@ class method_policy {
   bool allows(std::string_view principal, const end_user* user = nullptr) const;
   /// Explains the result of `allows`, for example "not listed in the allow rule '...'".
   std::string explain(std::string_view principal, const end_user* user = nullptr) const;
+  /// Returns the patterns of each rule in a canonical form: sorted, and each after a space.
+  std::set<std::string> canonical_rules() const;
+  /// Adds one of the `canonical_rules` of another replica. Returns false if this policy already has it.
+  bool add_rule_of_replica(const std::string& rule);
 
  private:
   friend class authorization_policy;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include <troupe/ids.hpp>
 #include <troupe/principal.hpp>
 
 #include "base/admin_services.hpp"
@@ -22,6 +23,10 @@ result<void> check_rules(const authorizer::method& target, std::string_view prin
                caller + " may not call " + target.full_name + ": " + target.policy.explain(principal, user)};
 }
 
+std::string short_name_of(const authorizer::method& target) {
+  return target.full_name.substr(target.full_name.rfind('.') + 1);
+}
+
 }  // namespace
 
 authorizer::authorizer(std::shared_ptr<const authorization_policy> policy, std::string_view service,
@@ -31,7 +36,10 @@ authorizer::authorizer(std::shared_ptr<const authorization_policy> policy, std::
     const auto full_name = std::string(service) + "." + std::string(declaration.name);
     methods_.push_back({declaration.interface_id, declaration.ordinal, full_name,
                         policy_->policy_for(full_name, declaration.annotations), declaration.criticality,
-                        declaration.is_long_poll, declaration.is_streaming});
+                        declaration.is_long_poll, declaration.is_streaming,
+                        declaration.imported_signature.empty()
+                            ? declaration.interface_id + declaration.ordinal
+                            : hash_of(declaration.imported_signature)});
   }
 }
 
@@ -39,6 +47,32 @@ const authorizer::method* authorizer::find(std::uint64_t interface_id, std::uint
   for (const auto& candidate : methods_)
     if (candidate.interface_id == interface_id && candidate.ordinal == ordinal) return &candidate;
   return nullptr;
+}
+
+std::string authorizer::announcement() const {
+  std::map<std::string, std::string> methods_by_rule;
+  for (const auto& target : methods_)
+    for (const auto& rule : target.policy.canonical_rules())
+      methods_by_rule[rule] += "," + short_name_of(target) + "," + to_hex(target.key);
+  std::string text;
+  for (const auto& [rule, names] : methods_by_rule) text += names.substr(1) + rule + "\n";
+  return text;
+}
+
+std::set<std::string> authorizer::add_rules_of_replica(const std::string& announcement) {
+  std::multimap<std::string, method*> index;
+  for (auto& target : methods_)
+    index.insert({{short_name_of(target), &target}, {to_hex(target.key), &target}});
+  std::set<std::string> changed;
+  for (const auto& line : split(announcement, "\n")) {
+    const auto rule_start = std::min(line.find(' '), line.size());
+    std::set<method*> targets;
+    for (const auto& name : split(line.substr(0, rule_start), ","))
+      for (auto [match, end] = index.equal_range(name); match != end; ++match) targets.insert(match->second);
+    for (auto* const target : targets)
+      if (target->policy.add_rule_of_replica(line.substr(rule_start))) changed.insert(short_name_of(*target));
+  }
+  return changed;
 }
 
 result<void> authorizer::authorize(const method& target, const peer& sender, std::string_view on_behalf_of,

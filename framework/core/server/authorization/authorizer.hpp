@@ -1,8 +1,9 @@
 // The per-request authorization check. The node that executes a call runs the check for every request,
 // whether the request came over a connection, from the same process or through a gateway.
 //
-// An authorizer is built from a service's descriptor before the service starts. It is immutable and caches
-// nothing, so the result for a request cannot depend on earlier requests or on the state of the service.
+// Replicas announce their rules, and each also enforces those of the others. A call is thus allowed only if
+// every replica would allow it. An authorizer caches nothing, so the result for a request cannot depend on
+// earlier requests or on the state of the service.
 #pragma once
 
 #include <cstdint>
@@ -47,6 +48,7 @@ class authorizer {
     rpc::criticality criticality = rpc::criticality::normal;
     bool is_long_poll = false;
     bool is_streaming = false;
+    std::string_view imported_signature{};  // identifies an imported method, whose ordinal can vary
   };
   struct method {
     std::uint64_t interface_id = 0;
@@ -56,6 +58,7 @@ class authorizer {
     rpc::criticality criticality = rpc::criticality::normal;
     bool is_long_poll = false;
     bool is_streaming = false;
+    std::uint64_t key = 0;  // identifies the method among replicas even if it is renamed
   };
 
   /// Creates an authorizer with no methods, so that every request is rejected.
@@ -70,6 +73,12 @@ class authorizer {
   const method* find(std::uint64_t interface_id, std::uint16_t ordinal) const;
   /// Returns the methods in the order of their declarations.
   const std::vector<method>& methods() const { return methods_; }
+
+  /// Returns the rules in the format of `Service.accessRules` in gossip.capnp.
+  std::string announcement() const;
+  /// Adds the rules in another replica's `announcement`, which may be malformed, to the methods with the same
+  /// name or key. Returns the names of the methods that have gained a rule.
+  std::set<std::string> add_rules_of_replica(const std::string& announcement);
 
   /// Checks that `sender` may call `target`, one of `methods`. If `on_behalf_of` is not empty, the
   /// sender is a gateway that claims to have authenticated that principal, and the rules are applied to that

@@ -112,10 +112,12 @@ struct node_options {
   /// The version label of the application that this node runs, such as "v2". Canary releases route by it. It
   /// has at most 64 characters from `A-Z a-z 0-9 . _ -`.
   std::string version_label;
-  /// The path of a file with traffic policies, which the node adds to those of its cluster when it starts.
-  /// The cluster's policy applies unless the file has a higher version. See
+  /// The path of a file with traffic policies, which the node reloads when it changes. See
   /// framework/docs/guides/traffic-policy.md.
   std::string traffic_policy;
+  /// A directory of this node's own, in which it saves the traffic policies that operators apply. The node
+  /// creates it, and does not start if it cannot write there. If empty, they are kept only in memory.
+  std::string state_directory;
   /// The path of the file that stores the cluster keys. The node rewrites it when keys are rotated. If empty,
   /// rotated keys are kept only in memory, so you must update `cluster_key` yourself before a restart.
   std::string keyring;

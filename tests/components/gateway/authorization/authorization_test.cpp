@@ -105,7 +105,7 @@ TEST_CASE("a local call is authorized as the node itself") {
   check(nodes.server.client<admin::Admin>().drain("test"), "drain");
 }
 
-TEST_CASE("a denied call is reported as not executed, and is not retried on a more lenient replica") {
+TEST_CASE("a denied call is reported as not executed, and a more lenient replica denies it too") {
   cluster nodes;
   nodes.host_services();
   auto options = nodes.options_of("other", lab::address_of(nodes.server));
@@ -115,16 +115,16 @@ TEST_CASE("a denied call is reported as not executed, and is not retried on a mo
   lenient.mark_ready();
   const auto caller = nodes.join("peer");
   const auto stub = caller->client<guard::Vault>();
-  REQUIRE(
-      lab::eventually([&] { return static_cast<bool>(stub.byRole().to_node(lenient.self().node).wait()); }));
-  // The router soon avoids a replica that returns errors while another succeeds, so expect only one denial.
+  REQUIRE(lab::eventually([&] {
+    const auto reply = stub.byRole().to_node(lenient.self().node).wait();
+    return !reply && reply.error().message.find("of another replica") != std::string::npos;
+  }));
   CHECK(lab::eventually([&] {
     const auto reply = stub.byRole().wait();
-    if (reply) return false;
+    REQUIRE_FALSE(reply);
     CHECK(reply.error().code == code::permission_denied);
     CHECK_FALSE(reply.error().may_have_executed);
     REQUIRE_FALSE(reply.error().attempts.empty());
-    CHECK(reply.error().attempts.back().node == "server");
     CHECK(reply.error().attempts.back().outcome.ends_with("not retried: the rejection is final"));
     return true;
   }));

@@ -97,15 +97,12 @@ sync_message random_sync_message(random_source& random) {
   fill_randomly(generated.updates, [&] { return random_update(random); });
   fill_randomly(generated.tombstones, [&] { return random_digest(random); });
   fill_randomly(generated.alternatives, [&] { return random_address(random); });
-  generated.policy_digest = random();
+  generated.value_digest = random();
   if (random.below(2) == 0) return generated;
-  generated.policies.buckets = random();
-  fill_randomly(generated.policies.sums, [&] { return random(); });
-  fill_randomly(generated.policies.hashes, [&] { return random(); });
-  fill_randomly(generated.policies.revisions, [&] {
-    return policy_revision{random_length_string(random, 1, max_service_name_bytes), random() >> 1, random(),
-                           random_length_string(random, 0, 20), random_length_string(random, 0, 100)};
-  });
+  generated.value.buckets = random();
+  fill_randomly(generated.value.sums, [&] { return random(); });
+  fill_randomly(generated.value.hashes, [&] { return random(); });
+  fill_randomly(generated.value.entries, [&] { return random_length_string(random, 0, 200); });
   return generated;
 }
 
@@ -240,7 +237,11 @@ TEST_CASE("a message is rejected entirely if any field is out of bounds") {
   CHECK(rejects_registration("", {{"x", 1, 0}}));
   CHECK(rejects_registration("", {{"x", 1, 1, {{1, 2, 3}}}}));
   CHECK(rejects_registration("", {{"x", 1, 1, {{4, 3, 2, 1}}}}));
-  CHECK(rejects_registration("", std::vector<service_entry>(1025, {"x", 1, 1})));
+  sync_message crowded{.updates = original.updates};  // too large for a packet
+  crowded.updates.front().registration =
+      share_registration({1, "", std::vector<service_entry>(1025, {"x", 1, 1})});
+  CHECK(decode_sync(membership::encode(crowded, local_cluster), local_cluster).error().code ==
+        code::invalid_argument);
   const auto rejects_label = [&](std::string label) {
     return rejects([&](update& u) { u.registration = share_registration({1, "", {}, label}); });
   };
@@ -252,23 +253,12 @@ TEST_CASE("a message is rejected entirely if any field is out of bounds") {
   CHECK_FALSE(membership::decode_packet(std::vector<std::byte>(7), local_cluster));
 }
 
-TEST_CASE("a sync message is rejected entirely if a policy revision exceeds a limit") {
-  const policy_revision largest{std::string(max_service_name_bytes, 's'), max_policy_version,
-                                ~std::uint64_t{0}, std::string(max_policy_author_bytes, 'a'),
-                                std::string(max_policy_text_bytes, '\0')};
-  const auto survives = [&](auto modify) {
-    sync_message message{.kind = sync_kind::policies, .policies = {.revisions = {largest, largest}}};
-    modify(message.policies.revisions.back());
-    const auto decoded = membership::decode_sync(membership::encode(message, local_cluster), local_cluster);
-    if (decoded) CHECK(*decoded == message);
-    return static_cast<bool>(decoded);
-  };
-  CHECK(survives([](auto&) {}));
-  CHECK_FALSE(survives([](auto& revision) { revision.service += 's'; }));
-  CHECK_FALSE(survives([](auto& revision) { revision.service = "a\nb"; }));
-  CHECK_FALSE(survives([](auto& revision) { ++revision.version; }));
-  CHECK_FALSE(survives([](auto& revision) { revision.author += 'a'; }));
-  CHECK_FALSE(survives([](auto& revision) { revision.text += 't'; }));
+TEST_CASE("a sync message is rejected entirely if an entry of the value is too large") {
+  sync_message message{.kind = sync_kind::value,
+                       .value = {.entries = {"", std::string(replicated_value::max_entry_bytes, '\0')}}};
+  CHECK(decode_sync(membership::encode(message, local_cluster), local_cluster).value() == message);
+  message.value.entries.back() += 'x';
+  CHECK_FALSE(decode_sync(membership::encode(message, local_cluster), local_cluster));
 }
 
 TEST_CASE("random and mutated inputs neither crash the decoder nor bypass its limits") {
@@ -296,7 +286,7 @@ TEST_CASE("random and mutated inputs neither crash the decoder nor bypass its li
       check_bounds(outcome->updates, bytes.size());
     if (const auto outcome = membership::decode_sync(bytes, local_cluster)) {
       check_bounds(outcome->updates, bytes.size());
-      for (const auto& revision : outcome->policies.revisions) CHECK(validate(revision));
+      for (const auto& entry : outcome->value.entries) CHECK(entry.size() <= bytes.size());
     }
   }
 }

@@ -16,8 +16,6 @@ troupe_add_test(swim
     observer_view_test.cpp
     open_suspicions_test.cpp
     options_test.cpp
-    policy_exchange_test.cpp
-    policy_store_test.cpp
     precedence_test.cpp
     prober_test.cpp
     probe_history_test.cpp
@@ -35,5 +33,5 @@ troupe_add_test(swim
     sync_test.cpp
     tombstones_test.cpp
     failure_detector_test.cpp
-  LINKS troupe_membership_codec
+  LINKS troupe_traffic_policy troupe_membership_codec
   SUITES slow)

@@ -28,7 +28,7 @@ struct component_fixture {
   random_source random{42};
   time_point now = time_point{} + 1h;
   member_table table{identity_of(1), settings.max_tombstones};
-  policy_store policies;
+  replicated_value value;
   membership::reap_queue reaper{now};
   probe_history probes;
   local_health health{settings.max_local_health_multiplier};
@@ -40,9 +40,9 @@ struct component_fixture {
   actions out;
 
   swim_context context() {
-    return {settings, random,        table,  policies, reaper,
-            probes,   health,        gossip, syncs,    events,
-            stats,    next_sequence, now,    out,      epoch{max_epoch_lead}};
+    return {settings, random,        table,  value, reaper,
+            probes,   health,        gossip, syncs, events,
+            stats,    next_sequence, now,    out,   epoch{max_epoch_lead}};
   }
   /// Returns and clears the actions (packets to send, syncs to start) that the component has requested.
   actions take_actions() { return std::exchange(out, {}); }

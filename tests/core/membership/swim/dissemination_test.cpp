@@ -62,7 +62,7 @@ TEST_CASE("a burst of urgent updates delays a registration but does not starve i
   };
   for (int packets = 0; packets < 100; ++packets) send_during_burst();
   REQUIRE(send_during_burst().size() == 10);
-  queue.enqueue(make_update_with_services(50, 1), broadcast_priority::registration, 13);
+  queue.enqueue(make_update_with_services(50, 0), broadcast_priority::registration, 13);
   const auto has_registration = [](const std::vector<std::uint64_t>& packet) {
     return std::find(packet.begin(), packet.end(), 50) != packet.end();
   };

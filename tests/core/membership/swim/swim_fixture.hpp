@@ -9,6 +9,7 @@
 
 #include <doctest/doctest.h>
 
+#include "core/traffic_policy/revisions.hpp"
 #include "membership/swim/swim.hpp"
 #include "swim_test_helpers.hpp"
 
@@ -30,7 +31,8 @@ struct swim_fixture {
 
   options settings;
   time_point now{};
-  swim node{settings, identity_of(1), "node-1", address_of(1), 42, now};
+  std::shared_ptr<policy_store> policies = std::make_shared<policy_store>();
+  swim node{settings, identity_of(1), "node-1", address_of(1), 42, now, policies};
   actions out;
 
   /// Returns the actions that the node has requested so far, and clears them.

@@ -191,7 +191,7 @@ TEST_CASE("publish broadcasts a new version only if the registration is changed 
   env.take_actions();
   env.node.publish({{"shop.Cart", 1, 100}}, "east", env.now, env.out);
   CHECK(env.out.events.empty());
-  env.node.publish(std::vector<service_entry>(400, {"shop.Cart", 1, 100}), "east", env.now, env.out);
+  env.node.publish(std::vector<service_entry>(1000, {"shop.Cart", 1, 100}), "east", env.now, env.out);
   CHECK(env.out.warnings.size() == 1);
   env.node.publish({{"", 1, 100}}, "east", env.now, env.out);
   CHECK(env.out.warnings.size() == 2);

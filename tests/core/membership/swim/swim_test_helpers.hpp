@@ -11,7 +11,6 @@
 
 #include "membership/swim/actions.hpp"
 #include "membership/swim/message.hpp"
-#include "membership/swim/policy_store.hpp"
 
 namespace troupe::membership {
 
@@ -62,21 +61,6 @@ inline update make_service_update(std::uint64_t node, std::uint64_t version, con
   member_update.registration =
       std::make_shared<const registration>(registration{version, "", {{service, 1, 100}}});
   return member_update;
-}
-
-inline policy_revision make_revision(std::string service, std::uint64_t version,
-                                     std::size_t text_bytes = 200) {
-  return {std::move(service), version, 1000, "alice", std::string(text_bytes, 'x')};
-}
-
-/// Returns the versions 1 to `last_version` of the policies of the services "s0", "s1", and so on.
-inline std::vector<policy_revision> make_revisions(std::size_t service_count, std::uint64_t last_version,
-                                                   std::size_t text_bytes = 200) {
-  std::vector<policy_revision> revisions;
-  for (std::size_t service = 0; service < service_count; ++service)
-    for (std::uint64_t version = 1; version <= last_version; ++version)
-      revisions.push_back(make_revision("s" + std::to_string(service), version, text_bytes));
-  return revisions;
 }
 
 using event_kinds = std::vector<event_kind>;

@@ -9,8 +9,8 @@
 #include <doctest/doctest.h>
 #include <spdlog/sinks/ostream_sink.h>
 
+#include "node/admin/traffic_policy_loader.hpp"
 #include "node/config/options_file.hpp"
-#include "node/traffic_policy_loader.hpp"
 #include "support/contains.hpp"
 #include "support/scratch_directory.hpp"
 
@@ -44,7 +44,7 @@ std::string numbered_lines(int count, const std::string& prefix, const std::stri
 }
 
 TEST_CASE("a traffic policy with all keys is parsed, and its canonical text parses to the same text") {
-  const auto table = parse_cart(R"(version = 7
+  const auto table = parse_cart(R"(# a comment
 timeout = "1.2345s"
 retry_on = ["UNAVAILABLE", "ABORTED"]
 hedge = true
@@ -86,21 +86,19 @@ method.get.timeout = "200ms"
 method.get.hedge = false
 method.get.retry_on = []
 )");
-  CHECK(table.policy.version == 7);
   CHECK(table.policy.for_method("get").timeout == duration(200ms));
   CHECK(table.policy.for_method("add").retry_on == rpc::default_retry_codes.with(code::aborted));
   CHECK(table.location_of("method.get.hedge").starts_with("policy.toml, line 19,"));
 
-  const auto reparsed = parse_traffic_policies(format_policy_table("shop.Cart", 9, table.text), "").value();
+  const auto reparsed = parse_traffic_policies(format_policy_table("shop.Cart", table.text), "").value();
   CHECK(reparsed.front().text == table.text);
-  CHECK(reparsed.front().policy.version == 9);
 }
 
 TEST_CASE("a traffic policy without settings has an empty text") {
-  CHECK(parse_cart("version = 3\nweights = {}").text.empty());
+  CHECK(parse_cart("weights = {}").text.empty());
   CHECK(parse_traffic_policies("# nothing", "").value().empty());
   CHECK(parse_service_policy("shop.Cart", "", "", unknown_keys::rejected).value().text.empty());
-  CHECK(format_policy_table("shop.Cart", 3, "") == header + "version = 3\n");
+  CHECK(format_policy_table("shop.Cart", "") == header);
 }
 
 TEST_CASE("an invalid setting of a traffic policy is rejected with its line") {
@@ -111,7 +109,6 @@ TEST_CASE("an invalid setting of a traffic policy is rejected with its line") {
       {"method.get.rate_limit = 1", "unknown key 'rate_limit'"},
       {"method = 1", "'method' must be a table"},
       {"policy = \"round_robbin\"", "did you mean 'round_robin'?"},
-      {"version = -1", "version is '-1'"},
       {"timeout = \"0s\"", "above 0"},
       {"timeout = \"25h\"", "a duration"},
       {"timeout = 5", "a duration"},
@@ -161,16 +158,15 @@ TEST_CASE("a traffic policy is rejected if its table is misplaced or too large")
   CHECK_FALSE(read_traffic_policy_file(directory.write("large.toml", std::string(33 << 20, '#')).string()));
 }
 
-TEST_CASE("a policy file can hold the most services with the highest version") {
+TEST_CASE("a policy file can hold the most services") {
   const auto table = parse_cart(numbered_lines(50, "method.m", ".timeout = \"1s\""));
   std::string text;
-  for (std::size_t i = 0; i < membership::max_policy_services; ++i)
-    text += format_policy_table("s" + std::to_string(i), membership::max_policy_version, table.text);
+  for (std::size_t i = 0; i < max_policy_services; ++i)
+    text += format_policy_table("s" + std::to_string(i), table.text);
   REQUIRE(text.size() > std::size_t{1} << 20);
   const scratch_directory directory;
   const auto tables = read_traffic_policy_file(directory.write("all.toml", text).string()).value();
-  CHECK(tables.size() == membership::max_policy_services);
-  CHECK(tables.back().policy.version == membership::max_policy_version);
+  CHECK(tables.size() == max_policy_services);
 }
 
 TEST_CASE("deeply nested TOML is rejected, but dots in strings and comments do not count") {
@@ -192,11 +188,11 @@ TEST_CASE("a node ignores the unknown keys of a revision, and treats an invalid 
   std::ostringstream lines;
   spdlog::logger log("test", std::make_shared<spdlog::sinks::ostream_sink_st>(lines));
   traffic_policy_loader loader;
-  const membership::policy_revision newer{
+  const policy_revision newer{
       .service = "shop.Cart",
       .version = 4,
       .text = header + "mirror = 1\nweights.heat = 1\nmethod.get = { timeout = \"2s\", jitter = 1 }\n"};
-  const membership::policy_revision invalid{.service = "shop.Stock", .version = 2, .text = "["};
+  const policy_revision invalid{.service = "shop.Stock", .version = 2, .text = "["};
 
   const auto first = loader.update({newer}, log);
   CHECK(first->at("shop.Cart")->version == 4);

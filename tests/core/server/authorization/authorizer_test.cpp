@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include <troupe/random.hpp>
+
 #include "base/admin_services.hpp"
 #include "core/server/authorization/reference_authorization.hpp"
 
@@ -21,6 +23,51 @@ TEST_CASE(
           CHECK_MESSAGE(reference::actual(under_test, sender, claim, id, ordinal) ==
                             reference::expected(sender, claim, id, ordinal),
                         sender.principal, " for '", claim, "' at ", id, ".", ordinal);
+}
+
+/// Returns the rules of a replica whose two methods are either renamed, or imported with varying ordinals.
+static authorizer random_replica(random_source& random, bool is_imported) {
+  const std::vector<std::string> lists{"operator:*", "client:a node:*", "user:ann client:*",
+                                       "anonymous",  "role:staff",      "claim:team=red"};
+  const auto pick = [&](std::uint32_t count) -> const std::string& { return lists[random.below(count)]; };
+  authorization_rules rules{.roles = {"staff: " + pick(3)}};
+  if (random.below(4) == 0) rules.allow = {"a.B.*: " + pick(6)};
+  if (random.below(6) == 0) rules.allow_override = {"a.B.put: " + pick(6)};
+  const bool is_changed = random.below(2) == 0;
+  std::vector<authorizer::method_declaration> methods{{7, 0, is_changed && !is_imported ? "read" : "get"},
+                                                      {7, 1, "put"}};
+  if (is_changed && is_imported) std::swap(methods[0].ordinal, methods[1].ordinal);
+  for (auto& method : methods) {
+    if (is_imported) method.imported_signature = method.name;
+    if (random.below(2) == 0) method.annotations = pick(6);
+  }
+  return {std::make_shared<const authorization_policy>(authorization_policy::parse(rules).value()), "a.B",
+          methods};
+}
+
+TEST_CASE("among random replicas, each allows exactly the calls that all of them would allow") {
+  const auto ann = end_user("ann"), bob = end_user("bob").add_claim("team", "red");
+  for (std::uint64_t seed = 1; seed <= 500; ++seed) {
+    CAPTURE(seed);
+    random_source random(seed);
+    std::vector<authorizer> replicas;
+    for (auto count = 2 + random.below(3); count > 0; --count)
+      replicas.push_back(random_replica(random, seed % 2 == 0));
+    auto merged = replicas[random.below(2)];
+    CHECK(merged.add_rules_of_replica(merged.announcement()).empty());
+    for (const auto& other : replicas) merged.add_rules_of_replica(other.announcement());
+    for (const std::string caller : {"", "node:n", "client:a", "client:b", "operator:o"})
+      for (const auto* const user : std::vector<const end_user*>{nullptr, &ann, &bob})
+        for (const std::size_t method : {0, 1}) {
+          const peer sender{
+              caller.empty() ? peer::authentication::shared_key : peer::authentication::certified, caller,
+              true};
+          const auto allows = [&](const authorizer& rules) {
+            return static_cast<bool>(rules.authorize(rules.methods()[method], sender, "", user));
+          };
+          CHECK(allows(merged) == std::ranges::all_of(replicas, allows));
+        }
+  }
 }
 
 TEST_CASE("a default-constructed authorizer has no methods") { CHECK(authorizer().find(0, 0) == nullptr); }

@@ -285,9 +285,10 @@ void cluster::start_process(std::uint32_t node, disk disk_state, new_address add
   process.paused_until = process.blocked_until = {};
   process.reported_incarnation = process.reported_version = ~std::uint64_t{0};
   process.rate_limited_count = 0;
+  process.policies = std::make_shared<policy_store>();
   process.protocol = std::make_unique<membership::swim>(
       options_.mode.options, identity{process.id, {process.epoch}}, process.name, address_of(process.address),
-      random_(), local_time(process));
+      random_(), local_time(process), process.policies);
   checker_.on_start(node, process.protocol->self(), now_);
   checker_.set_isolated_since(node, network_.is_isolated(node) ? now_ : never);
 }
@@ -445,11 +446,11 @@ void cluster::set_mode(std::uint32_t node, membership::mode mode) {
 
 void cluster::apply_policy(std::uint32_t node, const std::string& service, const std::string& text) {
   invoke(node, [&](membership::swim& protocol, time_point now, membership::actions& actions) {
-    const auto history = protocol.policies().history(service);
+    const auto history = policies(node).history(service);
     const auto version = history.empty() ? 1 : history.front().version + 1;
     const auto wall_micros = wall_clock_start_us + to_micros(now.time_since_epoch());
-    TROUPE_INVARIANT(
-        protocol.add_policies({{service, version, wall_micros, nodes_[node].name, text}}, now, actions));
+    TROUPE_INVARIANT(nodes_[node].policies->add({{service, version, wall_micros, nodes_[node].name, text}}));
+    protocol.share_value(now, actions);
   });
 }
 

@@ -22,6 +22,7 @@
 #include "membership/swim/swim.hpp"
 #include "modes.hpp"
 #include "network.hpp"
+#include "traffic_policy/policy_store.hpp"
 
 namespace troupe::simulator {
 
@@ -98,6 +99,7 @@ class cluster {
   bool is_unresponsive(std::uint32_t node) const { return is_stalled(nodes_[node]); }
   /// Returns the node's SWIM state machine. REQUIRES: the node is running.
   const membership::swim& protocol(std::uint32_t node) const { return *nodes_[node].protocol; }
+  const policy_store& policies(std::uint32_t node) const { return *nodes_[node].policies; }
   node_id id(std::uint32_t node) const { return nodes_[node].id; }
   const invariant_checker& checker() const { return checker_; }
   invariant_checker& checker() { return checker_; }
@@ -140,6 +142,7 @@ class cluster {
  private:
   struct node_state {
     std::unique_ptr<membership::swim> protocol;
+    std::shared_ptr<policy_store> policies;
     std::string name;
     node_id id;
     std::uint32_t address = 0;

@@ -52,6 +52,9 @@ struct node_status {
     std::int64_t seconds_left = 0;
     bool needs_renewal = false;
   };
+  struct disagreement {
+    std::string service, topic, description;
+  };
   struct action {
     std::uint64_t number = 0;
     time_point time{};  // on the reader's clock
@@ -67,6 +70,7 @@ struct node_status {
   std::map<std::string, hosted_service> hosted;
   std::map<std::string, called_service> called;  // without the admin service
   std::vector<action> actions;
+  std::vector<disagreement> disagreements{};
 };
 
 /// Returns the status with which to compare `current`, for the increase of its counters in the last

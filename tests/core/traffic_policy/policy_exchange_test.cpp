@@ -1,6 +1,4 @@
 // Tests how traffic policies travel between two members, and from a member to a subscriber.
-#include "membership/swim/policy_exchange.hpp"
-
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -8,10 +6,10 @@
 
 #include <doctest/doctest.h>
 
+#include "core/membership/swim/swim_fixture.hpp"
 #include "membership/swim/member_feed.hpp"
 #include "membership/swim/observer_view.hpp"
 #include "support/contains.hpp"
-#include "swim_fixture.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
@@ -20,9 +18,14 @@ namespace {
 
 struct policy_node {
   explicit policy_node(std::uint64_t node, const std::vector<policy_revision>& revisions = {})
-      : core({}, identity_of(node), "node-" + std::to_string(node), address_of(node), node, start) {
-    core.merge_policies(revisions, start, out);
+      : core({}, identity_of(node), "node-" + std::to_string(node), address_of(node), node, start, policies) {
+    core.merge_value(encoded(revisions), start, out);
   }
+  void add(const policy_revision& revision) {
+    REQUIRE(policies->add({revision}));
+    core.share_value(start, out);
+  }
+  std::shared_ptr<policy_store> policies = std::make_shared<policy_store>();
   swim core;
   actions out;
 };
@@ -42,7 +45,7 @@ exchange_cost sync_policies(policy_node& initiator, policy_node& responder, OnMe
     REQUIRE(size_bound(*message) <= max_sync_message_bytes);
     REQUIRE(++cost.messages < 1000);
     cost.bytes += size_bound(*message);
-    cost.revisions += message->policies.revisions.size();
+    cost.revisions += message->value.entries.size();
     auto& receiver = to_responder ? responder : initiator;
     auto& session = to_responder ? responder_session : initiator_session;
     message = receiver.core.receive_sync(session, *message, start, receiver.out).value();
@@ -50,7 +53,7 @@ exchange_cost sync_policies(policy_node& initiator, policy_node& responder, OnMe
   }
   CHECK(initiator_session.is_done());
   CHECK(responder_session.is_done());
-  CHECK(initiator.core.policies().digest() == responder.core.policies().digest());
+  CHECK(initiator.policies->digest() == responder.policies->digest());
   initiator.core.end_sync(initiator_session);
   responder.core.end_sync(responder_session);
   return cost;
@@ -80,9 +83,9 @@ TEST_CASE("two arbitrary policy stores agree after one sync") {
     const std::size_t text_bytes = seed % 5 == 0 ? max_policy_text_bytes : 10;
     for (auto* node : {&left, &right})
       for (auto remaining = random.below(80); remaining > 0; --remaining)
-        node->core.merge_policies(
-            {make_revision("s" + std::to_string(random.below(6)), random.below(20), text_bytes)}, start,
-            node->out);
+        node->core.merge_value(
+            encoded({make_revision("s" + std::to_string(random.below(6)), random.below(20), text_bytes)}),
+            start, node->out);
     sync_policies(left, right);
     CHECK(left.core.members().size() == 2);
     CHECK(sync_policies(left, right).messages == 2);
@@ -94,7 +97,7 @@ TEST_CASE("two full policy stores with different services agree after one sync")
   for (auto& revision : other_services) revision.service += "x";
   policy_node left(1, make_revisions(max_policy_services, 1)), right(2, other_services);
   sync_policies(left, right);
-  CHECK(left.core.policies().current().size() == max_policy_services);
+  CHECK(left.policies->current().size() == max_policy_services);
 }
 
 TEST_CASE("a node joins only once it has all policies, and a later change sends only what differs") {
@@ -102,8 +105,8 @@ TEST_CASE("a node joins only once it has all policies, and a later change sends 
   joiner.core.join({address_of(1)}, start, joiner.out);
   const auto join_cost = sync_policies(joiner, seed, [&] {
     const auto is_outdated = [&](const auto& revision) { return revision.version < max_policy_history; };
-    CHECK(std::ranges::none_of(joiner.core.policies().current(), is_outdated));
-    if (joiner.core.policies().digest() == seed.core.policies().digest()) return;
+    CHECK(std::ranges::none_of(joiner.policies->current(), is_outdated));
+    if (joiner.policies->digest() == seed.policies->digest()) return;
     CHECK_FALSE(joiner.core.has_joined());
     CHECK(joiner.core.members().size() == 1);
     CHECK(seed.core.members().size() == 1);
@@ -111,7 +114,7 @@ TEST_CASE("a node joins only once it has all policies, and a later change sends 
   CHECK(joiner.core.has_joined());
   CHECK(join_cost.revisions == max_policy_services * max_policy_history);
 
-  REQUIRE(joiner.core.add_policies({make_revision("s7", max_policy_history + 1)}, start, joiner.out));
+  joiner.add(make_revision("s7", max_policy_history + 1));
   const auto change_cost = sync_policies(joiner, seed);
   MESSAGE("a join takes ", join_cost.bytes, " bytes, and one change ", change_cost.bytes);
   CHECK(change_cost.revisions <= 2);  // The peer also sends the revision that the new one has displaced.
@@ -121,7 +124,7 @@ TEST_CASE("a node joins only once it has all policies, and a later change sends 
 TEST_CASE("policy messages are accepted only between the opening and the first turn") {
   policy_node node(1, {make_revision("a", 1)});
   const sync_message opening{.kind = sync_kind::open, .from = identity_of(2), .log2_buckets = 4};
-  const sync_message policies{.kind = sync_kind::policies, .from = identity_of(2)};
+  const sync_message policies{.kind = sync_kind::value, .from = identity_of(2)};
   const sync_message turn{.from = identity_of(2), .wants = {{{1}, 0}}};
   const auto first_error = [&](const std::vector<sync_message>& messages) {
     auto session = node.core.serve_sync();
@@ -139,8 +142,8 @@ TEST_CASE("policy messages are accepted only between the opening and the first t
   CHECK(contains(first_error({listing, turn}), "stage of the sync"));
   CHECK(contains(first_error({listing, policies, policies}), "stage of the sync"));
   auto invalid = policies;
-  invalid.policies.sums = {1, 2, 3};
-  CHECK(contains(first_error({opening, invalid}), "3 policy checksums"));
+  invalid.value.sums = {1, 2, 3};
+  CHECK(contains(first_error({opening, invalid}), "3 value checksums"));
   invalid = policies;
   invalid.from = identity_of(3);
   CHECK(contains(first_error({opening, invalid}), "identity changed"));
@@ -153,19 +156,19 @@ TEST_CASE("a new policy is pushed at once, and a burst of changes does not multi
   env.take_actions();
   const auto previous_digest = env.digest();
   for (std::uint64_t version = 1; version <= 50; ++version)
-    env.node.merge_policies({make_revision("a", version)}, env.now, env.out);
+    env.node.merge_value(encoded({make_revision("a", version)}), env.now, env.out);
   CHECK(env.digest() != previous_digest);
   CHECK(env.take_actions().syncs.size() == 3);
   env.run(5s);
   CHECK(env.take_actions().syncs.size() == 9);
-  env.node.merge_policies({make_revision("a", 50)}, env.now, env.out);
+  env.node.merge_value(encoded({make_revision("a", 50)}), env.now, env.out);
   CHECK(env.out.empty());
 }
 
 TEST_CASE("a node leaves only after a peer has the policy that it added, or after a second") {
   policy_node node(1), peer(2);
   sync_policies(node, peer);
-  REQUIRE(node.core.add_policies({make_revision("a", 1)}, start, node.out));
+  node.add(make_revision("a", 1));
   node.core.leave(start, node.out);
   node.core.tick(start, node.out);
   CHECK(node.core.self().state == state::alive);
@@ -176,46 +179,50 @@ TEST_CASE("a node leaves only after a peer has the policy that it added, or afte
   }
   SUBCASE("the peer is silent") { node.core.tick(start + 1s, node.out); }
   CHECK(node.core.self().state == state::left);
-  CHECK(node.core.add_policies({make_revision("a", 2)}, start + 1s, node.out).error().code ==
-        code::unavailable);
 }
 
 TEST_CASE("a subscriber gets the current policies before any member, and then only changes") {
   policy_node source(1, make_revisions(100, 2, max_policy_text_bytes));
   member_feed feed(source.core);
   observer_view view(10);
+  const auto copy = std::make_shared<policy_store>();
+  view.copy_value_to(copy);
   std::size_t revisions = 0;
   while (!view.is_initialized()) {
     CHECK(view.members().empty());
-    revisions += read_feed(feed, view).policies.revisions.size();
+    revisions += read_feed(feed, view).value.entries.size();
   }
   CHECK(revisions == 100);
-  CHECK(view.policies().current() == source.core.policies().current());
+  CHECK(copy->current() == source.policies->current());
 
   feed.request(7, start);
-  source.core.merge_policies({make_revision("s7", 0)}, start, source.out);
+  source.core.merge_value(encoded({make_revision("s7", 0)}), start, source.out);
   CHECK_FALSE(feed.take_due(true, start));
-  source.core.merge_policies({make_revision("s7", 3)}, start, source.out);
-  CHECK(feed.take_due(true, start).value().message.policies.revisions == std::vector{make_revision("s7", 3)});
+  source.core.merge_value(encoded({make_revision("s7", 3)}), start, source.out);
+  CHECK(feed.take_due(true, start).value().message.value.entries == encoded({make_revision("s7", 3)}));
 }
 
 TEST_CASE("a subscriber replaces its policies with those of a new source, unless that has not joined") {
   policy_node source(1, {make_revision("a", 1)});
   observer_view view(10);
-  view.merge_policies({make_revision("a", 5), make_revision("b", 5)});
+  const auto copy = std::make_shared<policy_store>();
+  view.copy_value_to(copy);
+  merge_into(*copy, {make_revision("a", 5), make_revision("b", 5)});
   member_feed early_feed(source.core), feed(source.core);
   read_feed(early_feed, view, false);
-  CHECK(view.policies().current() == std::vector{make_revision("a", 5), make_revision("b", 5)});
+  CHECK(copy->current() == std::vector{make_revision("a", 5), make_revision("b", 5)});
   read_feed(feed, view);
-  CHECK(view.policies().current() == std::vector{make_revision("a", 1)});
+  CHECK(copy->current() == std::vector{make_revision("a", 1)});
 }
 
 TEST_CASE("a subscriber drops the service that a full store has evicted") {
   policy_node source(1, make_revisions(max_policy_services, 1, 1));
   member_feed feed(source.core);
   observer_view view(10);
+  const auto copy = std::make_shared<policy_store>();
+  view.copy_value_to(copy);
   read_feed(feed, view);
-  source.core.merge_policies({make_revision("a", 1)}, start, source.out);
+  source.core.merge_value(encoded({make_revision("a", 1)}), start, source.out);
   read_feed(feed, view);
-  CHECK(view.policies().current() == source.core.policies().current());
+  CHECK(copy->current() == source.policies->current());
 }

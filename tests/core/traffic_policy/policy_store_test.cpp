@@ -1,5 +1,5 @@
 // Tests the merge laws and the limits of `policy_store`.
-#include "membership/swim/policy_store.hpp"
+#include "traffic_policy/policy_store.hpp"
 
 #include <string>
 #include <vector>
@@ -8,8 +8,8 @@
 
 #include <troupe/random.hpp>
 
+#include "revisions.hpp"
 #include "support/contains.hpp"
-#include "swim_test_helpers.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
@@ -18,19 +18,18 @@ namespace {
 
 std::vector<policy_revision> all_revisions(const policy_store& store) {
   std::vector<policy_revision> revisions;
-  store.for_each([&](const auto& stored) { revisions.push_back(*stored.revision); });
+  for (const auto& stored : store.entries()) revisions.push_back(decode_revision(*stored.bytes).value());
   return revisions;
 }
 
 policy_store merged_stores(policy_store left, const policy_store& right) {
-  left.merge(all_revisions(right));
+  merge_into(left, all_revisions(right));
   return left;
 }
 
 void check_same_store(const policy_store& left, const policy_store& right) {
   CHECK(all_revisions(left) == all_revisions(right));
   CHECK(left.digest() == right.digest());
-  CHECK(left.current_digest() == right.current_digest());
 }
 
 }  // namespace
@@ -43,8 +42,8 @@ TEST_CASE("merging policy stores is commutative, associative and idempotent, eve
     const auto random_store = [&] {
       policy_store store;
       for (auto remaining = has_many_services ? 1000 : random.below(60); remaining > 0; --remaining)
-        store.merge({{"s" + std::to_string(random.below(has_many_services ? 2000 : 3)), random.below(6),
-                      random.below(2), "alice", std::to_string(random.below(2))}});
+        merge_into(store, {{"s" + std::to_string(random.below(has_many_services ? 2000 : 3)), random.below(6),
+                            random.below(2), "alice", std::to_string(random.below(2))}});
       return store;
     };
     const auto a = random_store(), b = random_store(), c = random_store();
@@ -57,24 +56,22 @@ TEST_CASE("merging policy stores is commutative, associative and idempotent, eve
   }
 }
 
-TEST_CASE("the higher version wins, then the later time, and the loser stays in the history") {
+TEST_CASE("the later revision wins, and the loser stays in the history") {
   const policy_revision early{"shop.Cart", 2, 100, "alice", "a"}, late{"shop.Cart", 2, 200, "bob", "b"};
-  const policy_revision old_version{"shop.Cart", 1, 900, "carol", "c"};
+  const policy_revision old_version{"shop.Cart", 9, 50, "carol", "c"};
   policy_store store;
-  CHECK(store.merge({early, late}));
-  const auto current_digest = store.current_digest();
-  CHECK(store.merge({old_version}));
-  CHECK_FALSE(store.merge({old_version, late}));
+  CHECK(merge_into(store, {early, late}));
+  CHECK(merge_into(store, {old_version}));
+  CHECK_FALSE(merge_into(store, {old_version, late}));
   CHECK(store.history("shop.Cart") == std::vector{late, early, old_version});
   CHECK(store.current() == std::vector{late});
-  CHECK(store.current_digest() == current_digest);
   CHECK(store.history("shop.Search").empty());
 
   for (std::uint64_t version = 3; version <= 20; ++version)
-    store.merge({make_revision("shop.Cart", version)});
+    merge_into(store, {make_revision("shop.Cart", version)});
   CHECK(store.history("shop.Cart").size() == max_policy_history);
   CHECK(store.history("shop.Cart").back().version == 11);
-  CHECK_FALSE(store.merge({late}));
+  CHECK_FALSE(merge_into(store, {late}));
 }
 
 TEST_CASE("adding policies requires the next version of each, and changes nothing if one is rejected") {
@@ -95,40 +92,63 @@ TEST_CASE("adding policies requires the next version of each, and changes nothin
   CHECK(store.add({make_revision("a", 2), make_revision("b", 2, max_policy_text_bytes)}));
 }
 
-TEST_CASE("adding a policy never evicts a service or overflows a version") {
+TEST_CASE("adding a policy never evicts a service, and no version or time blocks it") {
   policy_store store;
-  store.merge(make_revisions(max_policy_services, 1));
+  merge_into(store, make_revisions(max_policy_services, 1));
   CHECK(store.add({make_revision("a", 1)}).error().code == code::resource_exhausted);
   CHECK(store.add({make_revision("s7", 2)}));
-  CHECK(store.merge({make_revision("s7", max_policy_version)}));
-  CHECK(store.add({make_revision("s7", max_policy_version + 1)}).error().code == code::invalid_argument);
-  CHECK_FALSE(store.merge({make_revision("s7", ~std::uint64_t{0})}));
+  CHECK(merge_into(store, {{"s7", ~std::uint64_t{0}, 5000}}));
+  CHECK(store.add({{"s7", 0, 4000, "ann", "", "signed"}}).error().code == code::failed_precondition);
+  CHECK(store.add({{"s7", 0, 4000}}));
+  CHECK(store.history("s7").front().wall_micros == 5001);
 }
 
-TEST_CASE("only a higher version or a new service is selected from a start file") {
+TEST_CASE("a malformed or oversized revision is counted and ignored") {
+  const policy_revision largest{std::string(128, 's'),
+                                ~std::uint64_t{0},
+                                ~std::uint64_t{0},
+                                std::string(max_policy_author_bytes, 'a'),
+                                std::string(max_policy_text_bytes, '\0'),
+                                std::string(max_policy_signature_bytes, ':')};
+  CHECK(decode_revision(encode_revision(largest)).value() == largest);
+  CHECK(encode_revision(largest).size() <= policy_store::max_entry_bytes);
   policy_store store;
-  store.merge({make_revision("a", 2), make_revision("b", 2), make_revision("c", 2)});
-  CHECK(store.select_higher_versions({make_revision("a", 1), make_revision("b", 2, 7), make_revision("c", 3),
-                                      make_revision("d", 0)}) ==
-        std::vector{make_revision("c", 3), make_revision("d", 0)});
+  std::size_t rejections = 0;
+  store.on_rejected = [&](const error&) { ++rejections; };
+  for (const auto member : {&policy_revision::service, &policy_revision::author, &policy_revision::text,
+                            &policy_revision::signature}) {
+    auto oversized = largest;
+    oversized.*member += 'x';
+    CHECK_FALSE(merge_into(store, {oversized}));
+  }
+  const auto entry = encode_revision(make_revision("a", 1));
+  for (std::size_t size = 0; size < entry.size(); ++size) store.merge({entry.substr(0, size)});
+  CHECK(rejections == 4 + entry.size());
+}
+
+TEST_CASE("other signatures of the same revision cannot push older ones out of the history") {
+  policy_store store;
+  auto revision = make_revision("a", 1);
+  merge_into(store, {revision});
+  revision.signature = "another";
+  CHECK_FALSE(merge_into(store, {revision}));
 }
 
 TEST_CASE("an empty policy precedes version 1 only if the history is complete") {
   policy_store store;
-  store.merge(make_revisions(1, max_policy_history - 1));
+  merge_into(store, make_revisions(1, max_policy_history - 1));
   CHECK(revision_before(store.history("s0"), 1).value().text.empty());
-  store.merge({make_revision("s0", 0)});
+  merge_into(store, {make_revision("s0", 0)});
   CHECK(revision_before(store.history("s0"), 1).value() == make_revision("s0", 0));
-  store.merge({make_revision("s0", max_policy_history)});
+  merge_into(store, {make_revision("s0", max_policy_history)});
   CHECK_FALSE(revision_before(store.history("s0"), 1).has_value());
 }
 
-TEST_CASE("a revision has lost if an earlier one outranks it, and is then no predecessor") {
-  const policy_revision first{"a", 1, 10}, second{"a", 2, 20}, applied_alone{"a", 1, 30},
-      from_file{"a", 3, 0};
+TEST_CASE("a revision has lost if a later one was not based on it, and is then no predecessor") {
+  const policy_revision first{"a", 1, 10}, second{"a", 2, 20}, applied_alone{"a", 1, 30}, third{"a", 2, 40};
   policy_store store;
-  store.merge({first, second, applied_alone, from_file});
-  CHECK(find_lost_revisions(store.history("a")) == std::vector{false, false, true, false});
-  CHECK(revision_before(store.history("a"), 2).value() == first);
+  merge_into(store, {first, second, applied_alone, third});
+  CHECK(find_lost_revisions(store.history("a")) == std::vector{false, false, true, true});
+  CHECK(revision_before(store.history("a"), 2).value() == applied_alone);
   CHECK(find_lost_revisions({applied_alone, first}) == std::vector{false, true});
 }

@@ -1,0 +1,270 @@
+#include "node/admin/policy_manager.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+#include <utility>
+
+#include "actors/clock.hpp"
+#include "net/security/private_file.hpp"
+#include "node/admin/managed_node.hpp"
+#include "node/config/traffic_policy_file.hpp"
+
+namespace troupe {
+
+namespace {
+
+constexpr duration policy_poll_interval = 500ms;
+/// Nodes do not reload a shared file at the same instant, so a shorter disagreement is not reported.
+constexpr duration policy_report_delay = 3s;
+constexpr const char* saved_file_description = "the state_directory's file";
+constexpr const char* policy_topic = "traffic policies";
+
+}  // namespace
+
+policy_manager::policy_manager(managed_node& node, std::shared_ptr<spdlog::logger> log)
+    : node_(node),
+      log_(std::move(log)),
+      log_rejection_(log_, "traffic policy", spdlog::level::err),
+      store_(std::make_shared<policy_store>()) {
+  store_->on_rejected = [this](const error& reason) {
+    ++rejected_count_;
+    log_rejection_("ignored a revision from another node: " + summarize_message(reason.message));
+  };
+}
+
+result<std::unique_ptr<policy_manager>> policy_manager::create(
+    managed_node& node, std::shared_ptr<spdlog::logger> log,
+    const std::optional<security::credentials>& credentials) {
+  std::unique_ptr<policy_manager> manager(new policy_manager(node, std::move(log)));
+  if (credentials && node.options.trust.tls == tls_mode::strict)
+    manager->store_->check_origin = [&verifier = manager->verifier_.emplace(credentials->roots),
+                                     cluster = credentials->subject.cluster](const auto& revision) {
+      return check_policy_signature(revision, cluster, verifier);
+    };
+  if (const auto status = manager->read_file(); !status) return status.error();
+  if (const auto status = manager->restore(); !status) return status.error();
+  return manager;
+}
+
+void policy_manager::start(std::function<void(const texts_by_service&)> announce) {
+  timer_ = std::make_unique<net::timer>(node_.shared->engine.loop(), [this] {
+    poll_file();
+    report_disagreements();
+  });
+  timer_->start();
+  store_->on_changed = [this] { save(), publish(); };
+  announce_ = std::move(announce);
+  if (!file_texts_.empty()) announce_(file_texts_);
+  if (!policies_in_effect().empty()) publish();
+  poll_file();
+}
+
+void policy_manager::stop() {
+  timer_->stop();
+  node_.shared->engine.loop().dispose(std::move(timer_));
+}
+
+// --- Revisions -----------------------------------------------------------------------------------------
+
+result<void> check_policy_signature(const policy_revision& revision, const std::string& cluster,
+                                    security::signature_verifier& verifier) {
+  // A policy outlives its operator's certificate, which therefore only had to be valid when it signed.
+  const auto signer = verifier.verify(signed_bytes_of(revision), revision.signature,
+                                      static_cast<std::int64_t>(revision.wall_micros / 1'000'000));
+  if (signer && signer->kind == principal_kind::human_operator && signer->cluster == cluster &&
+      short_name(*signer) == revision.author)
+    return {};
+  return error{code::failed_precondition,
+               "version " + std::to_string(revision.version) + " of the traffic policy of " +
+                   revision.service + " is not signed by an operator (" +
+                   (signer ? "its signer is " + to_string(*signer) : signer.error().message) +
+                   "); apply it with 'troupe policy' and an operator's certificate"};
+}
+
+void policy_manager::set_trust_anchors(std::vector<security::certificate> roots) {
+  if (!verifier_) return;
+  const auto is_kept = [pem = security::to_pem(nullptr, roots)](const security::certificate& root) {
+    return pem.find(security::to_pem(nullptr, {root})) != std::string::npos;
+  };
+  const bool has_lost_root = !std::ranges::all_of(verifier_->roots(), is_kept);
+  *verifier_ = security::signature_verifier(std::move(roots));
+  store_->forget_rejections();
+  const auto is_untrusted = [this](const auto& revision) { return store_->is_untrusted(revision.service); };
+  if (has_lost_root || std::ranges::any_of(store_->current(), is_untrusted))
+    (void)store_->restore(store_->serialize());
+}
+
+void policy_manager::add(std::vector<policy_revision> revisions, std::function<void(result<void>)> on_done) {
+  for (const auto& revision : revisions)
+    if (revision.wall_micros > runtime::wall_micros() + to_micros(1min))
+      return on_done(error{code::failed_precondition,
+                           "your clock is more than a minute ahead of that of node " + node_.shared->name +
+                               ", so this change would block later ones; correct it"});
+  node_.gossip().change_value([this, revisions = std::move(revisions)] { return store_->add(revisions); },
+                              std::move(on_done));
+}
+
+void policy_manager::list(std::string service, std::function<void(report)> on_result) {
+  node_.shared->engine.loop().post([this, service = std::move(service), on_result = std::move(on_result)] {
+    report listed{.revisions = service.empty() ? store_->current() : store_->history(service),
+                  .is_saving = writer_.is_busy(),
+                  .is_saved = is_saved_};
+    for (const auto& revision : policies_in_effect())
+      if (revision.service == service) listed.in_effect = revision;
+    on_result(std::move(listed));
+  });
+}
+
+// --- Files ---------------------------------------------------------------------------------------------
+
+result<void> policy_manager::restore() {
+  const auto& options = node_.options;
+  if (options.state_directory.empty() || options.role != node_role::member) return {};
+  std::error_code ignored;  // The write below reports the problem.
+  std::filesystem::create_directories(options.state_directory, ignored);
+  saved_path_ = options.state_directory + "/" + options.cluster + ".policies";
+  is_saved_ = true;
+  if (!std::filesystem::exists(saved_path_, ignored))
+    return security::write_private_file(saved_file_description, saved_path_, store_->serialize());
+  std::ostringstream saved;
+  saved << std::ifstream(saved_path_, std::ios::binary).rdbuf();
+  if (store_->restore(saved.str())) return {};
+  return error{code::data_loss,
+               "the traffic policies in " + saved_path_ +
+                   " are unreadable or damaged; delete the file to get them from other nodes"};
+}
+
+void policy_manager::save() {
+  if (saved_path_.empty()) return;
+  writer_.submit([this, bytes = store_->serialize()] {
+    const auto status = security::write_private_file(saved_file_description, saved_path_, bytes);
+    if (is_saved_.exchange(static_cast<bool>(status)) && !status)
+      log_->error("{}; until a retry succeeds, a restart restores outdated traffic policies",
+                  status.error().message);
+  });
+}
+
+result<void> policy_manager::read_file() {
+  const auto& path = node_.options.traffic_policy;
+  if (path.empty()) return {};
+  loaded_file_version_ = security::file_version(path);
+  const auto tables = read_traffic_policy_file(path);
+  if (!tables) return tables.error();
+  file_texts_.clear();
+  for (const auto& table : *tables)
+    if (!table.text.empty()) file_texts_[table.service] = table.text;
+  return {};
+}
+
+void policy_manager::poll_file() {
+  const auto& path = node_.options.traffic_policy;
+  if (path.empty()) return;
+  timer_->fire_by(runtime::now() + policy_poll_interval);
+  // A file that has changed since the last poll may be only partly written.
+  const auto version = security::file_version(path);
+  if (std::exchange(polled_file_version_, version) != version || version == loaded_file_version_) return;
+  const auto status = read_file();
+  file_error_ = status ? ""
+                       : "this node keeps its old policy file, because the new one is invalid: " +
+                             status.error().message;
+  if (!status) log_->error("{}", file_error_);
+  publish();
+  announce_(file_texts_);
+}
+
+void policy_manager::on_replicas_changed(const std::set<std::string>& services) {
+  bool has_changed = false;
+  for (const auto& service : services) {
+    replica_vote vote;
+    std::map<std::string, int, std::greater<>> counts;  // In a tie, any entry wins over none.
+    node_.replicas.for_each(service, [&](const replica_table::replica& replica) {
+      ++counts[replica.config];
+      vote.includes_this_node |= replica.node_name == node_.shared->name;
+    });
+    if (!counts.empty())
+      vote.text = std::ranges::max_element(counts, {}, &decltype(counts)::value_type::second)->first;
+    has_changed |=
+        vote.text.empty() ? votes_.erase(service) > 0 : std::exchange(votes_[service], vote) != vote;
+    if (file_texts_.contains(service)) report_soon();
+  }
+  if (has_changed) publish();
+}
+
+// --- The policies in effect ----------------------------------------------------------------------------
+
+std::vector<policy_revision> policy_manager::policies_in_effect() const {
+  std::map<std::string, policy_revision> by_service;
+  for (const auto& revision : store_->current()) by_service[revision.service] = revision;
+  const auto fall_back_on = [&](const std::string& service, const std::string& text) {
+    if (auto& revision = by_service[service]; revision.text.empty())
+      revision = {service, revision.version, revision.wall_micros, policy_file_author, text};
+  };
+  for (const auto& [service, text] : file_texts_) fall_back_on(service, text);
+  for (const auto& [service, vote] : votes_)
+    if (!vote.includes_this_node) fall_back_on(service, vote.text);
+  std::vector<policy_revision> revisions;
+  for (auto& entry : by_service) revisions.push_back(std::move(entry.second));
+  return revisions;
+}
+
+void policy_manager::publish() {
+  if (!timer_) return;  // The node has stopped.
+  // A client's log is not part of the cluster's audit trail.
+  const auto log = node_.options.role == node_role::member ? make_audit_log(*log_) : log_;
+  const auto policies = loader_.update(policies_in_effect(), *log);
+  node_.router().set_traffic_policies(policies);
+  node_.server().set_traffic_policies(policies);
+  report_soon();
+}
+
+void policy_manager::report_soon() {
+  report_at_ = std::min(report_at_, runtime::now() + policy_report_delay);
+  if (timer_) timer_->fire_by(report_at_);
+}
+
+std::string policy_manager::find_disagreement(const std::string& service) const {
+  if (store_->is_untrusted(service) && !store_->history(service).front().text.empty())
+    return "this node uses a policy that no trusted operator has signed, so new nodes and clients do not get "
+           "it; review the output of 'troupe policy show', and apply it again";
+  const auto own = file_texts_.find(service);
+  if (own != file_texts_.end() && !file_error_.empty()) return file_error_;
+  if (const auto applied = store_->history(service); !applied.empty() && !applied.front().text.empty())
+    return own == file_texts_.end()
+               ? ""
+               : "version " + std::to_string(applied.front().version) + " by " + applied.front().author +
+                     " overrides " + node_.options.traffic_policy +
+                     "; to use the file again, pass it to 'troupe policy apply'";
+  if (const auto* const interface = node_.interface_of(service);
+      interface != nullptr && own != file_texts_.end()) {
+    const auto table = parse_service_policy(service, own->second, "", unknown_keys::ignored);
+    for (const auto& entry : table.value().policy.methods)
+      if (std::ranges::count(interface->methods, entry.first, &method_descriptor::name) == 0)
+        return node_.options.traffic_policy + " names the method " + entry.first +
+               ", which this replica lacks; correct the name";
+  }
+  bool has_replicas = false;
+  node_.replicas.for_each(service, [&](const auto&) { has_replicas = true; });
+  const auto vote = votes_.contains(service) ? votes_.at(service) : replica_vote();
+  const bool differs =
+      own == file_texts_.end() ? vote.includes_this_node : has_replicas && own->second != vote.text;
+  return differs
+             ? "this node's policy file differs from that of the service's replicas, so it applies only to "
+               "this node; give all of them the same entry, or run 'troupe policy apply'"
+             : "";
+}
+
+void policy_manager::report_disagreements() {
+  if (runtime::now() < report_at_) return timer_->fire_by(report_at_);
+  report_at_ = never;
+  if (!saved_path_.empty() && (writer_.is_busy() || !is_saved_)) save(), report_soon();
+  std::set<std::string> services;
+  for (const auto& revision : policies_in_effect()) services.insert(revision.service);
+  for (const auto& entry : votes_) services.insert(entry.first);
+  for (const auto& entry : node_.disagreements.list()) services.insert(entry.first.first);
+  for (const auto& service : services)
+    node_.disagreements.set({service, policy_topic}, find_disagreement(service), *log_);
+}
+
+}  // namespace troupe

@@ -1,0 +1,101 @@
+// Decides which traffic policy a node uses for each service. The first of these that exists applies:
+//
+// 1. The policy that an operator has applied. Membership replicates it, and the node saves it to disk.
+// 2. The entry in the node's own policy file, which the node reloads when it changes.
+// 3. If the node is only a caller, the entry that most replicas of the service announce from their files.
+//
+// A file thus never affects other nodes' calls to a service that its node does not host. If the cluster
+// requires certificates, each node checks that an operator has signed a revision, however it has arrived.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "actors/rate_limited_logger.hpp"
+#include "base/os/background_writer.hpp"
+#include "net/security/signature.hpp"
+#include "net/timer.hpp"
+#include "node/admin/traffic_policy_loader.hpp"
+#include "traffic_policy/policy_store.hpp"
+
+namespace troupe {
+
+class managed_node;
+
+/// Fails with `failed_precondition` unless the author of `revision` has signed it as an operator of
+/// `cluster`.
+result<void> check_policy_signature(const policy_revision& revision, const std::string& cluster,
+                                    security::signature_verifier& verifier);
+
+/// Once the node has started, only its first event loop may call the functions, unless noted otherwise.
+class policy_manager {
+ public:
+  using texts_by_service = std::map<std::string, std::string>;
+
+  /// Reads the policy file and the saved revisions. `node` needs only its options until `start`.
+  static result<std::unique_ptr<policy_manager>> create(
+      managed_node& node, std::shared_ptr<spdlog::logger> log,
+      const std::optional<security::credentials>& credentials);
+  /// Puts the policies into effect. `announce` receives the entries of the file, now and after each reload.
+  void start(std::function<void(const texts_by_service&)> announce);
+  void stop();
+
+  const std::shared_ptr<policy_store>& store() const { return store_; }
+  void on_replicas_changed(const std::set<std::string>& services);
+  void set_trust_anchors(std::vector<security::certificate> roots);
+
+  struct report {
+    std::vector<policy_revision> revisions;
+    std::optional<policy_revision> in_effect{};  // for one service; its author may be `policy_file_author`
+    bool is_saving = false, is_saved = false;
+  };
+  /// Reports the history of `service`, or the newest revision of each service if it is empty. Thread-safe.
+  void list(std::string service, std::function<void(report)> on_result);
+  /// See `policy_store::add` and `gossip_actor::change_value`. Thread-safe.
+  void add(std::vector<policy_revision> revisions, std::function<void(result<void>)> on_done);
+  /// Returns the number of revisions from peers that were malformed or lacked a valid signature. Thread-safe.
+  std::uint64_t rejected_count() const { return rejected_count_; }
+
+ private:
+  struct replica_vote {
+    std::string text;  // of the majority
+    bool includes_this_node = false;
+    friend bool operator==(const replica_vote&, const replica_vote&) = default;
+  };
+
+  policy_manager(managed_node& node, std::shared_ptr<spdlog::logger> log);
+  result<void> read_file();
+  result<void> restore();
+  void save();
+  void poll_file();
+  std::vector<policy_revision> policies_in_effect() const;
+  void publish();
+  std::string find_disagreement(const std::string& service) const;
+  void report_soon();
+  void report_disagreements();
+
+  managed_node& node_;
+  std::shared_ptr<spdlog::logger> log_;
+  runtime::rate_limited_logger log_rejection_;
+  std::optional<security::signature_verifier> verifier_;  // set if revisions must be signed
+  std::shared_ptr<policy_store> store_;
+  traffic_policy_loader loader_;
+  texts_by_service file_texts_;
+  std::string loaded_file_version_, polled_file_version_, file_error_;
+  std::map<std::string, replica_vote> votes_;  // without the services whose replicas have no entry
+  std::function<void(const texts_by_service&)> announce_;
+  std::unique_ptr<net::timer> timer_;
+  time_point report_at_ = never;
+  std::string saved_path_;  // empty without a state directory
+  std::atomic<bool> is_saved_ = false;
+  std::atomic<std::uint64_t> rejected_count_ = 0;
+  os::background_writer writer_;
+};
+
+}  // namespace troupe

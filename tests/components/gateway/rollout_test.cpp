@@ -1,0 +1,150 @@
+// Tests a gateway in front of replicas whose schemas and access rules differ.
+#include <deque>
+
+#include <doctest/doctest.h>
+
+#include "components/reflection/random_schema.hpp"
+#include "core/api/lab.hpp"
+#include "node/admin/managed_node.hpp"
+#include "node/node_access.hpp"
+#include "support/contains.hpp"
+#include "support/raw_http.hpp"
+
+namespace rollout_test {
+
+using namespace troupe;
+using lab::eventually;
+
+struct echo_service final : service {
+  explicit echo_service(const interface_descriptor& hosted) : descriptor(hosted) {}
+  const interface_descriptor& interface() const override { return descriptor; }
+  task<> dispatch(context&, std::uint64_t, std::uint16_t, capnp::AnyPointer::Reader params,
+                  capnp::AnyPointer::Builder results) override {
+    results.set(params);
+    co_return;
+  }
+  const interface_descriptor& descriptor;
+};
+
+struct release {
+  std::uint64_t field_count = 1;
+  bool is_exposed = true, is_guarded = false;
+};
+
+/// A node whose method returns its request, which has the fields f0, f1, and so on.
+struct replica final : loaded_interface {
+  replica(const std::string& name, release version, const node& seed) : settings(version) {
+    std::string text =
+        R"(@0xd3a1c5e7f9b20468; using Troupe = import "/troupe/annotations.capnp"; struct M {)";
+    for (std::uint64_t i = 0; i < version.field_count; ++i) text += fmt::format("f{0} @{0} :Text;", i);
+    text += fmt::format("}} interface Service {} {{ echo @0 M -> M; }}",
+                        version.is_exposed ? "$Troupe.expose(true)" : "");
+    view = random_schema::compile_service(text, "test.Till", {});
+    method = {.interface_id = view.schema().getProto().getId(), .name = "echo"};
+    interface = {.id = method.interface_id, .service = "test.Till", .methods = {&method, 1}, .loaded = this};
+    auto options = lab::options_of(name);
+    options.join = {lab::address_of(seed)};
+    if (version.is_guarded) options.trust.allow = {"test.Till.echo: operator:*"};
+    REQUIRE(node_access(host.emplace(options)).host(interface, {}, [this] {
+      return std::make_unique<echo_service>(interface);
+    }));
+    host->mark_ready();
+  }
+  capnp::InterfaceSchema schema() const override { return ++schema_reads, view.schema(); }
+  cost_function cost_function_of(const method_descriptor&) const override { return {}; }
+
+  release settings;
+  reflection::interface_view view;
+  method_descriptor method;
+  interface_descriptor interface;
+  mutable std::atomic<int> schema_reads = 0;
+  std::optional<node> host;
+};
+
+struct rollout {
+  static node_options gateway_options() {
+    auto options = lab::options_of("gateway");
+    options.gateway.listen = "127.0.0.1:0";
+    options.gateway.expose.clear();
+    return options;
+  }
+  /// Waits until every node knows exactly the running replicas.
+  void settle() const {
+    const auto is_current = [&](const node& member) {
+      std::size_t known = 0;
+      node_access(member).managed().replicas.for_each("test.Till", [&](const auto&) { ++known; });
+      for (int hop = 0; hop < 3; ++hop) node_access(member).await_loops();
+      return known == replicas.size();
+    };
+    REQUIRE(eventually([&] { return is_current(gateway); }));
+    for (const auto& running : replicas) REQUIRE(eventually([&] { return is_current(*running.host); }));
+  }
+  raw_http::response call(std::uint64_t field) const {
+    return raw_http::post(*gateway.gateway_address(), "/test.Till/echo",
+                          fmt::format(R"({{"f{}": "kept"}})", field), {"Connect-Timeout-Ms: 20000"});
+  }
+
+  node gateway{gateway_options()};
+  std::deque<replica> replicas;
+};
+
+TEST_CASE_FIXTURE(rollout, "in random rollouts, the strictest access applies and no field is lost" *
+                               doctest::test_suite("slow")) {
+  random_source random(1);
+  for (int step = 0; step < 30; ++step) {
+    CAPTURE(step);
+    if (replicas.size() == 3 || (replicas.size() == 2 && random.below(2) == 0))
+      replicas.pop_front();
+    else
+      replicas.emplace_back(to_hex(random()),
+                            release{1 + random.below(4), random.below(5) > 0, random.below(4) == 0}, gateway);
+    settle();
+    release all;
+    for (const auto& running : replicas)
+      all = {std::max(all.field_count, running.settings.field_count),
+             all.is_exposed && running.settings.is_exposed, all.is_guarded || running.settings.is_guarded};
+    for (int i = 0; i < 10; ++i) {
+      const auto response = call(all.field_count - 1);
+      REQUIRE_MESSAGE(response.status == (!all.is_exposed ? 404 : all.is_guarded ? 401 : 200), response.body);
+      CHECK(contains(response.body, "kept") == (response.status == 200));
+    }
+  }
+}
+
+TEST_CASE_FIXTURE(rollout,
+                  "a schema is fetched once, and disagreements are reported until the rollout ends") {
+  const auto reports = [](const node& member) {
+    return node_access(member).managed().disagreements.list().size();
+  };
+  const auto& strict =
+      replicas.emplace_back("strict", release{.is_exposed = false, .is_guarded = true}, gateway);
+  settle();
+  CHECK(call(0).status == 404);
+  const int reads = strict.schema_reads;
+  const auto& open = replicas.emplace_back("open", release{}, gateway);
+  settle();
+  CHECK(call(0).status == 404);
+  CHECK(strict.schema_reads == reads);
+  CHECK(reports(gateway) == 1);
+  CHECK(reports(*open.host) == 1);
+  replicas.pop_front();
+  CHECK(eventually([&] { return reports(gateway) + reports(*open.host) == 0; }));
+  settle();
+  CHECK(call(0).status == 200);
+}
+
+TEST_CASE("a replica that has not joined rejects the calls of others, whose rules it cannot know") {
+  auto options = lab::options_of("alone");
+  options.join = {"127.0.0.1:1"};
+  node alone(options);
+  lab::host_bench(alone, std::make_shared<lab::bench_state>());
+  alone.mark_ready();
+  const auto caller = connect(lab::address_of(alone), lab::options_of(""));
+  CHECK(eventually([&] {
+    const auto reply = caller.client<lab::Bench>().echo("hi").wait();
+    REQUIRE_FALSE(reply);
+    return contains(reply.error().explain(), "has not joined");
+  }));
+}
+
+}  // namespace rollout_test
