@@ -3,7 +3,7 @@
 //
 //   patient   -> strict      A request has missed its deadline because it waited.
 //   strict    -> retesting   A period has ended, or nothing was rejected for a second.
-//   retesting -> strict      The queue has grown by half, or another deadline was missed.
+//   retesting -> strict      The queue has grown by a quarter, or another deadline was missed.
 //   retesting -> patient     The queue stays empty, or two more periods have ended.
 //
 // The retest exists for callers that send their next call when the last one ends. A rejection only makes them
@@ -57,8 +57,8 @@ class overload_state {
     if (has_waited) last_backlog_ = now;
     if (phase_ == phase::strict && (now >= period_end_ || now > overloaded_until_)) {
       enter(phase::retesting, now);
-      // A short queue can grow by half by chance, or when the load balancer evens out the replicas' queues.
-      max_retest_size_ = std::max(size + size / 2 + 3, max_retest_size_ * 9 / 10);
+      // A short queue can grow that much by chance, or when the load balancer evens out the replicas' queues.
+      max_retest_size_ = std::max(size + size / 4 + 3, max_retest_size_ * 9 / 10);
     }
     if (phase_ != phase::retesting) return;
     // Just after rejections, the queue may be empty only because the callers throttle.
