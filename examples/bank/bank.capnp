@@ -5,6 +5,11 @@ using Troupe = import "/troupe/annotations.capnp";
 $Cxx.namespace("bank");
 
 interface Account $Troupe.service("bank.Account") $Troupe.virtualActor $Troupe.timeout("10s") {
+  struct State {
+    balance @0 :Int64;
+    openedWith @1 :Int64;
+  }
+
   open @0 (account :Text $Troupe.affinityKey, cents :UInt32) -> (balance :Int64);
   # Makes the initial deposit, which is the only way that money enters the bank. Does nothing if the account already
   # has an initial deposit.
@@ -15,10 +20,5 @@ interface Account $Troupe.service("bank.Account") $Troupe.virtualActor $Troupe.t
   credit @2 (account :Text $Troupe.affinityKey, cents :UInt32) -> () $Troupe.allow("node:*");
   # The second half of a transfer.
 
-  statement @3 (account :Text $Troupe.affinityKey) -> (state :AccountState) $Troupe.idempotency(readOnly);
-}
-
-struct AccountState {
-  balance @0 :Int64;
-  openedWith @1 :Int64;
+  statement @3 (account :Text $Troupe.affinityKey) -> (state :State) $Troupe.idempotency(readOnly);
 }

@@ -16,10 +16,8 @@ class dictionary_service final : public spelling::DictionaryService {
       : actor_(system->spawn(spelling::dictionary)), node_(std::move(node)) {}
 
   troupe::task<CheckResults> check(troupe::context& ctx, std::string word) override {
-    const auto known = co_await troupe::request<bool>(ctx, actor_, word);
-    if (known) co_return {.known = *known, .from = node_};
-    ctx.fail(known.error());
-    co_return {};
+    const bool known = co_await troupe::request<bool>(ctx, actor_, word);
+    co_return {.known = known, .from = node_};
   }
 
   troupe::task<> crash(troupe::context&) override {

@@ -12,13 +12,12 @@ int main(int argc, char** argv) {
   try {
     auto node = troupe::connect(argv[1], {.log = {.level = "warn"}});
     auto lots = node.client<feed::Ticker>().appraise(argv[2]).wait();
-    if (!lots) return std::fprintf(stderr, "%s\n", lots.error().explain().c_str()), 1;
-    for (std::uint32_t size = 0; std::cin >> size;)
-      if (!lots.send({.size = size}).wait()) break;
-    const auto reply = lots.finish().wait();
-    if (!reply) return std::fprintf(stderr, "%s\n", reply.error().explain().c_str()), 1;
-    std::printf("%u lots: %.2f\n", reply->lots, reply->value);
-  } catch (const std::exception& error) {  // the cluster is unreachable
+    for (std::uint32_t size = 0; std::cin >> size;) lots.send({.size = size}).wait();
+    const auto total = lots.finish().wait();
+    std::printf("%u lots: %.2f\n", total.lots, total.value);
+  } catch (const troupe::call_failed& failure) {
+    return std::fprintf(stderr, "%s\n", failure.what()), 1;
+  } catch (const troupe::start_error& error) {
     return std::fprintf(stderr, "feed_appraise: %s\n", error.what()), 1;
   }
 }

@@ -10,13 +10,14 @@ int main(int argc, char** argv) {
   try {
     auto node = troupe::connect(argv[1], {.log = {.level = "warn"}});
     auto ticks = node.client<feed::Ticker>().watch(argv[2], 0).wait();
-    if (!ticks) return std::fprintf(stderr, "%s\n", ticks.error().explain().c_str()), 1;
     while (const auto tick = ticks.next().wait()) {
       std::printf("%llu  %.2f  (from %s)\n", static_cast<unsigned long long>(tick->number), tick->price,
                   tick->from.c_str());
       std::fflush(stdout);
     }
-  } catch (const std::exception& error) {  // the cluster is unreachable, or the stream failed
+  } catch (const troupe::call_failed& failure) {
+    return std::fprintf(stderr, "%s\n", failure.what()), 1;
+  } catch (const troupe::start_error& error) {
     return std::fprintf(stderr, "feed_watch: %s\n", error.what()), 1;
   }
 }

@@ -10,8 +10,9 @@ int main(int argc, char** argv) {
   try {
     auto node = troupe::connect(argv[1], {.log = {.level = "warn"}});
     const auto reply = node.client<hello::Greeter>().greet(argv[2]).wait();
-    if (!reply) return std::fprintf(stderr, "%s\n", reply.error().explain().c_str()), 1;
-    std::printf("%s (from %s)\n", reply->greeting.c_str(), reply->from.c_str());
+    std::printf("%s (from %s)\n", reply.greeting.c_str(), reply.from.c_str());
+  } catch (const troupe::call_failed& failure) {
+    return std::fprintf(stderr, "%s\n", failure.what()), 1;
   } catch (const troupe::start_error& error) {
     return std::fprintf(stderr, "hello_greet: %s\n", error.what()), 1;
   }

@@ -36,7 +36,7 @@ TEST_CASE("inference: a request waits for KV memory until another one is cancell
   const auto result = troupe::testing::simulate(1, [](simulation& sim) {
     const auto model = sim.host<model_service>();
     const auto generate = [&](std::uint32_t max_tokens) {
-      return model.generate("Be brief.", "Why?", max_tokens).timeout(1s).wait();
+      return model.generate("Be brief.", "Why?", max_tokens).timeout(1s).result().wait();
     };
     sim.check(generate(30'000).error().code == troupe::code::invalid_argument, "this can never fit");
     {

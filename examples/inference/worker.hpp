@@ -58,7 +58,7 @@ class model_service final : public ModelService {
       }
       kv_memory.set(0);  // repeated while the engine is idle, because a load metric expires
       has_work_.reset();
-      (void)co_await troupe::with_timeout(1s, has_work_.wait());
+      (void)co_await troupe::with_timeout(1s, has_work_.wait()).result();
     }
   }
 

@@ -13,17 +13,14 @@ namespace {
 
 constexpr int call_count = 100;
 
-int count_calls_by_rack(const troupe::client<policy::Desk>& desk) {
+void count_calls_by_rack(const troupe::client<policy::Desk>& desk) {
   std::map<std::string, int> calls_by_rack;
   for (int i = 0; i < call_count; ++i) {
-    const auto reply = desk.ask().wait();
-    if (!reply) return std::fprintf(stderr, "%s\n", reply.error().explain().c_str()), 1;
-    const auto& node = *reply;
+    const auto node = desk.ask().wait();
     ++calls_by_rack[node.substr(0, node.find('-'))];
   }
   for (const auto& [rack, count] : calls_by_rack)
     std::printf("rack %s handled %d calls\n", rack.c_str(), count);
-  return 0;
 }
 
 }  // namespace
@@ -39,8 +36,10 @@ int main(int argc, char** argv) {
     // The router only picks replicas that it is connected to. Call each node once, so that all replicas are
     // candidates from the first counted call.
     for (const auto& member : node.members())
-      if (member.name != node.name()) (void)desk.ask().to_node(member.id.node).wait();
-    return count_calls_by_rack(desk);
+      if (member.name != node.name()) (void)desk.ask().to_node(member.id.node).result().wait();
+    count_calls_by_rack(desk);
+  } catch (const troupe::call_failed& failure) {
+    return std::fprintf(stderr, "%s\n", failure.what()), 1;
   } catch (const troupe::start_error& error) {
     return std::fprintf(stderr, "policy_ask: %s\n", error.what()), 1;
   }

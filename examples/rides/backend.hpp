@@ -15,7 +15,7 @@
 namespace rides {
 
 inline void host_backend(troupe::node& node, const std::shared_ptr<troupe::storage::store>& store) {
-  node.host<dispatch_service>({.interceptors = {std::make_shared<access_log>()}}, node.client<Ride>());
+  node.host<dispatch_service>({.interceptors = {std::make_shared<access_log>()}});
   troupe::host_virtual<ride_actor>(node, store);
   node.host<pricing_service>();
   troupe::host_virtual<city_actor>(node, store);

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <troupe/interceptor.hpp>
@@ -19,27 +18,24 @@ using namespace std::chrono_literals;
 
 class dispatch_service final : public DispatchService {
  public:
-  explicit dispatch_service(troupe::client<Ride> ride_client) : rides_(std::move(ride_client)) {}
-
   troupe::task<std::uint64_t> book(troupe::context& ctx, std::string ride, std::string city,
                                    std::uint16_t km) override {
-    // Passing `ctx` forwards the end user, the deadline and the trace. `value` passes an error on.
-    co_return (co_await rides_.book(ctx, ride, city, km)).value();
+    // The call inherits the end user, the deadline and the trace. If it fails, so does this handler.
+    co_return co_await ctx.actor<Ride>(ride).book(city, km);
   }
 
   troupe::task<> advance(troupe::context& ctx, std::string ride, Status status) override {
-    (co_await rides_.advance(ctx, ride, status)).value();
+    co_await ctx.actor<Ride>(ride).advance(status);
   }
 
   troupe::task<> watch(troupe::context& ctx, std::string ride, Status after,
                        troupe::sink<Event> events) override {
     // The ride pushes its changes. If it moves to another node, this stream resumes there.
-    auto changes = co_await rides_.watch(ctx, ride, after);
-    if (!changes) co_return ctx.fail(changes.error());
+    auto changes = co_await ctx.actor<Ride>(ride).watch(after);
     co_await events.open();
     for (;;) {
       // An open stream has no deadline, so without a timeout an abandoned ride would stay in memory.
-      const auto change = co_await troupe::with_timeout(1h, changes.next());
+      const auto change = co_await troupe::with_timeout(1h, changes.next()).result();
       if (!change) co_return ctx.fail(troupe::code::aborted, "the ride has not changed for an hour");
       const auto& event = *change;
       if (!event) co_return;
@@ -48,9 +44,6 @@ class dispatch_service final : public DispatchService {
   }
 
   troupe::task<std::vector<std::string>> cities(troupe::context&) override { co_return city_names; }
-
- private:
-  troupe::client<Ride> rides_;
 };
 
 /// Logs who called which method, and the outcome. For a stream, it logs when the stream ends.

@@ -39,9 +39,9 @@ class pricing_service final : public PricingService {
   /// Throws if a call fails. Troupe then repeats the start, or logs the failed run of the timer.
   troupe::task<> load_tariffs(troupe::context& ctx) {
     std::vector<troupe::call<std::uint64_t>> calls;
-    for (const auto& city : city_names) calls.push_back(ctx.client<City>().tariff(ctx, city));
-    const auto replies = co_await troupe::when_all(std::move(calls));
-    for (std::size_t i = 0; i < replies.size(); ++i) cents_per_km_[city_names[i]] = replies[i].value();
+    for (const auto& city : city_names) calls.push_back(ctx.actor<City>(city).tariff());
+    const auto tariffs = co_await troupe::when_all(std::move(calls));
+    for (std::size_t i = 0; i < tariffs.size(); ++i) cents_per_km_[city_names[i]] = tariffs[i];
   }
 
   std::map<std::string, std::uint64_t> cents_per_km_;

@@ -13,12 +13,7 @@ namespace rides {
 
 class ride_actor final : public RideService {
  public:
-  using State = RideState;
-
-  ride_actor(const troupe::actor_key&, troupe::state<State> state) : state_(state) {}
-
-  troupe::task<std::uint64_t> book(troupe::context& ctx, std::string, std::string city,
-                                   std::uint16_t km) override {
+  troupe::task<std::uint64_t> book(troupe::context& ctx, std::string city, std::uint16_t km) override {
     if (!state_.exists()) co_await create(ctx, city, km);
     if (state_->rider != user_id(ctx))
       throw troupe::application_error(troupe::code::already_exists,
@@ -26,20 +21,19 @@ class ride_actor final : public RideService {
     co_return state_->cents;
   }
 
-  troupe::task<> advance(troupe::context& ctx, std::string, Status status) override {
+  troupe::task<> advance(troupe::context& ctx, Status status) override {
     if (status != Status::accepted && status != Status::finished)
       co_return ctx.fail(troupe::code::invalid_argument, "the status must be accepted or finished");
     if (!state_.exists()) co_return ctx.fail(troupe::code::not_found, "there is no such ride");
     if (state_->driver && state_->driver != user_id(ctx))
       co_return ctx.fail(troupe::code::failed_precondition, "another driver has accepted this ride");
     if (status <= state_->status) co_return;  // the client has repeated its request
-    state_.edit().status = status;
-    state_.edit().driver = user_id(ctx);
+    state_.edit()->status = status;
+    state_.edit()->driver = user_id(ctx);
   }
 
   /// A streaming handler is `const`. It runs alongside the other calls, and sees only committed state.
-  troupe::task<> watch(troupe::context& ctx, std::string, Status after,
-                       troupe::sink<Event> events) const override {
+  troupe::task<> watch(troupe::context& ctx, Status after, troupe::sink<Event> events) const override {
     auto ride = state_.snapshot();
     // $Troupe.allow cannot express "only the owner", so the handler checks that.
     if (ride->rider != user_id(ctx)) co_return ctx.fail(troupe::code::not_found, "you have no such ride");
@@ -60,8 +54,8 @@ class ride_actor final : public RideService {
 
   troupe::task<> create(troupe::context& ctx, std::string city, std::uint16_t km) {
     auto span = ctx.start_span("price ride");
-    const auto quote = co_await ctx.client<Pricing>().quote(ctx, city, km).parent_span(span);
-    const auto cents = quote.value();  // throws if the call failed, which forwards UnknownCity
+    // If this call fails, the booking fails with the same error, including its UnknownCity.
+    const auto cents = co_await ctx.client<Pricing>().quote(ctx, city, km).parent_span(span);
     span.set_attribute("rides.cents", cents);
     span.end();
 
@@ -72,8 +66,6 @@ class ride_actor final : public RideService {
     // The demand is only an estimate, so the booking neither waits for this call nor makes it durable.
     ctx.client<City>().countBooking(city).then([](auto) {});
   }
-
-  troupe::state<State> state_;
 };
 
 }  // namespace rides

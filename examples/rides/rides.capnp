@@ -24,6 +24,14 @@ interface Dispatch $Troupe.service("rides.Dispatch") $Troupe.expose(true) $Troup
 }
 
 interface Ride $Troupe.service("rides.Ride") $Troupe.virtualActor $Troupe.timeout("15s") $Troupe.allow("user:*") {
+  struct State {
+    status @0 :Status;
+    rider @1 :Text;
+    driver @2 :Text $Troupe.optional;
+    # Absent until a driver accepts the ride.
+    cents @3 :UInt64;
+  }
+
   book @0 (ride :Text $Troupe.affinityKey, city :Text, km :UInt16)
       -> (cents :UInt64, error :Troupe.Error(UnknownCity)) $Troupe.idempotency(idempotent);
   advance @1 (ride :Text $Troupe.affinityKey, status :Status) -> () $Troupe.idempotency(idempotent);
@@ -38,6 +46,12 @@ interface Pricing $Troupe.service("rides.Pricing") $Troupe.timeout("5s") $Troupe
 
 interface City $Troupe.service("rides.City") $Troupe.virtualActor $Troupe.timeout("15s") {
   # Has no $Troupe.allow for users, because hooks, timers and jobs call it without one.
+
+  struct State {
+    bookings @0 :UInt64;
+    surchargePerKm @1 :UInt64;
+    fencingToken @2 :UInt64;
+  }
 
   tariff @0 (city :Text $Troupe.affinityKey) -> (centsPerKm :UInt64) $Troupe.idempotency(readOnly);
   countBooking @1 (city :Text $Troupe.affinityKey) -> ();
@@ -59,18 +73,4 @@ struct Event {
 
 struct UnknownCity {
   knownCities @0 :List(Text);
-}
-
-struct RideState {
-  status @0 :Status;
-  rider @1 :Text;
-  driver @2 :Text $Troupe.optional;
-  # Absent until a driver accepts the ride.
-  cents @3 :UInt64;
-}
-
-struct CityState {
-  bookings @0 :UInt64;
-  surchargePerKm @1 :UInt64;
-  fencingToken @2 :UInt64;
 }

@@ -30,8 +30,8 @@ void simulate_backend(std::uint64_t seeds, void (*test)(simulation&, const troup
 
 TEST_CASE("rides: a rider's stream survives the crash of any node") {
   simulate_backend(5, [](simulation& sim, const troupe::client<Dispatch>& dispatch) {
-    sim.check(dispatch.book("r1", "berlin", 5).as_user(rider).wait(), "ann books a ride");
-    const auto spied = dispatch.watch("r1", Status::none).as_user(troupe::end_user("eve")).wait();
+    dispatch.book("r1", "berlin", 5).as_user(rider).wait();
+    const auto spied = dispatch.watch("r1", Status::none).as_user(troupe::end_user("eve")).result().wait();
     sim.check(!spied && spied.error().code == troupe::code::not_found, "eve cannot watch it");
     auto events = dispatch.watch("r1", Status::none).as_user(rider).wait();
     const auto next_status = [&] {
@@ -42,7 +42,7 @@ TEST_CASE("rides: a rider's stream survives the crash of any node") {
 
     sim.kill(sim.random.below(3));
     for (const auto status : {Status::accepted, Status::finished}) {
-      sim.check(dispatch.advance("r1", status).as_user(make_driver("bob")).wait(), "bob advances the ride");
+      dispatch.advance("r1", status).as_user(make_driver("bob")).wait();
       const auto advanced = sim.now();
       sim.check(next_status() == status, "ann sees the new status");
       if (status == Status::finished) sim.check(sim.now() - advanced < 50ms, "the ride pushes it at once");
@@ -54,8 +54,7 @@ TEST_CASE("rides: a rider's stream survives the crash of any node") {
 TEST_CASE("rides: two drivers never get the same ride, despite random faults") {
   simulate_backend(5, [](simulation& sim, const troupe::client<Dispatch>& dispatch) {
     constexpr int ride_count = 10;
-    for (int i = 0; i < ride_count; ++i)
-      sim.check(dispatch.book(std::to_string(i), "paris", 5).as_user(rider).wait(), "ann books a ride");
+    for (int i = 0; i < ride_count; ++i) dispatch.book(std::to_string(i), "paris", 5).as_user(rider).wait();
 
     sim.start_faults();
     for (int i = 0; i < ride_count; ++i) {
@@ -65,7 +64,7 @@ TEST_CASE("rides: two drivers never get the same ride, despite random faults") {
         const auto driver = make_driver("driver-" + std::to_string(number));
         for (;;) {  // until the outcome is known
           co_await troupe::sleep(sim.random.below(2000) * 1ms);
-          const auto reply = co_await dispatch.advance(ride, Status::accepted).as_user(driver);
+          const auto reply = co_await dispatch.advance(ride, Status::accepted).as_user(driver).result();
           if (reply) ++winners;
           if (reply || reply.error().code == troupe::code::failed_precondition) co_return;
         }
@@ -78,7 +77,7 @@ TEST_CASE("rides: two drivers never get the same ride, despite random faults") {
 TEST_CASE("rides: fares rise with demand") {
   simulate_backend(1, [](simulation& sim, const troupe::client<Dispatch>& dispatch) {
     const auto book = [&](const std::string& ride) {
-      return dispatch.book(ride, "berlin", 1).as_user(rider).wait().value();
+      return dispatch.book(ride, "berlin", 1).as_user(rider).wait();
     };
     for (const auto* ride : {"r1", "r2", "r3", "r3"}) sim.check(book(ride) == 200, "the base fare applies");
     sim.wait(80s);  // the job has run once, and each Pricing replica has reloaded its tariffs

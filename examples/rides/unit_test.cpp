@@ -8,8 +8,7 @@
 namespace rides {
 
 struct fake_city final : CityService {
-  explicit fake_city(const troupe::actor_key&) {}
-  troupe::task<std::uint64_t> tariff(troupe::context&, std::string) override { co_return 100; }
+  troupe::task<std::uint64_t> tariff(troupe::context&) override { co_return 100; }
 };
 
 TEST_CASE("rides: pricing") {
@@ -20,19 +19,17 @@ TEST_CASE("rides: pricing") {
   auto ann = troupe::end_user("ann");
 
   SUBCASE("the fare is the tariff times the distance") {
-    const auto reply = pricing.quote("berlin", 5).as_user(ann).wait();
-    CHECK(reply.value() == 500);
+    CHECK(pricing.quote("berlin", 5).as_user(ann).wait() == 500);
   }
   SUBCASE("members get a discount") {
-    const auto reply = pricing.quote("berlin", 5).as_user(ann.add_claim("roles", "member")).wait();
-    CHECK(reply.value() == 450);
+    CHECK(pricing.quote("berlin", 5).as_user(ann.add_claim("roles", "member")).wait() == 450);
   }
   SUBCASE("the error for an unknown city lists the known ones") {
-    const auto reply = pricing.quote("atlantis", 5).as_user(ann).wait();
+    const auto reply = pricing.quote("atlantis", 5).as_user(ann).result().wait();
     CHECK(reply.error().details.as<UnknownCity>() == UnknownCity{.known_cities = {"berlin", "paris"}});
   }
   SUBCASE("a call without a user is denied") {
-    CHECK(pricing.quote("berlin", 5).wait().error().code == troupe::code::permission_denied);
+    CHECK(pricing.quote("berlin", 5).result().wait().error().code == troupe::code::permission_denied);
   }
 }
 

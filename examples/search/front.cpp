@@ -46,9 +46,9 @@ class front final : public search::FrontService {
     if (search::split_query(text).empty())
       throw troupe::application_error(troupe::code::invalid_argument, "the query contains no words");
     const auto corpus = co_await fetch_statistics(ctx, text);
-    std::vector<troupe::call<Shard::QueryResults>> calls;
+    std::vector<troupe::outcome_call<Shard::QueryResults>> calls;
     for (const auto& shard : shards_)
-      calls.push_back(shard.query(ctx, text, limit, corpus).timeout(shard_timeout));
+      calls.push_back(shard.query(ctx, text, limit, corpus).timeout(shard_timeout).result());
     const auto replies = co_await troupe::when_all(std::move(calls));
     QueryResults results{.shards = static_cast<std::uint16_t>(shards_.size())};
     for (const auto& reply : replies) {
@@ -66,7 +66,7 @@ class front final : public search::FrontService {
   troupe::task<std::uint32_t> recordClick(troupe::context& ctx, std::string path) override {
     const auto& shard = shards_[search::shard_of(path, static_cast<unsigned>(shards_.size()))];
     // Use the id of the user's call as the click id, so that running this handler twice is also detected.
-    co_return (co_await shard.recordClick(ctx, path, ctx.call_id())).value();
+    co_return co_await shard.recordClick(ctx, path, ctx.call_id());
   }
 
   troupe::task<ClickReportResults> clickReport(troupe::context& ctx) override {
@@ -74,8 +74,8 @@ class front final : public search::FrontService {
     for (const auto& shard : shards_) calls.push_back(shard.clickReport(ctx));
     ClickReportResults sum;
     for (const auto& reply : co_await troupe::when_all(std::move(calls))) {
-      sum.clicks += reply.value().clicks;
-      sum.executed_twice += reply.value().executed_twice;
+      sum.clicks += reply.clicks;
+      sum.executed_twice += reply.executed_twice;
     }
     co_return sum;
   }
@@ -86,8 +86,9 @@ class front final : public search::FrontService {
   /// statistics.
   troupe::task<std::optional<Statistics>> fetch_statistics(troupe::context& ctx, std::string text) {
     if (auto cached = find_in_cache(search::split_query(text))) co_return cached;
-    std::vector<troupe::call<Statistics>> calls;
-    for (const auto& shard : shards_) calls.push_back(shard.statistics(ctx, text).timeout(shard_timeout));
+    std::vector<troupe::outcome_call<Statistics>> calls;
+    for (const auto& shard : shards_)
+      calls.push_back(shard.statistics(ctx, text).timeout(shard_timeout).result());
     Statistics sum;
     std::size_t answered = 0;
     for (const auto& reply : co_await troupe::when_all(std::move(calls))) {

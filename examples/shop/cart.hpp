@@ -67,16 +67,16 @@ class cart_service : public CartService {
     // Call ids are unique across the cluster, so they make good order ids.
     const auto order_id = ctx.call_id();
 
-    const auto cents = co_await inventory_.reserve(ctx, order_id, to_list(items));
+    const auto cents = co_await inventory_.reserve(ctx, order_id, to_list(items)).result();
     if (!cents) {
       co_await roll_back(ctx, order_id, user, items);
       throw with_prefix("reservation failed: ", cents.error());
     }
 
-    const auto paid = co_await payment_.charge(ctx, user, *cents, order_id);
+    const auto paid = co_await payment_.charge(ctx, user, *cents, order_id).result();
     if (!paid && may_have_executed(paid.error())) {
       // The replica may still be up and know the outcome. `find` is read-only, so it is safe to call.
-      const auto found = co_await payment_.find(ctx, order_id);
+      const auto found = co_await payment_.find(ctx, order_id).result();
       if (!found)
         throw troupe::application_error(troupe::code::unavailable,
                                         "payment status of order " + order_id +
@@ -94,7 +94,7 @@ class cart_service : public CartService {
     ctx.log().warn("rolling back order {} for user {}", order_id, user);
     // Release even if `reserve` failed, because only its response may have been lost. Releasing an unknown
     // order does nothing.
-    (void)co_await inventory_.release(ctx, order_id);
+    (void)co_await inventory_.release(ctx, order_id).result();
     carts_[user].merge(items);  // quantities that the user has set in the meantime take precedence
   }
 

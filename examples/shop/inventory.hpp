@@ -25,7 +25,7 @@ class inventory_service : public InventoryService {
   troupe::task<std::uint64_t> reserve(troupe::context& ctx, std::string order_id,
                                       std::vector<Item> items) override {
     // Suspend before checking the stock, so that no other handler can run between the check and the update.
-    const auto cents = (co_await catalog_.quote(ctx, items)).value();
+    const auto cents = co_await catalog_.quote(ctx, items);
     // This is a retry of a call whose response was lost. Return the same result again.
     if (reservations_.contains(order_id)) co_return reservations_[order_id].cents;
     reservation requested{.cents = cents};

@@ -19,3 +19,9 @@ enable_testing()
 add_executable(greeter_test greeter_test.cpp)
 target_link_libraries(greeter_test PRIVATE api troupe::testing)
 add_test(NAME greeter COMMAND greeter_test)
+
+# ctest builds the test itself, so that `troupe dev` does not rebuild it after each change.
+set_target_properties(greeter_test PROPERTIES EXCLUDE_FROM_ALL ON)
+add_test(NAME build COMMAND "${CMAKE_COMMAND}" --build "${CMAKE_BINARY_DIR}" --target greeter_test)
+set_tests_properties(build PROPERTIES FIXTURES_SETUP built)
+set_tests_properties(greeter PROPERTIES FIXTURES_REQUIRED built)

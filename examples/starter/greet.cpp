@@ -9,9 +9,10 @@ int main(int argc, char** argv) {
   if (argc != 3) return std::fputs("usage: greet ADDRESS:PORT NAME\n", stderr), 2;
   try {
     auto node = troupe::connect(argv[1], {.log = {.level = "warn"}});
-    const auto reply = node.client<api::Greeter>().greet(argv[2]).wait();
-    if (!reply) return std::fprintf(stderr, "%s\n", reply.error().explain().c_str()), 1;
-    std::puts(reply->c_str());
+    const auto greeting = node.client<api::Greeter>().greet(argv[2]).wait();
+    std::puts(greeting.c_str());
+  } catch (const troupe::call_failed& failure) {
+    return std::fprintf(stderr, "%s\n", failure.what()), 1;
   } catch (const troupe::start_error& error) {
     return std::fprintf(stderr, "greet: %s\n", error.what()), 1;
   }

@@ -14,8 +14,7 @@ int main() {
     sim.start_faults({.nodes = {0, 1}});
     for (int i = 0; i < 20; ++i) {
       sim.wait(500ms);
-      const auto reply = greeter.greet("ann").timeout(5s).wait();
-      sim.check(reply.value() == "Hello, ann!", "the reply greets ann");
+      sim.check(greeter.greet("ann").timeout(5s).wait() == "Hello, ann!", "the reply greets ann");
     }
   });
   std::cout << result << '\n';

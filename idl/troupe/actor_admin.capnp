@@ -22,7 +22,8 @@ interface ActorAdmin $Troupe.service("troupe.ActorAdmin") $Troupe.timeout("2s") 
   # Returns the owner of a virtual actor and a summary of its row in the store. It does not activate the actor.
 
   inspect @2 (service :Text, key :Text) -> (json :Text) $Troupe.idempotency(readOnly) $Troupe.allow(Base.operators);
-  # Returns the last saved state of a virtual actor. Fails with NOT_FOUND if the actor has no saved state.
+  # Returns the last saved state of a virtual actor, with the first 20 items of each map and the last 20 of each log.
+  # Fails with NOT_FOUND if the actor has saved nothing.
 
   listActors @3 (service :Text, cursor :Data) -> (actors :List(StoredActor), cursor :Data)
       $Troupe.idempotency(readOnly) $Troupe.timeout("10s") $Troupe.allow(Base.operators);
@@ -63,6 +64,20 @@ interface ActorAdmin $Troupe.service("troupe.ActorAdmin") $Troupe.timeout("2s") 
   wakeActors @10 (service :Text, actors :List(Wakeup)) -> ();
   # Tells this node that the store has new messages for some of its virtual actors, so that it need not wait for its
   # next scan. Fails with PERMISSION_DENIED if the caller is authenticated as anything but a node.
+
+  listItems @11 (service :Text, key :Text, collection :Text, cursor :Data) -> (items :List(Text), cursor :Data)
+      $Troupe.idempotency(readOnly) $Troupe.timeout("10s") $Troupe.allow(Base.operators);
+  # Returns one page of a collection, with one JSON object for each item. `cursor` works as in `listActors`.
+
+  storedSchemas @12 (service :Text) -> (schemas :List(StoredSchema))
+      $Troupe.idempotency(readOnly) $Troupe.timeout("10s");
+  # Returns the schemas of all data in the store that `service` uses.
+}
+
+struct StoredSchema {
+  name @0 :Text;
+  history @1 :Data;
+  # The key and the bytes of a `SchemaHistory` in stored.capnp.
 }
 
 struct LiveActor {

@@ -24,10 +24,33 @@ annotation policy @0xb5d3e9a1c7f40862 (interface) :Text;
 annotation virtualActor @0xe3f7a9c15b2d8064 (interface) :Void;
 # Makes the service a virtual actor: there is one object per affinity key, it runs on the replica that owns the key,
 # and its state is persistent. Every method must have an affinity key of the same type, and no method may take a stream
-# or use hedging. This annotation replaces `policy`, and is not inherited. See framework/docs/guides/virtual-actors.md.
+# or use hedging. This annotation replaces `policy`, and is not inherited.
+#
+# A struct named `State` inside the interface declares what each actor stores. See framework/docs/guides/virtual-actors.md.
+
+annotation version @0xd47b2e91c6a3f058 (struct) :UInt32;
+# The version of the meaning of a virtual actor's `State`, which is 0 by default. If you raise it, the hook `on_migrate`
+# runs once for each actor that was saved under a lower version. Adding a field needs no new version.
+# See framework/docs/guides/stored-data.md.
+
+interface StateMap @0xa6f30d8c5e217b94 (Key, Value) {}
+interface StateLog @0xf85c19e2b7d04a63 (Item) {}
+# Marker types that declare a collection as a field of a virtual actor's `State`. They are never implemented. `Key` is
+# Text or the wrapper of an integer. A number as a value needs its wrapper too. See framework/docs/guides/collections.md.
+#
+#   struct State { members @0 :Troupe.StateMap(Text, Member); posts @1 :Troupe.StateLog(Post); }
+
+struct Retention {
+  maxItems @0 :UInt64;
+  maxBytes @1 :UInt64;
+  maxAge @2 :Text = "0s";
+}
+
+annotation retention @0xc1e84a7f30d96b25 (field) :Retention;
+# When a `StateLog` drops its oldest items, as in `$Troupe.retention(maxItems = 1000, maxAge = "24h")`. 0 means no limit.
 
 annotation interleave @0xa7d04be1953c6f28 (method) :Void;
-# Lets a `readOnly` method of a virtual actor run while another of the actor's handlers is suspended, instead of waiting
+# Lets a `readOnly` method of a virtual actor run while a turn that can change the actor is suspended, instead of waiting
 # for it. The handler is a `const` member function, and reads snapshots of the committed state. Methods that return a
 # stream always run this way. See framework/docs/guides/actor-streams.md.
 

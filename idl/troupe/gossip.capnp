@@ -177,6 +177,9 @@ struct Service {
   config @8 :Text;
   # The service's table in the replica's traffic policy file, if any.
 
+  storeId @9 :UInt64;
+  # For a virtual actor service, the id of its store. 0 until the replica has checked it against the other replicas.
+
   enum Readiness {
     ready @0;
     starting @1;

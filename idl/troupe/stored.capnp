@@ -4,6 +4,7 @@
 # names of the entries. Durations are in microseconds, and timestamps are in microseconds since the Unix epoch.
 
 using Cxx = import "/capnp/c++.capnp";
+using Schema = import "/capnp/schema.capnp";
 $Cxx.namespace("troupe::stored");
 
 struct Actor {
@@ -14,8 +15,8 @@ struct Actor {
   # The shard's term, which increases with each assignment to an owner, when the row was saved. A replica with a
   # lower term has lost the shard.
   savedAt @1 :UInt64;
-  schemaId @2 :UInt64;
-  # The Cap'n Proto id of the struct type of `state`.
+  stateVersion @2 :UInt32;
+  # The `$Troupe.version` under which the actor was created or last migrated.
   state @3 :AnyPointer;
   calls @4 :List(LoggedCall);
   # As many recent calls as fit into 1 KiB. The others are entries.
@@ -36,7 +37,7 @@ struct Actor {
   # True if the actor has been deleted, and its reminders, collections and dead letters are still being removed.
 
   struct Log {
-    name @0 :Text;
+    collection @0 :UInt16;
     first @1 :UInt64;
     end @2 :UInt64;
     segments @3 :List(Segment);
@@ -209,5 +210,22 @@ struct Directory {
     # How long a previous owner may still serve the shard after this row was written. 0 if it has released the shard.
     requiredMethod @4 :UInt64;
     # If not 0, the shard belongs on a replica that has the method with this key; see `Service.methods` in gossip.capnp.
+  }
+}
+
+struct SchemaHistory {
+  # The schemas of the programs that have used one service's data. It is stored, with the standard framing, under the
+  # name "troupe/schema". The key is SERVICE, or SERVICE/TYPE_ID for one type of topic messages.
+
+  interfaceId @0 :UInt64;
+  fileId @1 :UInt64;
+  # Both ids reveal a service that has been renamed. They are 0 if it has `hosting.actors.has_separate_data`.
+  releases @2 :List(Release);
+  # The last 16 distinct schemas, oldest first. Each can read the data of all earlier ones.
+
+  struct Release {
+    keyType @0 :Text;
+    nodes @1 :List(Schema.Node);
+    # The stored struct, if there is one, followed by all types that it uses.
   }
 }

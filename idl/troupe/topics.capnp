@@ -11,7 +11,8 @@ interface Topic $Troupe.service("troupe.Topic") $Troupe.virtualActor $Troupe.tim
       -> (position :UInt64);
   # Appends a message, which may have text, binary data or both. If `typeId` is set, `data` is a Cap'n Proto message
   # whose root is the struct with that id. Fails with INVALID_ARGUMENT if the message alone exceeds the topic's size
-  # limit, and with FAILED_PRECONDITION if the topic's first message had another `typeId`.
+  # limit, and with FAILED_PRECONDITION if the topic's first message had another `typeId`, or if the host does not
+  # know the type.
 
   subscribe @1 (topic :Text $Troupe.affinityKey, after :UInt64 = 0 $Troupe.resumeAfter, fromOldest :Bool = false)
       -> (messages :Troupe.Stream(Message)) $Troupe.idempotency(readOnly);
@@ -20,6 +21,15 @@ interface Topic $Troupe.service("troupe.Topic") $Troupe.virtualActor $Troupe.tim
   #
   # If `after` is 0, the first item is a start marker. It is followed by the messages that are published from then on,
   # or, if `fromOldest` is set, by all retained messages too.
+
+  struct State {
+    createdMicros @0 :UInt64;
+    # When the topic was created. All positions are higher.
+    lastPosition @1 :UInt64;
+    # The position of the last message, whether or not it is still retained.
+    typeId @2 :UInt64;
+    messages @3 :Troupe.StateLog(RetainedMessage);
+  }
 }
 
 struct Message {
@@ -33,14 +43,6 @@ struct Message {
   isStart @4 :Bool;
   # True for the start marker, which is not a published message. It only has a position from which to resume.
   typeId @5 :UInt64;
-}
-
-struct TopicState {
-  createdMicros @0 :UInt64;
-  # When the topic was created. All positions are higher.
-  lastPosition @1 :UInt64;
-  # The position of the last message, whether or not it is still retained.
-  typeId @2 :UInt64;
 }
 
 struct RetainedMessage {

@@ -9,13 +9,16 @@ interface Account $Troupe.service("fixture.Account") $Troupe.virtualActor $Troup
   deposit @0 (account :Text $Troupe.affinityKey, payment :Payment) -> (cents :Int64);
   startWork @1 (account :Text $Troupe.affinityKey, topicPosition :UInt64) -> ();
   # Saves the position of a subscriber, sets a reminder, and sends two durable messages.
-  read @2 (account :Text $Troupe.affinityKey) -> (state :AccountState, history :List(Payment), byPayer :List(Payment))
+  read @2 (account :Text $Troupe.affinityKey)
+      -> (cents :Int64, topicPosition :UInt64, history :List(Payment), byPayer :List(Payment))
       $Troupe.idempotency(readOnly);
-}
 
-struct AccountState {
-  cents @0 :Int64;
-  topicPosition @1 :UInt64;
+  struct State {
+    cents @0 :Int64;
+    topicPosition @1 :UInt64;
+    history @2 :Troupe.StateLog(Payment);
+    byPayer @3 :Troupe.StateMap(Text, Payment);
+  }
 }
 
 struct Payment {

@@ -50,7 +50,8 @@ membership::update sample_update() {
                                           .weight = 50,
                                           .methods = method_set::from_keys({method_set::key_of(cart_method)}),
                                           .stuck = true,
-                                          .readiness = ready_state::not_ready};
+                                          .readiness = ready_state::not_ready,
+                                          .store_id = 0x5eed};
   return {.subject = identity_of("cart-2"),
           .incarnation = 2,
           .state = member_state::suspect,

@@ -39,34 +39,25 @@ const Payment salary{.payer = "acme", .cents = 500}, refund{.payer = "shop", .ce
 
 class account_actor final : public AccountService {
  public:
-  using State = AccountState;
-
-  account_actor(const troupe::actor_key&, troupe::state<State> state)
-      : state_(state), history_(state, "history"), by_payer_(state, "by_payer") {}
-
-  troupe::task<std::int64_t> deposit(troupe::context&, std::string, Payment payment) override {
-    co_return add(payment);
-  }
-  troupe::task<> startWork(troupe::context& ctx, std::string, std::uint64_t topic_position) override {
-    state_.edit().topic_position = topic_position;
-    set_reminder("interest", {.delay = 2min}, interest);
-    send_message(ctx.client<Account>().deposit("bob", gift), 2min);
+  troupe::task<std::int64_t> deposit(troupe::context&, Payment payment) override { co_return add(payment); }
+  troupe::task<> startWork(troupe::context& ctx, std::uint64_t topic_position) override {
+    state_.edit()->topic_position = topic_position;
+    set_reminder("interest", {.delay = 2min}, interest.payer);
+    send_message(ctx.actor<Account>("bob").deposit(gift), 2min);
     send_message(troupe::topic<Payment>(ctx, "payments").publish(gift));
     co_return;
   }
-  troupe::task<ReadResults> read(troupe::context&, std::string) override {
-    ReadResults results;
-    results.state = *state_;
-    const auto history = co_await history_.read(history_.first());
-    for (const auto& item : history) results.history.push_back(item.value);
-    const decltype(by_payer_)::range all_payers;
-    const auto by_payer = co_await by_payer_.list(all_payers);
-    for (const auto& item : by_payer)
-      results.by_payer.push_back({.payer = item.key, .cents = item.value.cents});
+  troupe::task<ReadResults> read(troupe::context&) override {
+    ReadResults results{.cents = state_->cents, .topic_position = state_->topic_position};
+    auto history = history_.scan();
+    while (const auto item = co_await history.next()) results.history.push_back(item->value);
+    auto by_payer = by_payer_.scan();
+    while (const auto item = co_await by_payer.next())
+      results.by_payer.push_back({.payer = item->key, .cents = item->value.cents});
     co_return results;
   }
   troupe::task<> on_reminder(troupe::context&, const troupe::reminder& reminder) override {
-    add(reminder.payload_as<Payment>());
+    add({.payer = reminder.payload, .cents = interest.cents});
     co_return;
   }
 
@@ -74,12 +65,8 @@ class account_actor final : public AccountService {
   std::int64_t add(const Payment& payment) {
     history_.append(payment);
     by_payer_.put(payment.payer, payment);
-    return state_.edit().cents += payment.cents;
+    return state_.edit()->cents += payment.cents;
   }
-
-  troupe::state<State> state_;
-  troupe::state_log<Payment> history_;
-  troupe::state_map<std::string, Payment> by_payer_;
 };
 
 /// Makes a real store usable in a simulation, by finishing each operation before virtual time advances.
@@ -130,26 +117,26 @@ void simulate_on(const std::string& location, void (*scenario)(simulation&)) {
 
 troupe::client<Account> start_nodes(simulation& sim, const std::string& group) {
   sim.add(group + "-topics", 1,
-          [store = store_of(sim)](troupe::node& node) { troupe::host_topics(node, store); });
+          [store = store_of(sim)](troupe::node& node) { troupe::host_topics<Payment>(node, store); });
   sim.add(group, 1,
           [store = store_of(sim)](troupe::node& node) { troupe::host_virtual<account_actor>(node, store); });
   return sim.client<Account>();
 }
 
 std::int64_t deposit_salary(const troupe::client<Account>& accounts) {
-  return accounts.deposit("ann", salary).metadata("idempotency-key", "march").wait().value();
+  return accounts.deposit("ann", salary).metadata("idempotency-key", "march").wait();
 }
 
 void leave_work_pending(simulation& sim) {
   const auto accounts = start_nodes(sim, "old");
   CHECK(deposit_salary(accounts) == 500);
-  CHECK(accounts.deposit("ann", refund).wait().value() == 530);
+  CHECK(accounts.deposit("ann", refund).wait() == 530);
   // A subscription consists of the topic's log and a position, which the subscriber saves.
   const troupe::topic<Payment> topic(sim, "payments");
-  const auto position = topic.publish(salary).wait().value();
-  CHECK(topic.publish(refund).wait());
+  const auto position = topic.publish(salary).wait();
+  CHECK(topic.publish(refund).result().wait());
   sim.kill(0);  // The topic's next message stays in its inbox.
-  CHECK(accounts.startWork("ann", position).wait());
+  CHECK(accounts.startWork("ann", position).result().wait());
   sim.kill(1);
 }
 
@@ -157,20 +144,20 @@ void resume_work(simulation& sim) {
   using payments = std::vector<Payment>;
   sim.wait(30s);
   const auto accounts = start_nodes(sim, "new");
-  CHECK(accounts.read("ann").wait().value().history == payments{salary, refund});
-  CHECK(accounts.read("bob").wait().value().history.empty());
+  CHECK(accounts.read("ann").wait().history == payments{salary, refund});
+  CHECK(accounts.read("bob").wait().history.empty());
   CHECK(deposit_salary(accounts) == 500);  // the stored result
 
   sim.wait(2min);  // The reminder and the delayed message become due.
-  const auto ann = accounts.read("ann").wait().value();
-  CHECK(ann.state.cents == 532);
+  const auto ann = accounts.read("ann").wait();
+  CHECK(ann.cents == 532);
   CHECK(ann.history == payments{salary, refund, interest});
   CHECK(ann.by_payer == payments{salary, interest, refund});
-  CHECK(accounts.read("bob").wait().value().history == payments{gift});
+  CHECK(accounts.read("bob").wait().history == payments{gift});
 
   const troupe::topic<Payment> topic(sim, "payments");
-  CHECK(topic.publish(interest).wait());
-  auto subscription = topic.subscribe({.after = ann.state.topic_position}).wait();
+  CHECK(topic.publish(interest).result().wait());
+  auto subscription = topic.subscribe({.after = ann.topic_position}).result().wait();
   for (const auto& payment : {refund, gift, interest})
     CHECK(subscription.next().wait().value().value == payment);
 }

@@ -1,7 +1,8 @@
-// Fuzzes the parsers for what virtual actors keep in storage: actor records, entries and shard directories.
-// The runtime does not check an actor record again after parsing it, so a parsed record must be safe to read
-// with any schema.
+// Fuzzes the parsers for what virtual actors keep in storage: actor records, entries, shard directories and
+// schemas. The runtime does not check an actor record again after parsing it, so a parsed record must be safe
+// to read with any schema.
 #include "expect.hpp"
+#include "reflection/stored_schema.hpp"
 #include "virtual_actors/actor_record.hpp"
 #include "virtual_actors/durable_message.hpp"
 #include "virtual_actors/records.hpp"
@@ -23,6 +24,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     (void)wire::catch_kj_errors("", [&] { (void)message->to_call(1); });
     fuzz::expect(durable_message::parse(message->serialize()).value().id() == message->id(),
                  "a message survives a round trip");
+  }
+  if (auto history = reflection::schema_history::parse(bytes)) {
+    // A starting node calls these functions without catching exceptions.
+    const auto newest = history->releases.back();
+    (void)history->admit("service", newest);
+    (void)history->serialize();
   }
   const auto actor = actor_record::parse(bytes);
   if (!actor) return 0;

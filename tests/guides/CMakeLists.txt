@@ -11,10 +11,12 @@ endif()
 
 troupe_add_test(guides
   SOURCES ${sources}
-  LINKS troupe_static_testing troupe_static_sqlite PostgreSQL::PostgreSQL
+  LINKS troupe_static_testing troupe_static_sqlite
   SECONDS 120
   SUITES slow)
 troupe_add_idl(troupe_test_guides ${schemas})
 if(TROUPE_ASIO_INCLUDE_DIR)
   target_include_directories(troupe_test_guides SYSTEM PRIVATE "${TROUPE_ASIO_INCLUDE_DIR}")
 endif()
+
+add_subdirectory(databases)

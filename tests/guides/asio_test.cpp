@@ -58,8 +58,7 @@ TEST_CASE("blocking code: a handler awaits Asio, and Asio code calls a service")
   CHECK(outcome.get());
 
   listener.close();
-  const auto refused = client.probe(port).wait();
-  CHECK_FALSE(refused.value());
+  CHECK_FALSE(client.probe(port).wait());
 }
 
 }  // namespace guides::blocking_code

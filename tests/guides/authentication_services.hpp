@@ -48,15 +48,10 @@ class relay_service final : public AccountService {
   explicit relay_service(troupe::client<Account> next) : next_(std::move(next)) {}
 
   troupe::task<InspectResults> inspect(troupe::context& ctx, std::string claim, std::string key) override {
-    co_return (co_await next_.inspect(ctx, claim, key)).value();
+    co_return co_await next_.inspect(ctx, claim, key);
   }
-  troupe::task<std::string> greet(troupe::context& ctx) override {
-    co_return (co_await next_.greet(ctx)).value();
-  }
-  troupe::task<> audit(troupe::context& ctx) override {
-    const auto reply = co_await next_.audit(ctx);
-    if (!reply) ctx.fail(reply.error());
-  }
+  troupe::task<std::string> greet(troupe::context& ctx) override { co_return co_await next_.greet(ctx); }
+  troupe::task<> audit(troupe::context& ctx) override { co_await next_.audit(ctx); }
 
  private:
   troupe::client<Account> next_;

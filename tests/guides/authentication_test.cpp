@@ -34,23 +34,23 @@ bool is_denied(const auto& reply) { return !reply && reply.error().code == troup
 TEST_CASE("authentication: the third service in a chain sees the end user") {
   with_chain([](simulation& sim, const troupe::client<Account>& account) {
     const auto ann = troupe::end_user("ann").add_claim("roles", "vip");
-    const auto reply = account.greet().as_user(ann).wait();
-    sim.check(reply && *reply == "Hello, ann!", "the subject and the claims arrive");
+    const auto greeting = account.greet().as_user(ann).wait();
+    sim.check(greeting == "Hello, ann!", "the subject and the claims arrive");
     const auto plain = account.inspect("roles", "").wait();
-    sim.check(plain && plain->subject.empty(), "a call without a user has none");
+    sim.check(plain.subject.empty(), "a call without a user has none");
   });
 }
 
 TEST_CASE("authentication: rules match users and claims behind open services, without certificates") {
   with_chain([](simulation& sim, const troupe::client<Account>& account) {
-    const auto anonymous = account.greet().wait();
+    const auto anonymous = account.greet().result().wait();
     sim.check(is_denied(anonymous), "user:* denies a call without a user");
     sim.check(anonymous.error().message.find("no end user") != std::string::npos,
               "the error names the cause");
     auto user = troupe::end_user("ann").add_claim("roles", "vip").add_claim("name", "auditor");
-    sim.check(is_denied(account.audit().wait()), "operator:* does not admit a relay");
-    sim.check(is_denied(account.audit().as_user(user).wait()), "other claims do not match");
-    sim.check(account.audit().as_user(user.add_claim("roles", "auditor")).wait(),
+    sim.check(is_denied(account.audit().result().wait()), "operator:* does not admit a relay");
+    sim.check(is_denied(account.audit().as_user(user).result().wait()), "other claims do not match");
+    sim.check(account.audit().as_user(user.add_claim("roles", "auditor")).result().wait(),
               "any value of a list matches");
   });
 }
@@ -60,7 +60,7 @@ TEST_CASE("authentication: an invalid user fails the call before it is sent") {
     for (const auto& user : {troupe::end_user(""), troupe::end_user("ann\nforged log line"),
                              troupe::end_user(std::string(256, 'a')),
                              troupe::end_user("ann").add_claim("large", std::string(17'000, 'x'))}) {
-      const auto reply = account.greet().as_user(user).wait();
+      const auto reply = account.greet().as_user(user).result().wait();
       sim.check(!reply && reply.error().code == troupe::code::invalid_argument, "the call fails");
       sim.check(reply.error().attempts.empty(), "it is not sent");
     }
@@ -70,8 +70,7 @@ TEST_CASE("authentication: an invalid user fails the call before it is sent") {
 TEST_CASE("authentication: only the listed metadata is inherited, and the stub's own metadata wins") {
   with_chain([](simulation& sim, const troupe::client<Account>& account) {
     const auto received = [](const troupe::client<Account>& stub, const std::string& key) {
-      const auto reply = stub.inspect("", key).metadata(key, "outer").wait();
-      return reply.value().metadata;
+      return stub.inspect("", key).metadata(key, "outer").wait().metadata;
     };
     sim.check(received(account, "tenant") == "outer" && received(account, "baggage") == "outer",
               "listed keys");

@@ -37,7 +37,7 @@ class quote_service final : public QuotesService {
   }
 
   troupe::task<> on_stop(troupe::context& ctx) override {
-    const auto reply = co_await rates_.report(ctx, quotes_);
+    const auto reply = co_await rates_.report(ctx, quotes_).result();
     if (!reply) ctx.log().warn("cannot report the usage: {}", reply.error().message);
   }
 
@@ -50,8 +50,7 @@ class quote_service final : public QuotesService {
 
  private:
   troupe::task<> refresh(troupe::context& ctx) {
-    const auto reply = co_await rates_.current(ctx);
-    cents_ = reply.value();  // throws if the call has failed
+    cents_ = co_await rates_.current(ctx);
     refreshed_at_ = troupe::steady_now();
   }
 
@@ -91,7 +90,7 @@ TEST_CASE("background work: a cache is loaded, refreshed, not ready while stale,
     sim.host<rate_service>(1, &source);
     const auto quotes = sim.host<quote_service>(1, troupe::testing::client_of<Rates>);
     const auto logged = [&](const char* text) { return sim.log().find(text) != std::string::npos; };
-    const auto quoted_cents = [&] { return quotes.quote().wait().value(); };
+    const auto quoted_cents = [&] { return quotes.quote().wait(); };
     sim.check(quoted_cents() == 100, "on_start loads the cache");
     source.cents = 120;
     sim.wait(31s);
@@ -102,11 +101,11 @@ TEST_CASE("background work: a cache is loaded, refreshed, not ready while stale,
     sim.wait(130s);
     sim.check(logged("timer 'refresh' threw an exception"), "failed runs are logged");
     sim.check(logged("docs.Quotes is not ready: the rates are out of date"), "the reason is logged");
-    const auto rejected = quotes.quote().wait();
+    const auto rejected = quotes.quote().result().wait();
     sim.check(!rejected && rejected.error().code == troupe::code::unavailable, "calls are rejected");
     source.is_closed = false;
     sim.wait(40s);
-    sim.check(quotes.quote().wait(), "the replica is ready again");
+    sim.check(quotes.quote().result().wait(), "the replica is ready again");
 
     sim.drain(1);
     sim.check(source.reported_quotes == 3, "on_stop can make calls");

@@ -39,11 +39,9 @@ class editor_service final : public EditorService {
   explicit editor_service(troupe::client<Cache> cache) : cache_(std::move(cache)) {}
 
   troupe::task<std::uint32_t> edit(troupe::context& ctx, std::string key) override {
-    const auto outcome = co_await cache_.invalidate(ctx, key).broadcast();
-    if (!outcome) throw troupe::call_failed(outcome.error());
-
+    const auto replies = co_await cache_.invalidate(ctx, key).broadcast();
     std::uint32_t removed = 0;
-    for (const auto& reply : outcome.responses()) removed += reply->removed;
+    for (const auto& reply : replies) removed += reply.removed;
     co_return removed;
   }
 
@@ -51,10 +49,7 @@ class editor_service final : public EditorService {
   troupe::client<Cache> cache_;
 };
 
-class counter_actor final : public CounterService {
- public:
-  explicit counter_actor(const troupe::actor_key&) {}
-};
+class counter_actor final : public CounterService {};
 
 TEST_CASE("broadcast: every replica gets the call once, with its metadata") {
   CHECK(troupe::testing::simulate(3, [](simulation& sim) {
@@ -62,10 +57,10 @@ TEST_CASE("broadcast: every replica gets the call once, with its metadata") {
     const auto cache = sim.host<cache_service>(3, troupe::testing::node_name, &calls);
     const auto editor = sim.host<editor_service>(1, troupe::testing::client_of<Cache>);
     const auto edited = editor.edit("tea").wait();
-    sim.check(*edited == 3, "the handler sees all responses");
+    sim.check(edited == 3, "the handler sees all responses");
     sim.check(calls == calls_by_node{{"cache-1", 1}, {"cache-2", 1}, {"cache-3", 1}}, "one call each");
 
-    const auto outcome = cache.invalidate("tea").metadata("tenant", "acme").broadcast().wait();
+    const auto outcome = cache.invalidate("tea").metadata("tenant", "acme").broadcast().result().wait();
     std::set<troupe::node_id> replicas;
     for (const auto& reply : outcome.responses())
       if (reply->tenant == "acme") replicas.insert(reply.replica());
@@ -80,7 +75,7 @@ TEST_CASE("broadcast: a replica that does not respond fails only its own call") 
     const auto frozen = sim[1].self().node;
     sim.freeze(1);
 
-    const auto outcome = cache.invalidate("tea").timeout(200ms).broadcast().wait();
+    const auto outcome = cache.invalidate("tea").timeout(200ms).broadcast().result().wait();
     std::set<troupe::node_id> missed;
     for (const auto& reply : outcome.responses())
       if (!reply) missed.insert(reply.replica());
@@ -92,17 +87,18 @@ TEST_CASE("broadcast: a replica that does not respond fails only its own call") 
     sim.check(calls == calls_by_node{{"cache-1", 1}, {"cache-3", 1}}, "the call does not fail over");
 
     sim.check(sim.eventually([&] { return sim.has_converged(); }, 60s), "the cluster notices");
-    sim.check(cache.invalidate("tea").broadcast().wait(), "a dead replica is no longer called");
+    sim.check(cache.invalidate("tea").broadcast().result().wait(), "a dead replica is no longer called");
   }));
 }
 
 TEST_CASE("broadcast: it fails without a replica and for virtual actors, and can be cancelled") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     const auto counter = sim.host<counter_actor>(2);
-    const auto nobody = sim.client<Cache>().invalidate("tea").broadcast().wait();
+    const auto nobody = sim.client<Cache>().invalidate("tea").broadcast().result().wait();
     sim.check(nobody.error().code == troupe::code::unavailable && nobody.responses().empty(), "no replica");
-    sim.check(counter.increment("a").broadcast().wait().error().code == troupe::code::failed_precondition,
-              "a virtual actor has one owner");
+    sim.check(
+        counter.increment("a").broadcast().result().wait().error().code == troupe::code::failed_precondition,
+        "a virtual actor has one owner");
 
     auto& calls = sim.make_fixture<calls_by_node>();
     auto& status = sim.make_fixture<troupe::code>(troupe::code::ok);

@@ -54,7 +54,7 @@ class reports_service final : public ReportsService {
 
 /// Returns the load of the only replica, as another caller learns it from a response.
 double load_seen_by(troupe::node& caller) {
-  CHECK(caller.client<Reports>().scan("", 1).wait());
+  CHECK_NOTHROW(caller.client<Reports>().scan("", 1).wait());
   return caller.explain("data.Reports").value().candidates.at(0).inputs.load;
 }
 
@@ -62,7 +62,7 @@ TEST_CASE("call cost: a replica reports the work of calls and streams until they
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     const auto reports = sim.host<reports_service>(1, &sim.make_fixture<database>());
     // Both callers must have been known to the replica for longer than its slow start.
-    CHECK(reports.scan("", 1).wait());
+    CHECK_NOTHROW(reports.scan("", 1).wait());
     load_seen_by(sim[0]);
     sim.wait(4s);
     const auto check_load = [&](double expected) {
@@ -100,9 +100,9 @@ TEST_CASE("call cost: a rate limit counts work") {
       node.host<reports_service>({.rate_limit = 1, .rate_limit_burst = 5}, replica);
     });
     const auto reports = sim.client<Reports>();
-    for (int i = 0; i < 4; ++i) CHECK(reports.scan("", 10).wait());
-    CHECK(reports.scan("", 1000).wait());
-    CHECK(reports.scan("", 10).wait().error().retry_after > 5s);
+    for (int i = 0; i < 4; ++i) CHECK_NOTHROW(reports.scan("", 10).wait());
+    CHECK_NOTHROW(reports.scan("", 1000).wait());
+    CHECK(reports.scan("", 10).result().wait().error().retry_after > 5s);
   }));
 }
 
@@ -115,7 +115,7 @@ TEST_CASE("load metrics: callers avoid a lagging replica once the policy gives t
     const auto reports = sim.client<Reports>();
     const auto calls_to_first = [&] {
       int count = 0;
-      for (int i = 0; i < 600; ++i) count += reports.scan("", 100).wait().value() == sim.name(0);
+      for (int i = 0; i < 600; ++i) count += reports.scan("", 100).wait() == sim.name(0);
       return count;
     };
     CHECK(calls_to_first() > 120);
@@ -143,10 +143,10 @@ class relay_service final : public RelayService {
       next.fetch(ctx, 0).then([](auto) {});
       co_await troupe::sleep(200ms);
     } else if (depth == 2) {
-      (void)co_await next.fetch(1);
+      (void)co_await next.fetch(1).result();
       co_return ctx.reject(troupe::code::unavailable, "try another replica");
     } else if (depth == 3) {
-      (void)co_await next.fetch(ctx, 2);
+      (void)co_await next.fetch(ctx, 2).result();
     }
     throw troupe::application_error(troupe::code::unavailable, "the database is down");
   }
@@ -158,7 +158,7 @@ class relay_service final : public RelayService {
 TEST_CASE("retries: only the caller of the failing service retries an error") {
   CHECK(troupe::testing::simulate(3, [](simulation& sim) {
     auto& executions = sim.make_fixture<std::map<std::uint32_t, int>>();
-    const auto reply = sim.host<relay_service>(3, &executions).fetch(3).wait();
+    const auto reply = sim.host<relay_service>(3, &executions).fetch(3).result().wait();
     CHECK(reply.error().message == "the database is down");
     CHECK(executions == std::map<std::uint32_t, int>{{0, 3}, {1, 1}, {2, 1}, {3, 1}});
   }));

@@ -34,10 +34,7 @@ class search_service final : public SearchService {
 
 int count_canary_calls(const troupe::client<Search>& search, int calls) {
   int canary_calls = 0;
-  for (int i = 0; i < calls; ++i) {
-    const auto reply = search.find("tea").wait();
-    canary_calls += reply.value() == 2;
-  }
+  for (int i = 0; i < calls; ++i) canary_calls += search.find("tea").wait() == 2;
   return canary_calls;
 }
 

@@ -34,7 +34,7 @@ class kitchen_service final : public KitchenService {
   }
 
   troupe::task<std::string> takeOrder(troupe::context&) override {
-    const auto next = co_await troupe::with_timeout(2s, orders_.receive());
+    const auto next = co_await troupe::with_timeout(2s, orders_.receive()).result();
     if (!next) throw troupe::application_error(troupe::code::not_found, "no order arrived within 2 s");
     co_return next->value_or("closed");
   }
@@ -90,23 +90,26 @@ TEST_CASE("coroutines: when_all runs tasks concurrently") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     const auto kitchen = sim.host<kitchen_service>(1, &sim.make_fixture<ledger>());
     const auto menu = kitchen.cookMenu().timeout(190ms).wait();
-    sim.check(*menu == 9, "two tasks of 100 ms take less than 200 ms");
+    sim.check(menu == 9, "two tasks of 100 ms take less than 200 ms");
     const auto all = kitchen.cookAll({"a", "bb", "ccc"}).timeout(190ms).wait();
-    sim.check(*all == 6, "so do three");
+    sim.check(all == 6, "so do three");
   }));
 }
 
 TEST_CASE("coroutines: a channel applies backpressure, and a timeout loses no item") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     const auto kitchen = sim.host<kitchen_service>(1, &sim.make_fixture<ledger>());
-    sim.check(kitchen.takeOrder().wait().error().code == troupe::code::not_found, "the wait times out");
-    sim.check(kitchen.order("soup").wait() && kitchen.order("pasta").wait(), "two orders fit");
-    sim.check(!kitchen.order("cake").timeout(100ms).wait(), "the third waits until it is cancelled");
+    sim.check(kitchen.takeOrder().result().wait().error().code == troupe::code::not_found,
+              "the wait times out");
+    sim.check(kitchen.order("soup").result().wait() && kitchen.order("pasta").result().wait(),
+              "two orders fit");
+    sim.check(!kitchen.order("cake").timeout(100ms).result().wait(), "the third waits until it is cancelled");
     sim.wait(100ms);
-    sim.check(kitchen.close().wait() && !kitchen.order("tea").wait(), "a closed channel takes no item");
+    sim.check(kitchen.close().result().wait() && !kitchen.order("tea").result().wait(),
+              "a closed channel takes no item");
     for (const auto* const expected : {"soup", "pasta", "closed"}) {
       const auto next = kitchen.takeOrder().wait();
-      sim.check(*next == expected, "the items arrive in order, and then the end");
+      sim.check(next == expected, "the items arrive in order, and then the end");
     }
   }));
 }
@@ -115,10 +118,10 @@ TEST_CASE("coroutines: when_any continues with the first operation") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     const auto kitchen = sim.host<kitchen_service>(1, &sim.make_fixture<ledger>());
     auto dishes = kitchen.watch().wait();
-    sim.check(kitchen.order("soup").wait(), "the order is accepted");
+    sim.check(kitchen.order("soup").result().wait(), "the order is accepted");
     const auto dish = dishes.next().wait();
     sim.check(dish == "soup", "the channel wins");
-    sim.check(kitchen.close().wait() && !dishes.next().wait(), "the event wins");
+    sim.check(kitchen.close().result().wait() && !dishes.next().wait(), "the event wins");
   }));
 }
 
@@ -126,7 +129,7 @@ TEST_CASE("coroutines: an uninterruptible step finishes after a cancellation") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     auto& books = sim.make_fixture<ledger>();
     const auto kitchen = sim.host<kitchen_service>(1, &books);
-    sim.check(!kitchen.pay().timeout(50ms).wait(), "the call times out");
+    sim.check(!kitchen.pay().timeout(50ms).result().wait(), "the call times out");
     sim.wait(1s);
     sim.check(books.charged == 1 && books.receipts == 1, "both steps ran");
   }));

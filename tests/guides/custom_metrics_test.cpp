@@ -46,11 +46,11 @@ void host_orders(troupe::node& node) {
 TEST_CASE("custom metrics: a test reads the metrics of a simulated node") {
   const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
     const auto orders = sim.host<orders_service>(1, troupe::testing::node_metrics);
-    CHECK(orders.place("fr", 1999).wait());
+    CHECK_NOTHROW(orders.place("fr", 1999).wait());
     CHECK(sim[0].metrics().value("shop_orders_total", {"fr"}) == 1);
 
     CHECK(sim[0].metrics().value("shop_order_value_euros") == 1);
-    CHECK(orders.cancel().wait());
+    CHECK_NOTHROW(orders.cancel().wait());
     CHECK(sim[0].metrics().value("shop_cancellations_total") == 1);
     CHECK(sim[0].metrics().value("shop_open_orders") == 0);
   });
@@ -61,7 +61,7 @@ TEST_CASE("custom metrics: the instances on a node share their metrics, but node
   const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
     sim.add("orders", 2, host_orders);
     for (int i = 0; i < 10; ++i)
-      CHECK(sim.client<Orders>().place("fr", 100).to_node(sim[0].self().node).wait());
+      CHECK_NOTHROW(sim.client<Orders>().place("fr", 100).to_node(sim[0].self().node).wait());
     CHECK(sim[0].metrics().value("shop_orders_total", {"fr"}) == 10);
     CHECK(!sim[1].metrics().value("shop_orders_total", {"fr"}));
   });

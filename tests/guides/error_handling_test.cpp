@@ -62,8 +62,7 @@ class statements_service final : public StatementsService {
   explicit statements_service(troupe::client<Accounts> accounts) : accounts_(std::move(accounts)) {}
 
   troupe::task<std::int64_t> total(troupe::context& ctx, std::string account) override {
-    const auto reply = co_await accounts_.balance(ctx, account);
-    co_return reply.value();  // throws if the call has failed
+    co_return co_await accounts_.balance(ctx, account);
   }
 
  private:
@@ -72,12 +71,10 @@ class statements_service final : public StatementsService {
 
 class wallet_actor final : public WalletService {
  public:
-  wallet_actor(const troupe::actor_key&, troupe::client<Accounts> accounts)
-      : accounts_(std::move(accounts)) {}
+  explicit wallet_actor(troupe::client<Accounts> accounts) : accounts_(std::move(accounts)) {}
 
-  troupe::task<> pay(troupe::context& ctx, std::string account, std::int64_t cents) override {
-    const auto reply = co_await accounts_.withdraw(ctx, account, cents);
-    if (!reply) co_return ctx.fail(reply.error());
+  troupe::task<> pay(troupe::context& ctx, std::int64_t cents) override {
+    co_await accounts_.withdraw(ctx, key(), cents);
   }
 
  private:
@@ -94,7 +91,7 @@ void print_shortfall(const troupe::call_error& failure, std::ostream& out) {
 }
 
 void print_withdrawal(const troupe::client<Accounts>& accounts, std::int64_t cents, std::ostream& out) {
-  const auto reply = accounts.withdraw("ann", cents).wait();
+  const auto reply = accounts.withdraw("ann", cents).result().wait();
   if (reply)
     out << *reply << " cents left\n";
   else
@@ -103,14 +100,14 @@ void print_withdrawal(const troupe::client<Accounts>& accounts, std::int64_t cen
 
 void print_payment(const troupe::client<Wallet>& wallet, std::int64_t cents, std::ostream& out) {
   try {
-    (void)wallet.pay("ann", cents).wait().value();
+    wallet.pay("ann", cents).wait();
   } catch (const troupe::call_failed& failure) {
     print_shortfall(failure.error(), out);
   }
 }
 
 void print_balance(const troupe::client<Accounts>& accounts, const std::string& account, std::ostream& out) {
-  const auto reply = accounts.balance(account).wait();
+  const auto reply = accounts.balance(account).result().wait();
   if (reply)
     out << *reply << " cents\n";
   else if (reply.error().code == troupe::code::not_found)
@@ -128,7 +125,7 @@ TEST_CASE("error handling: a handler's error reaches the caller, also through an
     sim.check(out.str() == "250 cents\nunknown account bob\n", "the caller reads results and errors");
 
     const auto statements = sim.host<statements_service>(1, troupe::testing::client_of<Accounts>);
-    const auto failure = statements.total("bob").wait().error();
+    const auto failure = statements.total("bob").result().wait().error();
     sim.check(failure.describe() == "NOT_FOUND: unknown account bob", "code and message propagate");
     sim.check(failure.may_have_executed, "an error from a handler counts as executed");
   }));
@@ -150,14 +147,16 @@ TEST_CASE("error handling: an exception fails one request, and restart_service r
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     int& constructions = sim.make_fixture<int>(0);
     const auto accounts = sim.host<accounts_service>(1, &constructions);
-    sim.check(accounts.parse("").wait().error().code == troupe::code::invalid_argument, "the code is kept");
-    const auto failure = accounts.parse("ten").wait().error();
+    sim.check(accounts.parse("").result().wait().error().code == troupe::code::invalid_argument,
+              "the code is kept");
+    const auto failure = accounts.parse("ten").result().wait().error();
     sim.check(failure.code == troupe::code::internal, "any other exception is INTERNAL");
     sim.check(failure.message.find("stoll") != std::string::npos, "the caller sees the exception's text");
-    sim.check(accounts.balance("ann").wait() && constructions == 1, "the service keeps running");
+    sim.check(accounts.balance("ann").result().wait() && constructions == 1, "the service keeps running");
 
-    sim.check(accounts.verify().wait().error().code == troupe::code::internal, "the request fails");
-    sim.check(accounts.balance("ann").wait() && constructions == 2, "the next call waits for the restart");
+    sim.check(accounts.verify().result().wait().error().code == troupe::code::internal, "the request fails");
+    sim.check(accounts.balance("ann").result().wait() && constructions == 2,
+              "the next call waits for the restart");
   }));
 }
 

@@ -59,7 +59,7 @@ template <class MakeCall>
 int count_successes(troupe::testing::simulation& sim, std::size_t count, MakeCall make_call) {
   int successes = 0;
   sim.run(count, [&](std::size_t) -> troupe::task<> {
-    const auto reply = co_await make_call();
+    const auto reply = co_await make_call().result();
     if (reply)
       ++successes;
     else

@@ -77,9 +77,7 @@ class library_service final : public LibraryService {
   }
 
   troupe::task<> refer(troupe::context& ctx, std::string title) override {
-    const auto library = ctx.client<Library>();
-    const auto reply = co_await library.find(ctx, title);
-    if (!reply) ctx.fail(reply.error());
+    co_await ctx.client<Library>().find(ctx, title);
   }
 
  private:

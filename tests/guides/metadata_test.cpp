@@ -17,10 +17,7 @@ using troupe::testing::simulation;
 
 class loans_actor final : public LoansService {
  public:
-  explicit loans_actor(const troupe::actor_key&) {}
-  troupe::task<> borrow(troupe::context& ctx, std::string) override {
-    co_return ctx.add_trailer("due", "friday");
-  }
+  troupe::task<> borrow(troupe::context& ctx) override { co_return ctx.add_trailer("due", "friday"); }
 };
 
 /// Reads a stream to its end, and returns the message of its error, if any.
@@ -38,15 +35,15 @@ TEST_CASE("metadata: a caller gets headers and trailers with results and with er
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     const auto library = sim.host<library_service>(2);
     std::ostringstream log;
-    const auto reply = library.find("Emma").wait();
+    const auto reply = library.find("Emma").result().wait();
     for (const auto& [key, value] : reply.headers()) log << key << ": " << value << '\n';
     for (const auto& [key, value] : reply.trailers()) log << key << ": " << value << '\n';
     sim.check(log.str() == "catalog-version: 7\nshelves-searched: 12\n", "both lists arrive");
 
-    const auto failed = library.find("Ulysses").wait();
+    const auto failed = library.find("Ulysses").result().wait();
     sim.check(!failed && failed.headers() == reply.headers() && failed.trailers() == reply.trailers(),
               "an error has them too");
-    const auto referred = library.refer("Ulysses").wait();
+    const auto referred = library.refer("Ulysses").result().wait();
     sim.check(!referred && referred.headers().empty() && referred.trailers().empty(),
               "a downstream error brings none of its metadata along");
   }));
@@ -57,10 +54,10 @@ TEST_CASE("metadata: a request may repeat a key, and a later entry overrides all
     const auto library = troupe::with_metadata(sim.host<library_service>(1), "tag", "old");
     const troupe::metadata_list tags = {{"tag", "new"}, {"tag", "signed"}};
     const auto reply = library.inspect("tag").metadata(tags).wait();
-    sim.check(reply->values.size() == 2 && troupe::as_text(reply->values[1]) == "signed", "in order");
-    sim.check(!reply->has_deadline, "only a gateway's client sets a stream deadline");
+    sim.check(reply.values.size() == 2 && troupe::as_text(reply.values[1]) == "signed", "in order");
+    sim.check(!reply.has_deadline, "only a gateway's client sets a stream deadline");
     const auto replaced = library.inspect("tag").metadata(tags).metadata("tag", "only").wait();
-    sim.check(replaced->values.size() == 1, "one value replaces both");
+    sim.check(replaced.values.size() == 1, "one value replaces both");
   }));
 }
 
@@ -68,7 +65,7 @@ TEST_CASE("metadata: an invalid entry fails the request") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     const auto library = sim.host<library_service>(1);
     const auto status_of = [&](const char* key, const std::string& value) {
-      return library.label(key, value).wait().error().code;
+      return library.label(key, value).result().wait().error().code;
     };
     sim.check(status_of("id-bin", "\r\n") == troupe::code::aborted, "a binary value is accepted");
     sim.check(status_of("id", "\r\n") == troupe::code::internal, "a line break is not");
@@ -114,7 +111,7 @@ TEST_CASE("metadata: a handler can read a request before it sends its headers") 
 
     auto donation = library.donate().wait();
     sim.check(donation.send("Emma").wait() && donation.wait_for_headers().wait(), "an upload has them too");
-    const auto reply = donation.finish().wait();
+    const auto reply = donation.finish().result().wait();
     sim.check(*reply == 1 && reply.headers() == metadata_list{{"first-title", "Emma"}} &&
                   reply.trailers() == metadata_list{{"thanks", "yes"}},
               "its response has both lists");
@@ -134,8 +131,8 @@ TEST_CASE("metadata: an opened stream outlasts its timeout, and can end while th
 TEST_CASE("metadata: a virtual actor does not store it with the results of a call") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     const auto loans = troupe::with_metadata(sim.host<loans_actor>(1), "idempotency-key", "1");
-    sim.check(loans.borrow("ann").wait().trailers().size() == 1, "the handler's trailer arrives");
-    const auto repeated = loans.borrow("ann").wait();
+    sim.check(loans.borrow("ann").result().wait().trailers().size() == 1, "the handler's trailer arrives");
+    const auto repeated = loans.borrow("ann").result().wait();
     sim.check(repeated && repeated.trailers().empty(), "a repetition gets only the results");
   }));
 }
@@ -163,7 +160,7 @@ TEST_CASE("metadata: interceptors can add it and read it") {
     const auto seen = std::make_shared<remember_metadata>();
     sim.options.interceptors.server.push_back(std::make_shared<add_node_name>());
     sim.options.interceptors.client.push_back(seen);
-    const auto reply = sim.host<library_service>(1).find("Ulysses").wait();
+    const auto reply = sim.host<library_service>(1).find("Ulysses").result().wait();
     sim.check(reply.headers().at(0).first == "served-by", "the interceptor's header comes first");
     sim.check(reply.trailers().at(1).second == "NOT_FOUND", "its trailer comes last");
     sim.check(seen->headers == reply.headers() && seen->trailers == reply.trailers(),

@@ -31,9 +31,8 @@ class access_log final : public troupe::server_interceptor {
 class require_token final : public troupe::server_interceptor {
  public:
   troupe::task<> intercept(troupe::context& ctx, troupe::intercepted_request& request) override {
-    const auto verdict = co_await ctx.client<Tokens>().verify(ctx, ctx.metadata("token"));
-    if (!verdict) co_return ctx.fail(verdict.error());
-    if (!*verdict) co_return ctx.fail(troupe::code::unauthenticated, "invalid token");
+    const bool is_valid = co_await ctx.client<Tokens>().verify(ctx, ctx.metadata("token"));
+    if (!is_valid) co_return ctx.fail(troupe::code::unauthenticated, "invalid token");
     co_await request.proceed();
   }
 };
@@ -51,9 +50,7 @@ class send_token final : public troupe::client_interceptor {
   troupe::task<> intercept(troupe::context& ctx, troupe::intercepted_call& call) override {
     auto token = cached_token();
     if (token.empty()) {
-      const auto issued = co_await ctx.client<Tokens>().issue(ctx);
-      if (!issued) co_return call.fail(issued.error().code, issued.error().message);
-      token = *issued;
+      token = co_await ctx.client<Tokens>().issue(ctx);
       cache_token(token);
     }
     call.add_metadata("token", token);
@@ -109,11 +106,11 @@ TEST_CASE("middleware: a service needs a token, and every request is logged") {
     sim.host<tokens_service>();
     sim.add("orders", 1, host_orders);
     const auto orders = sim.client<Orders>();
-    const auto denied = orders.place("tea").wait();
+    const auto denied = orders.place("tea").result().wait();
     sim.check(!denied && denied.error().code == troupe::code::unauthenticated, "no token");
     sim.check(denied.error().attempts.size() == 1, "the call is not retried");
-    sim.check(!orders.place("tea").metadata("token", "guess").wait(), "a wrong token");
-    const auto reply = orders.place("tea").metadata("token", "secret").wait();
+    sim.check(!orders.place("tea").metadata("token", "guess").result().wait(), "a wrong token");
+    const auto reply = orders.place("tea").metadata("token", "secret").result().wait();
     sim.check(reply && *reply, "the right token");
     sim.check(sim.log().find("store.Orders.place UNAUTHENTICATED in ") != std::string::npos, "the log");
   }));
@@ -122,15 +119,15 @@ TEST_CASE("middleware: a service needs a token, and every request is logged") {
 TEST_CASE("middleware: an interceptor for all services does not block troupe.Admin") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     sim.options.interceptors.server.push_back(std::make_shared<require_token>());
-    sim.check(!sim.host<orders_service>().place("tea").wait(), "the service is protected");
-    sim.check(sim.client<troupe::admin::Admin>().members().wait(), "troupe up can check readiness");
+    sim.check(!sim.host<orders_service>().place("tea").result().wait(), "the service is protected");
+    sim.check(sim.client<troupe::admin::Admin>().members().result().wait(), "troupe up can check readiness");
   }));
 }
 
 TEST_CASE("middleware: an interceptor replaces an error") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     sim.options.interceptors.server.push_back(std::make_shared<hide_internal_errors>());
-    const auto reply = sim.host<orders_service>().place("bug").wait();
+    const auto reply = sim.host<orders_service>().place("bug").result().wait();
     sim.check(reply.error().message.starts_with("internal error in call "), "the path is hidden");
   }));
 }
@@ -142,10 +139,10 @@ TEST_CASE("middleware: a client interceptor fetches a token, and replaces it onc
     const auto tokens = sim.host<tokens_service>();
     sim.add("orders", 1, host_orders);
     const auto orders = sim.client<Orders>();
-    sim.check(orders.place("tea").wait(), "the interceptor adds a token");
-    sim.check(tokens.issue().wait(), "that token is revoked");
-    sim.check(!orders.place("tea").wait(), "the cached token is rejected");
-    sim.check(orders.place("tea").wait(), "the next call has a new token");
+    sim.check(orders.place("tea").result().wait(), "the interceptor adds a token");
+    sim.check(tokens.issue().result().wait(), "that token is revoked");
+    sim.check(!orders.place("tea").result().wait(), "the cached token is rejected");
+    sim.check(orders.place("tea").result().wait(), "the next call has a new token");
   }));
 }
 

@@ -21,8 +21,7 @@ class orders_service final : public OrdersService {
 
 auto place_in_trace(const troupe::client<Orders>& orders, std::string_view traceparent_header) {
   const auto parent = troupe::trace_context::parse(traceparent_header);
-  auto reply = orders.place("tea").parent_trace(parent.value_or(troupe::trace_context{})).wait();
-  return reply;
+  return orders.place("tea").parent_trace(parent.value_or(troupe::trace_context{})).wait();
 }
 
 TEST_CASE("observability: a call continues an external trace, and its handler logs") {
@@ -31,12 +30,12 @@ TEST_CASE("observability: a call continues an external trace, and its handler lo
     const std::string prefix = "00-4bf92f3577b34da6a3ce929d0e0e4736-";
 
     const auto traced = place_in_trace(orders, prefix + "00f067aa0ba902b7-01");
-    CHECK(traced.value().starts_with(prefix));
+    CHECK(traced.starts_with(prefix));
     CHECK(sim.log().find("placing an order for tea") != std::string::npos);
 
     // Without a valid header, the call starts a new trace.
     const auto untraced = place_in_trace(orders, "");
-    CHECK(troupe::trace_context::parse(untraced.value()).has_value());
+    CHECK(troupe::trace_context::parse(untraced).has_value());
   });
   CHECK_MESSAGE(static_cast<bool>(result), result);
 }

@@ -23,7 +23,7 @@ void host_with_limit(troupe::node& node) {
 
 int count_admitted(const troupe::client<Quotes>& quotes, int calls) {
   int admitted = 0;
-  for (int i = 0; i < calls; ++i) admitted += static_cast<bool>(quotes.get("tea").wait());
+  for (int i = 0; i < calls; ++i) admitted += static_cast<bool>(quotes.get("tea").result().wait());
   return admitted;
 }
 
@@ -34,7 +34,7 @@ TEST_CASE("rate limiting: each caller has its own limit, and learns when to retr
     CHECK(count_admitted(quotes, 50) == 20);
 
     troupe::duration pause{0};
-    const auto reply = quotes.get("tea").wait();
+    const auto reply = quotes.get("tea").result().wait();
     if (!reply && reply.error().retry_after > 0s) pause = reply.error().retry_after;
     REQUIRE_FALSE(reply);
     CHECK(reply.error().code == troupe::code::resource_exhausted);
@@ -55,7 +55,7 @@ TEST_CASE("rate limiting: a rejected call is not retried on another replica") {
     CHECK(count_admitted(quotes, 100) <= 63);
     int rejected = 0;
     for (int i = 0; i < 100; ++i)
-      if (const auto reply = quotes.get("tea").wait(); !reply) {
+      if (const auto reply = quotes.get("tea").result().wait(); !reply) {
         ++rejected;
         CHECK(reply.error().attempts.size() == 1);
       }

@@ -102,7 +102,7 @@ std::optional<troupe::call_error> crash_during(simulation& sim, const database& 
 
 troupe::task<bool> read_balance(troupe::context& ctx, troupe::client<Payments> payments) {
   for (int attempt = 1;; ++attempt) {
-    const auto reply = co_await payments.balance(ctx, "acme");
+    const auto reply = co_await payments.balance(ctx, "acme").result();
     if (reply) co_return true;
     if (reply.error().code != troupe::code::aborted || attempt == 3) co_return false;
     co_await ctx.sleep(attempt * 20ms);
@@ -149,7 +149,8 @@ TEST_CASE("retries: with max_attempts = 1, only requests that were not executed 
     auto& shared = start_payments(sim);
     const auto payments = sim.client<Payments>();
     shared.outages = 5;
-    sim.check(payments.refund(250).wait() && shared.executions.size() == 1, "a rejection is retried");
+    sim.check(payments.refund(250).result().wait() && shared.executions.size() == 1,
+              "a rejection is retried");
     shared.executions.clear();
     sim.check(crash_during(sim, shared, payments.charge("order-7", 250)), "a lost attempt is not");
     sim.check(shared.executions.size() == 1, "there is one attempt");
@@ -163,9 +164,9 @@ TEST_CASE("retries: only the application retries an error from a handler") {
       node.host<retrying_service>({.name = "billing.Front"}, node.client<Payments>());
     });
     shared.conflicts = 3;
-    sim.check(!sim.client<Payments>().balance("acme").wait(), "the router returns the error");
+    sim.check(!sim.client<Payments>().balance("acme").result().wait(), "the router returns the error");
     sim.check(shared.executions.size() == 1, "the router does not retry");
-    sim.check(sim[2].client<Payments>("billing.Front").balance("acme").wait(), "the loop succeeds");
+    sim.check(sim[2].client<Payments>("billing.Front").balance("acme").result().wait(), "the loop succeeds");
     sim.check(shared.executions.size() == 4, "the loop makes three calls");
   }));
 }
@@ -174,11 +175,12 @@ TEST_CASE("retries: a slow call is hedged, unless the method opts out") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     auto& shared = start_payments(sim);
     const auto payments = sim.client<Payments>();
-    sim.check(payments.audit().wait() && shared.executions.size() == 1, "no stall hedge is sent");
-    for (int i = 0; i < 300; ++i) sim.check(payments.rate("EUR").wait(), "the router measures latency");
+    sim.check(payments.audit().result().wait() && shared.executions.size() == 1, "no stall hedge is sent");
+    for (int i = 0; i < 300; ++i)
+      sim.check(payments.rate("EUR").result().wait(), "the router measures latency");
     shared.slow_rates = 1;
     const auto started = sim.now();
-    sim.check(payments.rate("EUR").wait() && sim.now() - started < 15ms, "the hedge responds first");
+    sim.check(payments.rate("EUR").result().wait() && sim.now() - started < 15ms, "the hedge responds first");
   }));
 }
 

@@ -27,10 +27,8 @@ class counting_cart_service final : public cart_service {
 TEST_CASE("schema evolution: callers may omit a parameter that has a default value") {
   const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
     const auto cart = sim.host<cart_service>();
-    const auto without_limit = cart.get("ann").wait();
-    CHECK(without_limit.value() == 10);
-    const auto with_limit = cart.get("ann", 3).wait();
-    CHECK(with_limit.value() == 3);
+    CHECK(cart.get("ann").wait() == 10);
+    CHECK(cart.get("ann", 3).wait() == 3);
   });
   CHECK_MESSAGE(static_cast<bool>(result), result);
 }
@@ -38,14 +36,11 @@ TEST_CASE("schema evolution: callers may omit a parameter that has a default val
 TEST_CASE("schema evolution: a new method works as soon as one replica implements it") {
   const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
     const auto cart = sim.host<cart_service>(2);
-    const auto before_upgrade = cart.count("ann").wait();
+    const auto before_upgrade = cart.count("ann").result().wait();
     CHECK(before_upgrade.error().code == troupe::code::unimplemented);
 
     sim.add("upgraded", 1, [](troupe::node& node) { node.host<counting_cart_service>(); });
-    for (int i = 0; i < 20; ++i) {
-      const auto reply = cart.count("ann").wait();
-      CHECK(reply.value() == 2);
-    }
+    for (int i = 0; i < 20; ++i) CHECK(cart.count("ann").wait() == 2);
   });
   CHECK_MESSAGE(static_cast<bool>(result), result);
 }
@@ -57,7 +52,7 @@ TEST_CASE("schema evolution: a renamed service responds under both names") {
       node.host<cart_service>({.name = "shop.Cart"});  // The old name.
     });
     for (const char* name : {"shop.Basket", "shop.Cart"})
-      CHECK(static_cast<bool>(sim[0].client<Cart>(name).get("ann").wait()));
+      CHECK(static_cast<bool>(sim[0].client<Cart>(name).get("ann").result().wait()));
   });
   CHECK_MESSAGE(static_cast<bool>(result), result);
 }

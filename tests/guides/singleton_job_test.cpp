@@ -22,8 +22,7 @@ using troupe::testing::simulation;
 void host_job(troupe::node& node, const std::shared_ptr<troupe::storage::store>& store) {
   const auto billing = node.client<Billing>();
   const auto send_invoices = [billing](troupe::context& ctx, std::uint64_t token) -> troupe::task<> {
-    const auto reply = co_await billing.sendInvoices(ctx, token);
-    if (!reply) ctx.fail(reply.error());  // throws, so the run is retried
+    co_await billing.sendInvoices(ctx, token);  // if it fails, the run is retried
   };
   troupe::host_singleton_job(node, "invoices", store, 30s, send_invoices, {.first_delay = 0s});
 }

@@ -76,7 +76,7 @@ TEST_CASE("streaming: a server stream delivers its results, then its items") {
   with_news([](simulation& sim, const troupe::client<News>& news, progress&) {
     std::vector<std::uint64_t> numbers;
     auto articles = news.list(3).wait();
-    const std::uint64_t total = articles.value();  // throws if the call has failed
+    const std::uint64_t total = articles.value();
     while (const auto article = articles.next().wait()) numbers.push_back(article->number);
     sim.check(total == 3, "the results arrive");
     sim.check(numbers == std::vector<std::uint64_t>{1, 2, 3}, "all items arrive in order");
@@ -86,11 +86,9 @@ TEST_CASE("streaming: a server stream delivers its results, then its items") {
 TEST_CASE("streaming: a client stream ends with a response") {
   with_news([](simulation& sim, const troupe::client<News>& news, progress&) {
     auto upload = news.measure().wait();
-    if (!upload) throw troupe::call_failed(upload.error());
-    for (const char* chunk : {"first", "second"})
-      if (!upload.send(chunk).wait()) break;
-    const auto reply = upload.finish().wait();
-    sim.check(reply.value() == 11, "the handler reads all chunks");
+    for (const char* chunk : {"first", "second"}) upload.send(chunk).wait();
+    const std::uint64_t bytes = upload.finish().wait();
+    sim.check(bytes == 11, "the handler reads all chunks");
   });
 }
 
@@ -98,7 +96,8 @@ TEST_CASE("streaming: a bidirectional stream can be read after it is half-closed
   with_news([](simulation& sim, const troupe::client<News>& news, progress&) {
     std::vector<std::string> replies;
     auto chat = news.echo().wait();
-    if (chat.send("hello").wait()) chat.close_send();
+    chat.send("hello").wait();
+    chat.close_send();
     while (const auto reply = chat.next().wait()) replies.push_back(*reply);
     sim.check(replies == std::vector<std::string>{"hello"}, "the line comes back");
   });

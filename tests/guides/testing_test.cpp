@@ -21,9 +21,8 @@ class racy_shop : public ShopService {
 
   troupe::task<> buy(troupe::context& ctx) override {
     const auto sold_before = sold_;
-    const auto paid = co_await payment_.charge(ctx);  // other handlers run here
-    if (!paid) co_return ctx.fail(paid.error());
-    sold_ = sold_before + 1;  // bug: sold_ may have changed
+    co_await payment_.charge(ctx);  // other handlers run here
+    sold_ = sold_before + 1;        // bug: sold_ may have changed
   }
 
   troupe::task<std::uint32_t> sold(troupe::context&) override { co_return sold_; }
@@ -60,14 +59,14 @@ TEST_CASE("the shop responds after a replica crashes") {
   troupe::testing::cluster cluster;
   const auto shop = cluster.host<shop_service>(3, troupe::testing::client_of<Payment>);
   cluster.kill(0);
-  CHECK(shop.sold().wait());
+  CHECK(shop.sold().wait() == 0);
 }
 
 TEST_CASE("a purchase fails if the payment is declined") {
   troupe::testing::cluster cluster;
   cluster.host<declining_payment>();
   const auto shop = cluster.host<shop_service>(1, troupe::testing::client_of<Payment>);
-  CHECK(shop.buy().wait().error().code == troupe::code::aborted);
+  CHECK(shop.buy().result().wait().error().code == troupe::code::aborted);
 }
 
 template <class Service>
@@ -77,11 +76,11 @@ void buy_concurrently(troupe::testing::simulation& sim) {
   std::uint32_t bought = 0;
   sim.run(3, [&](std::size_t /*user*/) -> troupe::task<> {
     co_await troupe::sleep(sim.random.below(500) * 1ms);
-    const auto reply = co_await shop.buy();
+    const auto reply = co_await shop.buy().result();
     if (reply) ++bought;
   });
   const auto sold = shop.sold().wait();
-  sim.check(sold.value() == bought, "every purchase is counted");
+  sim.check(sold == bought, "every purchase is counted");
 }
 
 TEST_CASE("testing: a simulation finds a lost update and replays it, and a mutex fixes it") {

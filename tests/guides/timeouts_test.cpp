@@ -54,12 +54,11 @@ class dashboard_service final : public DashboardService {
   explicit dashboard_service(troupe::client<Reports> reports) : reports_(std::move(reports)) {}
 
   troupe::task<unsigned> print(troupe::context& ctx, std::string account) override {
-    const auto report = co_await reports_.build(ctx, account);
-    co_return report.value();
+    co_return co_await reports_.build(ctx, account);
   }
 
   troupe::task<std::string> show(troupe::context& ctx, std::string account) override {
-    const auto reply = co_await reports_.summary(ctx, account).timeout(ctx.remaining() / 2);
+    const auto reply = co_await reports_.summary(ctx, account).timeout(ctx.remaining() / 2).result();
     co_return reply ? *reply : "The summary is not available.";
   }
 
@@ -70,15 +69,16 @@ class dashboard_service final : public DashboardService {
 TEST_CASE("timeouts: a call's timeout overrides the method's, which overrides the interface's") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     const auto reports = sim.host<reports_service>(1, &sim.make_fixture<progress>());
-    const auto late = reports.summary("acme").wait().error();
+    const auto late = reports.summary("acme").result().wait().error();
     sim.check(late.code == troupe::code::deadline_exceeded && late.timeout == 300ms, "300 ms by default");
     sim.check(late.may_have_executed, "the handler may have run");
-    const auto reply = reports.summary("acme").timeout(2s).wait();
-    sim.check(reply, "a longer timeout overrides the IDL");
-    sim.check(reports.build("acme").wait(), "the method's timeout overrides the interface's");
-    sim.check(reports.summary("acme").timeout(0s).wait().error().code == troupe::code::deadline_exceeded,
-              "a timeout of zero expires immediately");
-    sim.check(sim.client<Dashboard>().show("acme").wait().error().code == troupe::code::unavailable,
+    const auto summary = reports.summary("acme").timeout(2s).wait();
+    sim.check(summary == "all paid", "a longer timeout overrides the IDL");
+    sim.check(reports.build("acme").result().wait(), "the method's timeout overrides the interface's");
+    sim.check(
+        reports.summary("acme").timeout(0s).result().wait().error().code == troupe::code::deadline_exceeded,
+        "a timeout of zero expires immediately");
+    sim.check(sim.client<Dashboard>().show("acme").result().wait().error().code == troupe::code::unavailable,
               "a call that reaches no replica is UNAVAILABLE");
   }));
 }
@@ -88,12 +88,13 @@ TEST_CASE("timeouts: the deadline propagates, and a handler can keep time for a 
     auto& observed = sim.make_fixture<progress>();
     sim.host<reports_service>(1, &observed);
     const auto dashboard = sim.host<dashboard_service>(1, troupe::testing::client_of<Reports>);
-    sim.check(dashboard.print("acme").wait().error().code == troupe::code::deadline_exceeded, "it expires");
+    sim.check(dashboard.print("acme").result().wait().error().code == troupe::code::deadline_exceeded,
+              "it expires");
     sim.wait(3s);
     sim.check(observed.remaining > 900ms && observed.remaining <= 1s, "the 1 s default is inherited");
     sim.check(observed.pages <= 11, "the downstream handler stops at the deadline");
     const auto page = dashboard.show("acme").timeout(400ms).wait();
-    sim.check(*page == "The summary is not available.", "the fallback arrives in time");
+    sim.check(page == "The summary is not available.", "the fallback arrives in time");
   }));
 }
 

@@ -14,31 +14,30 @@ namespace guides::alerts {
 
 class sensor_actor final : public SensorService {
  public:
-  explicit sensor_actor(const troupe::actor_key&) {}
-
-  troupe::task<> record(troupe::context& ctx, std::string sensor, std::int32_t celsius) override {
-    send_message(troupe::topic<Alert>(ctx, "plant-7").publish({.sensor = sensor, .celsius = celsius}));
+  troupe::task<> record(troupe::context& ctx, std::int32_t celsius) override {
+    send_message(troupe::topic<Alert>(ctx, "plant-7").publish({.sensor = key(), .celsius = celsius}));
     co_return;
   }
 };
 
 TEST_CASE("topics: a subscriber receives the structs that a client and an actor publish") {
   const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
-    sim.add("host", 1, [store = store_of(sim)](troupe::node& node) { troupe::host_topics(node, store); });
-    const auto sensors = sim.host<sensor_actor>();
+    sim.add("host", 1,
+            [store = store_of(sim)](troupe::node& node) { troupe::host_topics<Alert>(node, store); });
+    sim.host<sensor_actor>();
     auto& node = sim[0];
 
     const troupe::topic<Alert> alerts(node, "plant-7");
-    const auto published = alerts.publish({.sensor = "boiler", .celsius = 140}).wait();
+    const auto position = alerts.publish({.sensor = "boiler", .celsius = 140}).wait();
 
     auto subscription = alerts.subscribe({.from_oldest = true}).wait();
     const auto message = subscription.next().wait();
     CHECK(message->value.sensor == "boiler");
-    CHECK(message->position == published.value());
+    CHECK(message->position == position);
 
-    CHECK(sensors.record("pump", 95).wait());
+    CHECK_NOTHROW(sim.actor<Sensor>("pump").record(95).wait());
     CHECK(subscription.next().wait()->value == Alert{.sensor = "pump", .celsius = 95});
-    CHECK(troupe::topic<std::string>(node, "plant-7").publish("hot").wait().error().code ==
+    CHECK(troupe::topic<std::string>(node, "plant-7").publish("hot").result().wait().error().code ==
           troupe::code::failed_precondition);
   });
   INFO(result);

@@ -59,13 +59,13 @@ bool all_nodes_use(simulation& sim, const std::string& policy) {
 
 int count_successes(const troupe::client<Stock>& stock, int calls) {
   int successes = 0;
-  for (int i = 0; i < calls; ++i) successes += static_cast<bool>(stock.count(0).wait());
+  for (int i = 0; i < calls; ++i) successes += static_cast<bool>(stock.count(0).result().wait());
   return successes;
 }
 
 std::set<std::string> replicas_in_use(const troupe::client<Stock>& stock) {
   std::set<std::string> names;
-  for (int i = 0; i < 60; ++i) names.insert(stock.count(0).wait().value());
+  for (int i = 0; i < 60; ++i) names.insert(stock.count(0).wait());
   return names;
 }
 
@@ -93,8 +93,11 @@ troupe::code apply_as_operator(simulation& sim, const std::vector<policy_change>
       list[i].setText(changes[i].text);
     }
   };
-  const auto reply =
-      sim.client<troupe::admin::Admin>().applyTrafficPolicies(fill).to_node(sim[0].self().node).wait();
+  const auto reply = sim.client<troupe::admin::Admin>()
+                         .applyTrafficPolicies(fill)
+                         .to_node(sim[0].self().node)
+                         .result()
+                         .wait();
   sim.wait(5s);
   return reply ? troupe::code::ok : reply.error().code;
 }
@@ -115,18 +118,18 @@ TEST_CASE("traffic policy: nodes that restart or join later use the policy") {
 TEST_CASE("traffic policy: a timeout overrides the IDL on members and clients, but not a call's own") {
   check_seeds(2, [](simulation& sim) {
     const auto stock = host_stock(sim, 2);
-    CHECK(stock.count(200).wait());
+    CHECK_NOTHROW(stock.count(200).wait());
     sim.apply_traffic_policy(R"(
       [service."shop.Stock"]
       method.count.timeout = "100ms"
     )");
     for (const auto& caller : {stock, sim[0].client<Stock>()}) {
-      const auto reply = caller.count(200).wait();
+      const auto reply = caller.count(200).result().wait();
       CHECK((!reply && reply.error().code == troupe::code::deadline_exceeded));
-      CHECK(caller.count(200).timeout(1s).wait());
+      CHECK_NOTHROW(caller.count(200).timeout(1s).wait());
     }
     sim.apply_traffic_policy(header);
-    CHECK(stock.count(200).wait());
+    CHECK_NOTHROW(stock.count(200).wait());
   });
 }
 
@@ -136,7 +139,7 @@ TEST_CASE("traffic policy: a replica that is out of rotation gets no calls until
     sim.apply_traffic_policy(header + "policy = \"round_robin\"");
     sim.apply_traffic_policy(header + "policy = \"round_robin\"\nreplicas.stock-2 = 0");
     CHECK(replicas_in_use(stock) == std::set<std::string>{"stock-1", "stock-3"});
-    CHECK(stock.count(0).to_node(sim[1].self().node).wait());
+    CHECK_NOTHROW(stock.count(0).to_node(sim[1].self().node).wait());
 
     CHECK(apply_as_operator(sim, {{"shop.Stock", 2, history_of(sim).at(1)}}) == troupe::code::ok);
     CHECK(all_nodes_use(sim, "round_robin 3"));
@@ -200,7 +203,7 @@ TEST_CASE("traffic policy: after conflicting changes in a partition, all nodes a
 
     const auto winner = "round_robin 1";  // the later change, even if its version is lower
     sim.check(sim.eventually([&] { return all_nodes_use(sim, winner); }, 1min), "the nodes agree");
-    sim.check(sim.eventually([&] { return static_cast<bool>(stock.count(2'000).wait()); }, 1min),
+    sim.check(sim.eventually([&] { return static_cast<bool>(stock.count(2'000).result().wait()); }, 1min),
               "the client agrees");
     sim.check(sim.eventually([&] { return history_of(sim).size() == changes + 1; }, 1min),
               "the history keeps the change that has lost");
@@ -216,9 +219,9 @@ TEST_CASE("traffic policy: an edited file reaches the callers, unless it is inva
     const auto allows_slow_call_with = [&](const std::string& text) {
       directory.write("policy.toml", text);
       sim.wait(5s);
-      return static_cast<bool>(stock.count(300).wait());
+      return static_cast<bool>(stock.count(300).result().wait());
     };
-    CHECK_FALSE(stock.count(300).wait());
+    CHECK_FALSE(stock.count(300).result().wait());
     CHECK(allows_slow_call_with(header + "timeout = \"2s\""));
     CHECK_FALSE(allows_slow_call_with(header + "timeout = \"50ms\""));
     CHECK(contains(sim.log("stock-1"), "audit: the traffic policy of shop.Stock is now from a file"));
@@ -231,7 +234,7 @@ TEST_CASE("traffic policy: an edited file reaches the callers, unless it is inva
     CHECK(allows_slow_call_with(header + "timeout = \"50ms\""));
     CHECK(contains(sim.log("stock-1"), "overrides " + sim.options.traffic_policy));
     sim.apply_traffic_policy(header);
-    CHECK_FALSE(stock.count(300).wait());
+    CHECK_FALSE(stock.count(300).result().wait());
   });
 }
 

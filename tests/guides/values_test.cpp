@@ -45,10 +45,10 @@ class shelf_service final : public ShelfService {
   /// Passes temporaries to stubs inside `co_await`.
   troupe::task<std::uint64_t> copy(troupe::context& ctx, std::string from, std::string prefix) override {
     const auto shelf = ctx.client<Shelf>();
-    (co_await shelf.add(ctx, {.name = "pen", .tags = {"office"}})).value();
+    co_await shelf.add(ctx, {.name = "pen", .tags = {"office"}});
     const auto found = co_await shelf.find(ctx, prefix.empty() ? from : prefix + from);
     const auto total = co_await shelf.count(ctx, {"office", "school"});
-    co_return found.value().size() + total.value().items;
+    co_return found.size() + total.items;
   }
 
  private:
@@ -66,13 +66,13 @@ TEST_CASE("values: handlers and stubs take and return values") {
     const auto shelf = sim.host<shelf_service>();
     Item pen{.name = "pen", .unit_cents = 150, .size = Item::Size::extra_large};
     pen.tags.emplace_back("office");
-    CHECK(shelf.add(pen).wait());
+    CHECK_NOTHROW(shelf.add(pen).wait());
 
-    const std::vector<Item> found = shelf.find("office").wait().value();
+    const std::vector<Item> found = shelf.find("office").wait();
     CHECK(found == std::vector{pen});
     const auto total = shelf.count({"office", "school"}).wait();
-    CHECK(total->cents == 150);
-    CHECK(shelf.copy("fice", "of").wait().value() == 4);
+    CHECK(total.cents == 150);
+    CHECK(shelf.copy("fice", "of").wait() == 4);
   }));
 }
 

@@ -8,14 +8,10 @@ interface Counter $Troupe.service("docs.Counter") $Troupe.virtualActor $Troupe.t
   add @0 (name :Text $Troupe.affinityKey, amount :Int64) -> (sum :Int64);
   get @1 (name :Text $Troupe.affinityKey) -> (sum :Int64) $Troupe.idempotency(readOnly);
   expire @2 (name :Text $Troupe.affinityKey, seconds :UInt32) -> ();
-}
 
-struct CounterState {
-  sum @0 :Int64;
-}
-
-struct Expiry {
-  reason @0 :Text;
+  struct State {
+    sum @0 :Int64;
+  }
 }
 
 interface Order $Troupe.service("docs.Order") $Troupe.virtualActor $Troupe.timeout("60s") {
@@ -24,11 +20,11 @@ interface Order $Troupe.service("docs.Order") $Troupe.virtualActor $Troupe.timeo
   decline @2 (order :Text $Troupe.affinityKey) -> ();
   remove @4 (order :Text $Troupe.affinityKey) -> ();
   placed @3 (order :Text $Troupe.affinityKey, mustEdit :Bool) -> (times :UInt32) $Troupe.idempotency(readOnly);
-}
 
-struct OrderState {
-  timesPlaced @0 :UInt32;
-  isCharging @1 :Bool;
+  struct State {
+    timesPlaced @0 :UInt32;
+    isCharging @1 :Bool;
+  }
 }
 
 interface Website $Troupe.service("docs.Website") $Troupe.timeout("10s") {

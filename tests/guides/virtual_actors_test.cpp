@@ -19,76 +19,61 @@ using troupe::testing::simulation;
 
 class counter final : public CounterService {
  public:
-  using State = CounterState;
-
-  counter(const troupe::actor_key&, troupe::state<State> state) : state_(state) {}
-
-  troupe::task<std::int64_t> add(troupe::context&, std::string, std::int64_t amount) override {
-    auto& state = state_.edit();
-    state.sum += amount;
-    co_return state.sum;
+  troupe::task<std::int64_t> add(troupe::context&, std::int64_t amount) override {
+    state_.edit()->sum += amount;
+    co_return state_->sum;
   }
 
-  troupe::task<std::int64_t> get(troupe::context&, std::string) override { co_return state_->sum; }
+  troupe::task<std::int64_t> get(troupe::context&) override { co_return state_->sum; }
 
-  troupe::task<> expire(troupe::context&, std::string, std::uint32_t seconds) override {
-    const Expiry expiry{.reason = "the sum has expired"};
-    set_reminder("reset", {.delay = std::chrono::seconds(seconds)}, expiry);
+  troupe::task<> expire(troupe::context&, std::uint32_t seconds) override {
+    set_reminder("reset", {.delay = std::chrono::seconds(seconds)}, "the sum has expired");
     co_return;
   }
 
   troupe::task<> on_reminder(troupe::context& ctx, const troupe::reminder& reminder) override {
-    const auto expiry = reminder.payload_as<Expiry>();
-    ctx.log().info("{}, attempt {}: {}", reminder.name, reminder.attempt, expiry.reason);
+    ctx.log().info("{}, attempt {}: {}", reminder.name, reminder.attempt, reminder.payload);
     state_.clear();
     co_return;
   }
-
- private:
-  troupe::state<State> state_;
 };
 
 class website final : public WebsiteService {
  public:
   troupe::task<std::int64_t> visit(troupe::context& ctx) override {
     const std::string key(ctx.metadata("idempotency-key"));
-    const auto sum = co_await ctx.client<Counter>().add(ctx, "visits", 1).metadata("idempotency-key", key);
-    co_return sum.value();
+    co_return co_await ctx.actor<Counter>("visits").add(1).metadata("idempotency-key", key);
   }
 };
 
 class order final : public OrderService {
  public:
-  using State = OrderState;
+  explicit order(int* charges) : charges_(*charges) {}
 
-  order(const troupe::actor_key&, troupe::state<State> state, int* charges)
-      : state_(state), charges_(*charges) {}
-
-  troupe::task<> place(troupe::context& ctx, std::string, std::string counter_name,
-                       std::uint32_t delay_seconds) override {
-    ++state_.edit().times_placed;
-    send_message(ctx.client<Counter>().add(counter_name, 1), std::chrono::seconds(delay_seconds));
+  troupe::task<> place(troupe::context& ctx, std::string counter_name, std::uint32_t delay_seconds) override {
+    ++state_.edit()->times_placed;
+    send_message(ctx.actor<Counter>(counter_name).add(1), std::chrono::seconds(delay_seconds));
     co_return;
   }
 
-  troupe::task<> charge(troupe::context&, std::string) override {
-    state_.edit().is_charging = true;
+  troupe::task<> charge(troupe::context&) override {
+    state_.edit()->is_charging = true;
     co_await state_.commit();
     co_await charge_card();  // runs at most once for this call
-    state_.edit().is_charging = false;
+    state_.edit()->is_charging = false;
   }
 
-  troupe::task<> decline(troupe::context& ctx, std::string) override {
-    state_.edit().times_placed = 99;
-    send_message(ctx.client<Counter>().add("declined", 1));
+  troupe::task<> decline(troupe::context& ctx) override {
+    state_.edit()->times_placed = 99;
+    send_message(ctx.actor<Counter>("declined").add(1));
     co_return ctx.fail(troupe::code::failed_precondition, "declined");
   }
 
-  troupe::task<> remove(troupe::context&, std::string) override { co_return delete_actor(); }
+  troupe::task<> remove(troupe::context&) override { co_return delete_actor(); }
 
   troupe::task<> on_activate(troupe::context& ctx) override { co_return ctx.log().info("order activated"); }
 
-  troupe::task<std::uint32_t> placed(troupe::context&, std::string, bool must_edit) override {
+  troupe::task<std::uint32_t> placed(troupe::context&, bool must_edit) override {
     if (must_edit) state_.edit();
     co_return state_->times_placed;
   }
@@ -99,16 +84,15 @@ class order final : public OrderService {
     co_await troupe::sleep(5s);
   }
 
-  troupe::state<State> state_;
   int& charges_;
 };
 
 std::int64_t read_sum(const troupe::client<Counter>& counters, const std::string& name) {
-  return counters.get(name).timeout(60s).wait().value();
+  return counters.get(name).timeout(60s).wait();
 }
 
 std::uint32_t times_placed(const troupe::client<Order>& orders, const std::string& name) {
-  return orders.placed(name, false).wait().value();
+  return orders.placed(name, false).wait();
 }
 
 void kill_node(simulation& sim, troupe::node_id node) {
@@ -138,10 +122,10 @@ TEST_CASE("virtual actors: every acknowledged call and message takes effect once
     sim.run(4, [&](std::size_t user) -> troupe::task<> {
       const auto name = std::to_string(user % 2);
       for (int i = 0; i < 25; ++i) {
-        const auto reply = co_await counters.add("direct", 1).timeout(60s);
+        const auto reply = co_await counters.add("direct", 1).timeout(60s).result();
         ++(reply ? added : unknown);
         sim.check(!reply || sums.insert(*reply).second, "each call has its own result");
-        (void)co_await orders.place(name, "sent", i % 5 == 0 ? 2u : 0u);
+        (void)co_await orders.place(name, "sent", i % 5 == 0 ? 2u : 0u).result();
         co_await troupe::sleep(400ms);
       }
     });
@@ -149,8 +133,8 @@ TEST_CASE("virtual actors: every acknowledged call and message takes effect once
     const auto direct = read_sum(counters, "direct");
     sim.check(direct >= added && direct <= added + unknown, "each call takes effect once");
     sim.check(unknown <= 4, "almost all calls succeed");
-    (void)orders.place("0", "flush", 0).wait();  // a write replaces an outdated activation
-    (void)orders.place("1", "flush", 0).wait();
+    (void)orders.place("0", "flush", 0).result().wait();  // a write replaces an outdated activation
+    (void)orders.place("1", "flush", 0).result().wait();
     const std::int64_t placed = times_placed(orders, "0") + times_placed(orders, "1") - 2;
     for (int i = 0; i < 100 && read_sum(counters, "sent") < placed; ++i) sim.wait(5s);
     sim.wait(5s);
@@ -163,9 +147,9 @@ TEST_CASE("virtual actors: a service passes its caller's idempotency key on") {
     sim.host<counter>(2);
     const auto site = sim.host<website>(2);
     for (int i = 0; i < 4; ++i)
-      sim.check(site.visit().metadata("idempotency-key", "1").wait().value() == 1, "a key counts once");
+      sim.check(site.visit().metadata("idempotency-key", "1").wait() == 1, "a key counts once");
     for (const int visits : {2, 3})
-      sim.check(site.visit().wait().value() == visits, "each call without a key counts");
+      sim.check(site.visit().wait() == visits, "each call without a key counts");
   });
 }
 
@@ -175,20 +159,18 @@ TEST_CASE("virtual actors: an idempotency key joins separate calls for a limited
     sim.add("node", 2, [store = store_of(sim)](troupe::node& node) {
       troupe::host_virtual<counter>(node, {.actors = {.idempotency_window = 1min}}, store);
     });
-    const auto counters = sim.client<Counter>();
+    const auto visits = sim.actor<Counter>("visits");
     const auto add_with_key = [&](std::int64_t amount) {
-      return counters.add("visits", amount).metadata("idempotency-key", "8e03978e").wait();
+      return visits.add(amount).metadata("idempotency-key", "8e03978e").result().wait();
     };
     const auto first = add_with_key(5);
     kill_node(sim, first.replica());
     const auto repeated = add_with_key(5);
     sim.check(repeated.value() == 5, "the next owner returns the stored result");
     sim.check(add_with_key(6).error().code == troupe::code::failed_precondition, "a key has one request");
-    const auto other_user = counters.add("visits", 5)
-                                .metadata("idempotency-key", "8e03978e")
-                                .as_user(troupe::end_user("bob"))
-                                .wait();
-    sim.check(other_user.value() == 10, "each user has separate keys");
+    const auto other_user =
+        visits.add(5).metadata("idempotency-key", "8e03978e").as_user(troupe::end_user("bob")).wait();
+    sim.check(other_user == 10, "each user has separate keys");
     sim.wait(7min);
     const auto late = add_with_key(5);
     sim.check(late.value() == 15, "the key expires");
@@ -200,11 +182,12 @@ TEST_CASE("virtual actors: a failed call changes nothing, and a call is not repe
     auto& charges = sim.make_fixture<int>(0);
     const auto counters = sim.host<counter>();
     const auto orders = sim.host<order>(2, &charges);
-    const auto declined = orders.decline("7").wait();
+    sim.wait(6s);  // until no actor moves
+    const auto declined = orders.decline("7").result().wait();
     sim.wait(1s);
     sim.check(times_placed(orders, "7") == 0 && read_sum(counters, "declined") == 0,
               "the turn is rolled back");
-    sim.check(orders.placed("7", true).wait().error().code == troupe::code::failed_precondition,
+    sim.check(orders.placed("7", true).result().wait().error().code == troupe::code::failed_precondition,
               "a read-only method cannot edit");
 
     auto& status = sim.make_fixture<troupe::code>(troupe::code::ok);
@@ -220,7 +203,7 @@ TEST_CASE("virtual actors: repeating a call that deleted its actor does not acti
   run_simulation(1, [](simulation& sim) {
     const auto orders = sim.host<order>(1, &sim.make_fixture<int>(0));
     for (int i = 0; i < 2; ++i)
-      sim.check(orders.remove("7").metadata("idempotency-key", "1").wait(), "it succeeds");
+      sim.check(orders.remove("7").metadata("idempotency-key", "1").result().wait(), "it succeeds");
     const auto lines = sim.log();
     sim.check(lines.find("order activated") == lines.rfind("order activated"), "there is one activation");
   });
@@ -230,14 +213,14 @@ TEST_CASE(
     "virtual actors: a delayed message waits, and outlives its sender's node and its receiver's absence") {
   run_simulation(1, [](simulation& sim) {
     const auto orders = sim.host<order>(2, &sim.make_fixture<int>(0));
-    const auto rejected = orders.place("7", "lost", 0).wait();
+    const auto rejected = orders.place("7", "lost", 0).result().wait();
     sim.check(
         !rejected && rejected.error().message.find("give both services the same store") != std::string::npos,
         "a message is rejected unless its receiver has used the store");
     sim.check(read_sum(sim.host<counter>(), "lost") == 0, "the receiver starts");
     sim.drain(2);
-    const auto placed = orders.place("7", "late", 30).wait();
-    sim.check(orders.place("7", "early", 0).wait(), "the sender does not wait for the receiver");
+    const auto placed = orders.place("7", "late", 30).result().wait();
+    sim.check(orders.place("7", "early", 0).result().wait(), "the sender does not wait for the receiver");
     kill_node(sim, placed.replica());
     sim.restart(2);
     const auto counters = sim.client<Counter>();
@@ -252,10 +235,13 @@ TEST_CASE("virtual actors: state and reminders survive the owner") {
   run_simulation(1, [](simulation& sim) {
     const auto counters = sim.host<counter>(3);
     const auto sum_of = [&](const char* name) { return read_sum(counters, name); };
-    const auto reply = counters.add("visits", 5).wait();
-    sim.check(reply.value() == 5 && sum_of("other") == 0, "each key has its own state");
+    auto& node = sim[0];
+    const std::int64_t sum = node.actor<Counter>("visits").add(5).wait();
+    sim.check(sum == 5 && sum_of("other") == 0, "each key has its own state");
+    sim.check(counters.get("").result().wait().error().code == troupe::code::invalid_argument,
+              "an empty key is rejected");
 
-    const auto scheduled = counters.expire("visits", 20).wait();
+    const auto scheduled = counters.expire("visits", 20).result().wait();
     kill_node(sim, scheduled.replica());
     sim.check(sum_of("visits") == 5, "the next owner loads the state");
     sim.wait(20s);

@@ -54,34 +54,28 @@ class catalog_service final : public CatalogService {
       : prices_(std::move(prices)), stock_(std::move(stock)), suppliers_(std::move(suppliers)) {}
 
   troupe::task<PriceResults> price(troupe::context& ctx, std::string item) override {
-    const auto reply = co_await prices_.get(ctx, item);
-    const auto& quote = reply.value();  // throws if the call has failed
+    const auto quote = co_await prices_.get(ctx, item);
     co_return {.cents = quote.cents, .tenant = quote.tenant};
   }
 
   troupe::task<DescribeResults> describe(troupe::context& ctx, std::string item) override {
-    const auto [cost, stock] = co_await troupe::when_all(prices_.get(ctx, item), stock_.count(ctx, item));
-    co_return {.cents = cost.value().cents, .count = stock ? *stock : 0};
+    const auto [cost, stock] =
+        co_await troupe::when_all(prices_.get(ctx, item), stock_.count(ctx, item).result());
+    co_return {.cents = cost.cents, .count = stock ? *stock : 0};
   }
 
   troupe::task<std::uint64_t> bestPrice(troupe::context& ctx, std::string item) override {
     std::vector<troupe::call<Prices::GetResults>> calls;
     for (auto& supplier : suppliers_) calls.push_back(supplier.get(ctx, item));
-    const auto replies = co_await troupe::when_quorum(2, std::move(calls));
-
-    std::vector<std::uint64_t> offers;
-    for (const auto& reply : replies)
-      if (reply && *reply) offers.push_back((*reply)->cents);  // completed, and succeeded
-    if (offers.size() < 2)
-      throw troupe::application_error(troupe::code::unavailable, "fewer than two offers");
-    co_return std::ranges::min(offers);
+    const auto offers = co_await troupe::when_quorum(2, std::move(calls));
+    co_return std::min(offers[0].cents, offers[1].cents);
   }
 
   troupe::task<std::uint64_t> cachedPrice(troupe::context& ctx, std::string item) override {
     const auto guard = co_await cache_mutex_.lock();  // a troupe::async_mutex member
     if (!cache_.contains(item)) {
-      const auto reply = co_await prices_.get(ctx, item);
-      cache_.emplace(item, reply.value().cents);
+      const auto quote = co_await prices_.get(ctx, item);
+      cache_.emplace(item, quote.cents);
     }
     co_return cache_[item];
   }
@@ -116,17 +110,18 @@ TEST_CASE("writing a service: a client passes parameters and metadata") {
     start_store(sim);
     const auto prices = sim.client<Prices>();
     const auto sum = prices.total({"tea", "milk"}).wait();
-    sim.check(*sum == 200, "the list arrives");
+    sim.check(sum == 200, "the list arrives");
 
     const auto reply = prices.get("tea").metadata("tenant", "acme").wait();
     const auto acme_prices = troupe::with_metadata(prices, "tenant", "acme");  // for every call
     const auto second = acme_prices.get("tea").wait();
-    sim.check(reply->tenant == "acme" && second->tenant == "acme", "metadata arrives");
+    sim.check(reply.tenant == "acme" && second.tenant == "acme", "metadata arrives");
 
     const auto nested = sim.client<Catalog>().price("tea").metadata("tenant", "acme").wait();
-    sim.check(nested->cents == 100 && nested->tenant.empty(), "metadata is not forwarded");
-    sim.check(sim.client<Catalog>().discontinue("tea").wait().error().code == troupe::code::unimplemented,
-              "a method that is not overridden is unimplemented");
+    sim.check(nested.cents == 100 && nested.tenant.empty(), "metadata is not forwarded");
+    sim.check(
+        sim.client<Catalog>().discontinue("tea").result().wait().error().code == troupe::code::unimplemented,
+        "a method that is not overridden is unimplemented");
   }));
 }
 
@@ -135,10 +130,10 @@ TEST_CASE("writing a service: when_all and when_quorum send their calls concurre
     start_store(sim);
     const auto catalog = sim.client<Catalog>();
     const auto described = catalog.describe("tea").timeout(180ms).wait();
-    sim.check(described->cents == 100 && described->count == 7, "the two calls overlap");
+    sim.check(described.cents == 100 && described.count == 7, "the two calls overlap");
     const auto started = sim.now();
     const auto best = catalog.bestPrice("tea").wait();
-    sim.check(*best == 20 && sim.now() - started < 200ms, "the slowest call is not awaited");
+    sim.check(best == 20 && sim.now() - started < 200ms, "the slowest call is not awaited");
   }));
 }
 
@@ -148,7 +143,7 @@ TEST_CASE("writing a service: an async_mutex is held across a co_await") {
     const auto catalog = sim.client<Catalog>();
     for (int i = 0; i < 3; ++i) catalog.cachedPrice("tea").then([](auto) {});
     const auto reply = catalog.cachedPrice("tea").wait();
-    sim.check(*reply == 100 && lookups == 1, "concurrent requests share one lookup");
+    sim.check(reply == 100 && lookups == 1, "concurrent requests share one lookup");
   }));
 }
 

@@ -52,10 +52,10 @@ class image_service final : public ImagesService {
 TEST_CASE("zero copy: a stub with values calls handlers with Readers") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     const auto images = sim.host<image_service>();
-    CHECK(images.invert(troupe::to_bytes("\x0f")).wait().value() == troupe::to_bytes("\xf0"));
-    CHECK(images.invert({}).wait().error().code == troupe::code::invalid_argument);
-    CHECK(images.label({"cat", "dog", "owl"}).wait().value() == "cat");
-    CHECK(images.label({"fox"}).wait().value() == "cat");
+    CHECK(images.invert(troupe::to_bytes("\x0f")).wait() == troupe::to_bytes("\xf0"));
+    CHECK(images.invert({}).result().wait().error().code == troupe::code::invalid_argument);
+    CHECK(images.label({"cat", "dog", "owl"}).wait() == "cat");
+    CHECK(images.label({"fox"}).wait() == "cat");
 
     const Row top{.pixels = troupe::to_bytes("top")}, bottom{.pixels = troupe::to_bytes("bottom")};
     auto rows = images.mirror().wait();
@@ -73,11 +73,11 @@ TEST_CASE("zero copy: a stub with Readers calls both kinds of handlers") {
     auto& node = sim[0];
     const auto images = node.client<zero_copy::Images>();
     const auto reply = images.invert([](auto params) { params.initPixels(1024)[0] = 0x0f; }).wait();
-    const capnp::Data::Reader pixels = reply.value().getPixels();  // valid as long as `reply`
+    const capnp::Data::Reader pixels = reply->getPixels();  // valid as long as `reply`
     CHECK(pixels[0] == 0xf0);
 
     const auto counted = images.count().wait();
-    CHECK(counted.value().getImages() == 1);
+    CHECK(counted->getImages() == 1);
   }));
 }
 

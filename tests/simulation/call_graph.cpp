@@ -49,8 +49,9 @@ class vertex_service final : public VertexService {
     const duration work_part = draw_work() / (std::ssize(spec_.steps) + 1);
     compute(request, work_part);
     for (const auto& parallel_callees : spec_.steps) {
-      std::vector<troupe::call<void>> calls;
-      for (const auto& callee : parallel_callees) calls.push_back(callees_.at(callee).serve(ctx, request));
+      std::vector<outcome_call<void>> calls;
+      for (const auto& callee : parallel_callees)
+        calls.push_back(callees_.at(callee).serve(ctx, request).result());
       const auto replies = co_await when_all(std::move(calls));
       for (const auto& reply : replies)
         if (!reply) co_return ctx.fail(reply.error());

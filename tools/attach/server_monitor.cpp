@@ -145,13 +145,14 @@ task<std::vector<reflection::interface_view>> server_monitor::fetch_replica_sche
                     [](const auto& member) { return member.id.epoch.value; });
   const auto admin = ctx.client<admin::Admin>();
   std::vector<std::string> asked;
-  std::vector<decltype(admin.describe(""))> calls;
+  std::vector<outcome_call<admin::Admin::DescribeResults>> calls;
   for (const auto& member : cluster.members)
     for (const auto& entry : member.registration.services)
       if (member.state == membership::state::alive && member.name != node_.shared->name &&
           std::ranges::count(services, entry.name) > 0 &&
           std::ranges::count(asked, entry.name) < static_cast<std::ptrdiff_t>(max_replicas_asked))
-        calls.push_back(admin.describe(asked.emplace_back(entry.name)).to_node(member.id.node).timeout(1s));
+        calls.push_back(
+            admin.describe(asked.emplace_back(entry.name)).to_node(member.id.node).timeout(1s).result());
   const auto replies = co_await when_all(std::move(calls));
   std::vector<reflection::interface_view> schemas;
   for (std::size_t i = 0; i < replies.size(); ++i) {

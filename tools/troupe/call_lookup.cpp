@@ -71,8 +71,12 @@ void print_call(admin::RecentCall::Reader call, const std::string& caller) {
 found_call find_call(const connection& cluster, const std::string& call_id, const std::string& node) {
   std::string not_recorded_message, denied_message;
   for (const auto& member : cluster.live_members(node)) {
-    auto reply =
-        cluster.admin().explainCall(call_id).to_node(member.id.node).timeout(admin_call_timeout).wait();
+    auto reply = cluster.admin()
+                     .explainCall(call_id)
+                     .to_node(member.id.node)
+                     .timeout(admin_call_timeout)
+                     .result()
+                     .wait();
     if (reply) return {member.name, std::move(reply)};
     const auto& failure = reply.error();
     if (failure.code == code::not_found && failure.message.find("was not made by") == std::string::npos)

@@ -28,7 +28,7 @@ void canary_load::add_read_only_methods() {
           method.param_item_type || method.info.policy == rpc::owner_policy)
         continue;
       if (auto prepared = prepare_call(method, "{}");
-          value_or_throw(make_call(prepared, 0)).timeout(admin_call_timeout).wait())
+          value_or_throw(make_call(prepared, 0)).timeout(admin_call_timeout).result().wait())
         calls_.push_back(std::move(prepared));
     }
 }

@@ -166,7 +166,7 @@ std::vector<membership::member> connection::actor_hosts(const std::string& servi
 }
 
 connection::target connection::resolve_target(const std::string& name) const {
-  const auto dot = name.rfind('.');
+  const auto dot = name.find_last_of("./");
   if (!is_served(name) && dot != std::string::npos && is_served(name.substr(0, dot)))
     return {name.substr(0, dot), name.substr(dot + 1)};
   (void)members_serving(name);

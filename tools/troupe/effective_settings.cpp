@@ -41,10 +41,11 @@ effective_settings::effective_settings(const connection& cluster, const reflecti
   node_name_ = source.name;
   policy_ = policy;
   const auto id = source.id.node;
-  options_ = response_or_throw(cluster.admin().serviceOptions(service).to_node(id).wait());
+  options_ = response_or_throw(cluster.admin().serviceOptions(service).to_node(id).result().wait());
   explanation_ = response_or_throw(cluster.admin()
                                        .explain(service, admin::ANY_METHOD, false, 0, 0, interface.policy())
                                        .to_node(id)
+                                       .result()
                                        .wait());
 }
 

@@ -22,7 +22,7 @@ namespace troupe::command {
 /// Starts `make_call(member)` for each member and returns the futures of the responses, in the same order.
 template <class MakeCall>
 auto start_fan_out(const std::vector<membership::member>& members, MakeCall make_call) {
-  using reply_type = decltype(make_call(members.front()).wait());
+  using reply_type = decltype(make_call(members.front()).result().wait());
   std::vector<std::future<reply_type>> futures;
   for (const auto& member : members) {
     const auto promise = std::make_shared<std::promise<reply_type>>();

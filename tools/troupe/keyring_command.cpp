@@ -49,6 +49,7 @@ result<void> send_keyring_command(const connection& cluster, const identity& rec
               params.setCommand({reinterpret_cast<const kj::byte*>(ciphertext.data()), ciphertext.size()});
             })
             .to_node(receiver.node)
+            .result()
             .wait();
     if (reply) return {};
     last_error = reply.error().explain();

@@ -19,7 +19,8 @@ std::vector<node_keys> fetch_node_keys(const connection& cluster) {
     auto& entry = keyrings.emplace_back();
     entry.node = member.name;
     entry.process = member.id;
-    const auto reply = cluster.admin().keyring().to_node(member.id.node).timeout(admin_call_timeout).wait();
+    const auto reply =
+        cluster.admin().keyring().to_node(member.id.node).timeout(admin_call_timeout).result().wait();
     if (!reply) continue;
     entry.reachable = true;
     entry.encrypted = reply->getEncrypted();

@@ -131,7 +131,7 @@ std::pair<membership::member, rpc::traffic_policy> read_policy_in_effect(
     const connection& cluster, const std::vector<membership::member>& candidates,
     const std::string& service) {
   for (const auto& member : candidates) {
-    const auto reply = request_revisions(cluster, member, service).wait();
+    const auto reply = request_revisions(cluster, member, service).result().wait();
     if (!reply && &member != &candidates.back()) continue;
     if (!reply) throw command_error(exit_code_of(reply.error()), reply.error());
     const auto used = read_revisions(reply->getInEffect());
@@ -284,7 +284,8 @@ void policy_client::send(const common_options& common, std::vector<policy_revisi
     constexpr std::size_t max_nodes_tried = 3;
     const auto attempts = signer_ ? std::min(members_.size(), max_nodes_tried) : 1;
     for (std::size_t i = 0; i < attempts; ++i) {
-      auto reply = cluster_.admin().applyTrafficPolicies(fill_changes).to_node(members_[i].id.node).wait();
+      auto reply =
+          cluster_.admin().applyTrafficPolicies(fill_changes).to_node(members_[i].id.node).result().wait();
       if (!reply && (i + 1 < attempts || !spread.updated.empty())) continue;
       (void)response_or_throw(std::move(reply));
       spread = wait_for_revisions(cluster_, revisions);

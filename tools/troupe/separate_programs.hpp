@@ -84,6 +84,7 @@ struct separate_commands {
   // troupe-store
   void (*check_store)(const common_options&, const std::string& location) = nullptr;
   void (*dump_store)(const std::string& location) = nullptr;
+  void (*drop_service)(const std::string& location, const std::string& service) = nullptr;
   copy_totals (*back_up_store)(const std::string& location, const std::string& file) = nullptr;
   copy_totals (*restore_store)(const std::string& file, const std::string& location,
                                const copy_options&) = nullptr;

@@ -41,7 +41,8 @@ struct authenticator_task {
     try {
       // A task that waited in the queue for its whole time limit is not worth starting.
       if (ctx.remaining() <= duration::zero()) co_return authenticator_timed_out(limit);
-      auto outcome = co_await with_timeout(ctx.remaining(), implementation->authenticate(ctx, request));
+      auto outcome =
+          co_await with_timeout(ctx.remaining(), implementation->authenticate(ctx, request)).result();
       if (!outcome) co_return authenticator_timed_out(limit);
       if (!*outcome) co_return classify(outcome->error());
       if ((*outcome)->user)
@@ -77,7 +78,7 @@ task<result<authentication>> custom_authenticator::authenticate(authentication_r
         limit);
   });
   // The task cannot enforce its own time limit if the authenticator blocks its thread.
-  auto outcome = co_await with_timeout(limit, finished);
+  auto outcome = co_await with_timeout(limit, finished).result();
   if (outcome && *outcome) co_return std::move(**outcome);
   const auto fault = outcome ? outcome->error() : authenticator_timed_out(limit);
   log_fault_("the authenticator " + escape_log_entry(fault.message));

@@ -37,7 +37,7 @@ bool has_exposed_methods(const service_result& found) { return found && !(*found
 
 task<result<interface_ptr>> fetch_schema(client<admin::Admin> admin, std::string service,
                                          std::uint64_t digest, node_id replica) {
-  const auto reply = co_await admin.describe(service).to_node(replica).timeout(describe_timeout);
+  const auto reply = co_await admin.describe(service).to_node(replica).timeout(describe_timeout).result();
   if (!reply || reply->getDigest() != digest)
     co_return error{code::unavailable, "cannot fetch the schema of " + service + " from its replicas: " +
                                            (reply ? "it has just changed" : reply.error().message)};

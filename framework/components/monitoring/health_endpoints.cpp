@@ -43,7 +43,7 @@ task<> health_endpoints::serve_metrics(http::client_request& request) {
   if (!request.admit(http::slot::other)) co_return request.refuse();
   const auto snapshot = http::await_callback<std::function<std::string()>>(
       [this](auto on_ready) { collect_metrics(node_, std::move(on_ready)); });
-  const auto writer = co_await with_timeout(stuck_timeout(), snapshot);
+  const auto writer = co_await with_timeout(stuck_timeout(), snapshot).result();
   if (!writer) co_return send_unavailable(request, event_loop_stuck());
   auto text = co_await request.run_on_pool(*writer);
   co_await request.compress_and_send({200, std::move(text), metrics_content_type});
@@ -63,7 +63,7 @@ void health_endpoints::send_unavailable(http::client_request& request, const err
 task<result<void>> health_endpoints::check(condition wanted, const std::string& service) {
   if (wanted == condition::ready && draining_.is_set())
     co_return error{code::unavailable, "node " + node_.shared->name + " is draining"};
-  auto outcome = co_await with_timeout(stuck_timeout(), query_node(wanted, service));
+  auto outcome = co_await with_timeout(stuck_timeout(), query_node(wanted, service)).result();
   if (!outcome) co_return event_loop_stuck();
   co_return *std::move(outcome);
 }

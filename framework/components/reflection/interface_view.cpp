@@ -162,12 +162,7 @@ result<interface_view> interface_view::load_all(const std::string& service, std:
   view.service_ = service;
   view.loader_ = std::make_unique<capnp::SchemaLoader>();
   try {
-    node_validator validator;
-    for (const auto node : nodes) validator.add(node);
-    validator.finish();
-    for (const auto node : nodes) view.loader_->load(node);
-    const auto interface = view.loader_->get(interface_id).asInterface();
-    validate_loaded_types(interface);
+    const auto interface = load_validated(*view.loader_, interface_id, nodes).asInterface();
     // The load-balancing policy declared on the service's interface also applies to inherited methods.
     view.policy_ = wire::declared_policy(interface.getProto().getAnnotations());
     std::vector<std::uint64_t> seen;

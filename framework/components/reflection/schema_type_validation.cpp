@@ -28,7 +28,7 @@ constexpr std::size_t bytes_per_enumerant = 32;
 /// recursion, so a long chain of structs cannot overflow the stack.
 class type_validator {
  public:
-  void run(capnp::InterfaceSchema root) {
+  void run(capnp::Schema root) {
     discover(root);
     for (std::size_t i = 0; i < types_.size(); ++i) {  // NOLINT(modernize-loop-convert): the list grows
       const auto type = types_[i];
@@ -159,6 +159,6 @@ class type_validator {
 
 }  // namespace
 
-void validate_loaded_types(capnp::InterfaceSchema interface) { type_validator().run(interface); }
+void validate_loaded_types(capnp::Schema root) { type_validator().run(root); }
 
 }  // namespace troupe::reflection

@@ -10,6 +10,7 @@
 #include <map>
 #include <string>
 
+#include <capnp/schema-loader.h>
 #include <capnp/schema.capnp.h>
 #include <capnp/schema.h>
 
@@ -50,8 +51,18 @@ class node_validator {
   std::size_t bytes_ = 0;
 };
 
-/// Checks a loaded interface whose schema nodes have passed `node_validator`. Expands every generic type that
-/// the interface refers to, limits the total expanded size, and checks default values against their types.
-void validate_loaded_types(capnp::InterfaceSchema interface);
+/// Checks a loaded type whose schema nodes have passed `node_validator`. Expands every generic type that
+/// it refers to, limits the total expanded size, and checks default values against their types.
+void validate_loaded_types(capnp::Schema root);
+
+/// Runs all checks while it loads `nodes`, and returns the one with the id `root`.
+capnp::Schema load_validated(capnp::SchemaLoader& loader, std::uint64_t root, const auto& nodes) {
+  node_validator validator;
+  for (const auto node : nodes) validator.add(node);
+  validator.finish();
+  for (const auto node : nodes) loader.load(node);
+  validate_loaded_types(loader.get(root));
+  return loader.get(root);
+}
 
 }  // namespace troupe::reflection

@@ -212,7 +212,7 @@ void cluster::wait_for_discovery() {
     if (const auto started = node_access(*slot.running).check_started(); !started)
       throw start_error(
           {code::unavailable,
-           fmt::format("on_start() did not succeed on {} within {} ({}); if it calls another "
+           fmt::format("{} did not start within {} ({}); if an on_start() calls another "
                        "service, add that service first",
                        slot.name, format_duration(discovery_timeout), started.error().message)});
   }

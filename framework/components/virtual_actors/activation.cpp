@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <span>
 #include <utility>
 
 #include <troupe/detail/api/exception_message.hpp>
@@ -48,6 +49,16 @@ void advance_reminder(actor_storage& stored, const std::string& name, scheduled_
 
 }  // namespace
 
+result<void> check_actor_key(const actor_key& key) {
+  if (key.text.empty())
+    return error{code::invalid_argument,
+                 "the actor key is empty; set the parameter that identifies the actor"};
+  if (key.text.size() <= actor_key::max_bytes) return {};
+  return error{code::invalid_argument, "the actor key has " + std::to_string(key.text.size()) +
+                                           " bytes, but the limit is " +
+                                           std::to_string(actor_key::max_bytes)};
+}
+
 activation::activation(const runtime_context& runtime, actor_totals& counters, actor_key key,
                        sharding::shard shard_id, sharding::term owner_term)
     : storage_(runtime, counters, *this, std::move(key), shard_id, owner_term) {}
@@ -71,6 +82,9 @@ inbox& activation::messages() {
 }
 
 void activation::require_turn(const char* operation) const {
+  if (starting_ == start_step::constructor)
+    throw framework_error(code::failed_precondition, "the constructor of " + name() + " cannot " + operation +
+                                                         "; use on_activate() instead");
   if (scheduling.is_busy) return;
   throw framework_error(code::failed_precondition,
                         name() + " can " + operation + " only in a handler or a hook");
@@ -126,13 +140,25 @@ task<> activation::activate() {
     co_await commit_turn();
   }
   while (storage_.head().is_purging) co_await purge_page();
-  object_ = runtime().actors.make(key(), *this);
-  object_->activation_ = this;
-  ++storage_.counters().activations;
-  co_await run_hook("on_activate()", [this](context& ctx) { return object_->on_activate(ctx); });
+  co_await run_hook("on_activate()", [this](context& ctx) { return start_object(ctx); });
   co_await commit_turn();
   is_active_ = true;
   notify_update();
+}
+
+task<> activation::start_object(context& ctx) {
+  KJ_DEFER(starting_ = start_step::none);
+  starting_ = start_step::constructor;
+  object_ = runtime().actors.make();
+  ++storage_.counters().activations;
+  if (const auto version = storage_.head().state_version;
+      version < runtime().state_version && !storage_.head().is_deleted()) {
+    starting_ = start_step::on_migrate;
+    co_await object_->on_migrate(ctx, version);
+    storage_.stage().head.state_version = runtime().state_version;
+  }
+  starting_ = start_step::on_activate;
+  co_await object_->on_activate(ctx);
 }
 
 task<> activation::deactivate() {
@@ -172,45 +198,109 @@ activation::transaction& activation::changes() {
                           "a readOnly method of " + name() +
                               " tried to change its state, reminders or messages; remove "
                               "$Troupe.idempotency(readOnly) from the method");
-  if (!transaction_) transaction_ = std::make_unique<transaction>(storage_);
+  if (!transaction_) transaction_ = std::make_shared<transaction>(storage_);
   return *transaction_;
 }
 
-bool activation::has_state(read_view view) const {
-  if (view == read_view::current_turn && transaction_ &&
+read_view activation::view() const {
+  using access = detail::context_access;
+  const auto* const running = detail::handler_scope::current;
+  const bool is_interleaved =
+      running != nullptr && access::activation_of(*running) != access::any_activation_of(*running);
+  return is_interleaved ? read_view::finished_turns : read_view::current_turn;
+}
+
+detail::state_value& activation::state() {
+  if (starting_ == start_step::constructor)
+    require_turn("read its state, which may not have been migrated yet");
+  return state_.current(runtime().actors, storage_.head().state);
+}
+
+std::shared_ptr<detail::state_value> activation::edit_state() {
+  auto& value = state();
+  changes().state = transaction::state_change::edited;
+  return {transaction_, &value};
+}
+
+bool activation::has_state() const {
+  if (view() == read_view::current_turn && transaction_ &&
       transaction_->state != transaction::state_change::none)
     return transaction_->state == transaction::state_change::edited;
   return static_cast<bool>(storage_.head().state);
 }
 
-void activation::delete_actor() { changes().deletes_actor = true; }
-
-task<std::vector<detail::stored_item>> activation::read_items(detail::collection_id collection,
-                                                              detail::key_range keys, std::uint32_t limit,
-                                                              bool is_descending, read_view view) {
-  return virtual_actors::read_items(storage_, std::move(collection), std::move(keys), limit, is_descending,
-                                    view);
+void activation::delete_actor() {
+  if (starting_ != start_step::none)
+    throw framework_error(
+        code::failed_precondition,
+        name() + " cannot be deleted while it is being activated; clear its state and collections instead");
+  changes().deletes_actor = true;
 }
 
-void activation::put_item(const detail::collection_id& collection, std::string_view key,
+task<std::optional<detail::stored_item>> activation::next_item(detail::item_scan& scan) {
+  const auto seen = view();
+  const auto own_changes = [&] {
+    return seen == read_view::current_turn && !scan.position ? transaction_.get() : nullptr;
+  };
+  const auto puts = own_changes() ? std::span(own_changes()->items.puts()) : std::span<const std::string>();
+  for (auto i = std::exchange(scan.known_puts, puts.size()).value_or(puts.size()); i < puts.size(); ++i)
+    if (names_of(scan.collection, scan.keys).contains(puts[i]))
+      throw framework_error(code::failed_precondition,
+                            name() +
+                                " has put a key ahead of a scan of the same map; use edit() for an existing "
+                                "item, and add new keys after the scan or to another map");
+  for (;;) {
+    // `refresh` does not know the changes that have been committed since the page was read.
+    if (own_changes() &&
+        std::exchange(scan.page_commits, own_changes()->early_commits) != own_changes()->early_commits)
+      scan.page.clear(), scan.is_exhausted = false;
+    if (scan.page.empty() && !scan.is_exhausted) {
+      if (own_changes()) own_changes()->items.flush(names_of(scan.collection, scan.keys));
+      co_await read_next_page(storage_, scan, seen);
+    }
+    if (scan.page.empty()) {
+      if (!scan.waits_at_end) co_return std::nullopt;
+      co_await wait_for_change();
+      continue;
+    }
+    auto item = std::move(scan.page.back());
+    scan.page.pop_back();
+    scan.skip_past(item.key);
+    if (!own_changes() || own_changes()->items.refresh(scan.collection, item)) co_return item;
+  }
+}
+
+task<std::uint64_t> activation::count_items(detail::collection_id collection, detail::key_range keys) {
+  const auto names = names_of(collection, keys);
+  if (transaction_ && view() == read_view::current_turn) transaction_->items.flush(names);
+  co_return co_await storage_.count(names, view());
+}
+
+task<std::shared_ptr<detail::state_value>> activation::edit_item(detail::collection_id collection,
+                                                                 std::string key,
+                                                                 detail::value_factory make_value) {
+  return changes().items.edit(collection, std::move(key), make_value);
+}
+
+void activation::put_item(detail::collection_id collection, std::string_view key,
                           detail::write_function write) {
   changes().items.put(collection, key, write);
 }
 
-void activation::erase_items(const detail::collection_id& collection, const detail::key_range& keys) {
+void activation::erase_items(detail::collection_id collection, const detail::key_range& keys) {
   changes().items.erase(names_of(collection, keys));
 }
 
-detail::log_bounds activation::bounds_of(const detail::collection_id& log, read_view view) const {
-  return virtual_actors::bounds_of(storage_.head(view), log.name);
+detail::log_bounds activation::bounds_of(detail::collection_id log) const {
+  return virtual_actors::bounds_of(storage_.head(view()), log);
 }
 
-std::uint64_t activation::append(const detail::collection_id& log, const log_retention& retention,
+std::uint64_t activation::append(detail::collection_id log, const log_retention& retention,
                                  detail::write_function write) {
   return changes().items.append(log, retention, write);
 }
 
-void activation::truncate(const detail::collection_id& log, std::uint64_t first) {
+void activation::truncate(detail::collection_id log, std::uint64_t first) {
   changes().items.truncate(log, first);
 }
 
@@ -309,7 +399,12 @@ void activation::roll_back() {
 // --- Commits -------------------------------------------------------------------------------------------
 
 task<> activation::commit() {
-  (void)changes();
+  if (starting_ == start_step::on_migrate)
+    throw framework_error(
+        code::failed_precondition,
+        "on_migrate() of " + name() +
+            " cannot commit early, because it could then migrate data twice; leave long work to a reminder");
+  ++changes().early_commits;
   if (call_ != nullptr) {
     co_await record_call(storage_, {*call_, call_outcome::partial});
   }
@@ -350,6 +445,7 @@ task<> activation::resolve_changes() {
 }
 
 void activation::seal_changes() {
+  if (transaction_) transaction_->items.flush(name_range::starting_with(entry_name(entry_kind::item)));
   if (transaction_ && transaction_->state != transaction::state_change::none) {
     auto next = state_.encode(transaction_->state == transaction::state_change::cleared);
     if (const auto storable = check_storable(next, "a state"); !storable)
@@ -357,7 +453,6 @@ void activation::seal_changes() {
     auto& head = storage_.stage().head;
     head.state = std::move(next);
     state_.on_sealed(head.state);
-    head.schema_id = runtime().actors.state->getProto().getId();
   }
   if (transaction_) transaction_->items.apply_retention();
   if (transaction_ && transaction_->deletes_actor) storage_.stage().head.delete_contents();
@@ -412,7 +507,7 @@ void activation::set_reminder(std::string_view name, std::optional<schedule> tim
   auto timer = scheduled_timer::starting(*timing, runtime().reminder_time(), payload);
   // Ignore an attempt by `on_activate` to reschedule an existing reminder. If the actor was loaded in order
   // to fire that reminder, the reminder would be postponed every time and never fire.
-  if (object_ && !is_active_)
+  if (starting_ == start_step::on_activate)
     if_absent.emplace(entry, std::move(timer));
   else
     put_reminder(storage_, entry, timer);
@@ -427,9 +522,8 @@ void activation::send_message(router::outgoing_call& message, duration delay) {
       durable_message::from_call(message, {name(), runtime().node_name, runtime().node_principal}, number);
   if (!stored) throw framework_error(stored.error().code, name() + " " + stored.error().message);
   auto receiver = message.key_of(message.params().asReader());
-  if (receiver.text.size() > actor_key::max_bytes)
-    throw framework_error(code::invalid_argument, name() + " cannot send a message to a key of more than " +
-                                                      std::to_string(actor_key::max_bytes) + " bytes");
+  if (const auto valid = check_actor_key(receiver); !valid)
+    throw application_error(valid.error().code, "cannot send a message: " + valid.error().message);
   const auto& service = *receivers.emplace(message.spec.service_name).first;
   auto& staged = storage_.stage();
   staged.head.last_message_number = number;
@@ -660,12 +754,21 @@ void activation::notify_update() {
   cold_->updated->reset();
 }
 
+detail::permit_awaiter activation::wait_for_change() {
+  if (view() == read_view::current_turn)
+    throw framework_error(
+        code::failed_precondition,
+        "a turn of " + name() +
+            " waits for a change that only a later turn can make; wait in a streaming or interleaved method");
+  return wait_for_update();
+}
+
 task<> activation::changed(std::shared_ptr<const void> seen) {
-  while (storage_.head().state.owner() == seen) co_await wait_for_update();
+  while (storage_.head().state.owner() == seen) co_await wait_for_change();
 }
 
 task<> activation::wait_for_item(detail::collection_id log, std::uint64_t position) {
-  while (bounds_of(log, read_view::finished_turns).end <= position) co_await wait_for_update();
+  while (bounds_of(log).end <= position) co_await wait_for_change();
 }
 
 }  // namespace troupe::virtual_actors

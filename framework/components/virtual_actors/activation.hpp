@@ -24,6 +24,8 @@
 
 namespace troupe::virtual_actors {
 
+/// Fails with `invalid_argument` if `key` is empty or too long. The message is safe for external clients.
+result<void> check_actor_key(const actor_key& key);
 /// Stages the entry of a reminder.
 void put_reminder(actor_storage& stored, std::string name, const scheduled_timer& timer);
 
@@ -35,7 +37,7 @@ class activation final : public activation_interface, private actor_storage::lis
   activation(const activation&) = delete;
   ~activation();
 
-  const actor_key& key() const { return storage_.key(); }
+  const actor_key& key() const override { return storage_.key(); }
   sharding::shard shard() const { return storage_.shard(); }
   std::string name() const { return storage_.name(); }
   actor_storage& storage() { return storage_; }
@@ -50,9 +52,9 @@ class activation final : public activation_interface, private actor_storage::lis
 
   /// Fails as `actor_storage::load` does.
   task<result<void>> load();
-  /// Constructs the application's actor object, runs its `on_activate` hook and commits the hook's changes.
-  /// Exceptions from these steps propagate to the caller.
-  /// If the actor has expired, deletes its state first.
+  /// Constructs the application's actor object, runs `on_migrate` and `on_activate`, and commits their
+  /// changes. Exceptions from these steps propagate to the caller. If the actor has expired, deletes its
+  /// state first.
   task<> activate();
   /// Runs the actor's `on_deactivate` hook, if the object exists, and then `settle`. Propagates the hook's
   /// exceptions.
@@ -122,24 +124,25 @@ class activation final : public activation_interface, private actor_storage::lis
   detail::permit_awaiter wait_for_update();
   void notify_update();
 
-  detail::state_value& state() override { return state_.current(runtime().actors, storage_.head().state); }
-  void mark_edited() override { changes().state = transaction::state_change::edited; }
+  detail::state_value& state() override;
+  std::shared_ptr<detail::state_value> edit_state() override;
   void mark_cleared() override { changes().state = transaction::state_change::cleared; }
-  bool has_state(read_view view) const override;
+  bool has_state() const override;
   detail::state_copy snapshot() override { return state_.snapshot(runtime().actors, storage_.head().state); }
   task<> changed(std::shared_ptr<const void> seen) override;
   task<> commit() override;
   gate_ptr gate() const override { return storage_.gate(); }
-  task<std::vector<detail::stored_item>> read_items(detail::collection_id collection, detail::key_range keys,
-                                                    std::uint32_t limit, bool is_descending,
-                                                    read_view view) override;
-  void put_item(const detail::collection_id& collection, std::string_view key,
+  task<std::optional<detail::stored_item>> next_item(detail::item_scan& scan) override;
+  task<std::uint64_t> count_items(detail::collection_id collection, detail::key_range keys) override;
+  task<std::shared_ptr<detail::state_value>> edit_item(detail::collection_id collection, std::string key,
+                                                       detail::value_factory make_value) override;
+  void put_item(detail::collection_id collection, std::string_view key,
                 detail::write_function write) override;
-  void erase_items(const detail::collection_id& collection, const detail::key_range& keys) override;
-  detail::log_bounds bounds_of(const detail::collection_id& log, read_view view) const override;
-  std::uint64_t append(const detail::collection_id& log, const log_retention& retention,
+  void erase_items(detail::collection_id collection, const detail::key_range& keys) override;
+  detail::log_bounds bounds_of(detail::collection_id log) const override;
+  std::uint64_t append(detail::collection_id log, const log_retention& retention,
                        detail::write_function write) override;
-  void truncate(const detail::collection_id& log, std::uint64_t first) override;
+  void truncate(detail::collection_id log, std::uint64_t first) override;
   task<> wait_for_item(detail::collection_id log, std::uint64_t position) override;
   void set_timer(std::string_view name, std::optional<schedule> timing) override;
   void set_reminder(std::string_view name, std::optional<schedule> timing,
@@ -162,6 +165,8 @@ class activation final : public activation_interface, private actor_storage::lis
     bool is_listed = true;                // is in the LRU list and is counted in `actor_totals::live`
     bool is_firing = false;               // a timer, reminder or spawned task is queued or running
     bool is_delivery_queued = false;      // a durable message is first among the `waiters`
+    std::uint32_t inviting_reads = 0;     // suspended reads whose turn other reads may join
+    std::uint32_t joined_reads = 0;       // the holders of the turn besides one
     std::uint32_t interleaved_calls = 0;  // includes open streams
     std::uint32_t unsent_responses = 0;   // of finished turns; they wait for a commit or for the lease
     detail::permit_pool waiters{0};
@@ -199,6 +204,7 @@ class activation final : public activation_interface, private actor_storage::lis
     std::map<std::string, scheduled_timer> reminders_if_absent;  // by the names of their entries
     std::set<std::string> receivers;                             // the services to which messages were sent
     bool deletes_actor = false;
+    std::uint64_t early_commits = 0;
   };
 
   void on_sealed(const staged_changes& changes) override;
@@ -209,6 +215,10 @@ class activation final : public activation_interface, private actor_storage::lis
   cold_state& cold_fields();
   inbox& messages();
   void require_turn(const char* operation) const;
+  /// Returns what the running handler or hook may see.
+  read_view view() const;
+  /// Waits for the next change. Throws `application_error` in a turn.
+  detail::permit_awaiter wait_for_change();
   /// Throws `application_error` if the turn may change nothing.
   transaction& changes();
   /// Stages the changes that depend on the contents of the store.
@@ -217,6 +227,8 @@ class activation final : public activation_interface, private actor_storage::lis
   void review_suspects();
   /// Runs a hook or a spawned task with a context of its own, within `hosting.actors.turn_timeout`.
   task<> run_hook(const char* subject, task_function hook);
+
+  task<> start_object(context& ctx);
 
   bool has_expired() const;
   /// Returns when `source` next has work, or `never`.
@@ -238,6 +250,7 @@ class activation final : public activation_interface, private actor_storage::lis
   decoded_state state_;
   unsaved_results unsaved_;
   bool is_loaded_ = false;
+  enum class start_step : std::uint8_t { none, constructor, on_migrate, on_activate } starting_{};
   bool is_active_ = false;  // `on_activate` has completed, and the actor has not been deleted since
 
   // The current turn.
@@ -246,7 +259,7 @@ class activation final : public activation_interface, private actor_storage::lis
   bool has_saved_in_turn_ = false;
   bool has_committed_early_ = false;
   std::uint32_t identified_turns_ = 0;  // distinguishes turns that start in the same microsecond
-  std::unique_ptr<transaction> transaction_;
+  std::shared_ptr<transaction> transaction_;
   const call_identity* call_ = nullptr;  // null unless the turn belongs to a call that is logged
   std::uint64_t commit_deadline_ = 0;    // of that call or of a message; see `seal_changes`
   std::uint64_t suspect_ = 0;            // the call's fingerprint, if `watch_for_crash` has noted it

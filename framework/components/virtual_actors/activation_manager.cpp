@@ -201,6 +201,10 @@ task<bool> activation_manager::wait_for_turn(const activation_ptr& actor, const 
                                              time_point now) {
   constexpr duration stuck_turn_threshold = 10s;
   if (request.call_context != nullptr) reject_call_cycle(*actor, *request.call_context);
+  const auto max_calls = runtime_.options.max_queued_calls;
+  if (auto& state = actor->scheduling;
+      request.can_share && state.inviting_reads > 0 && state.joined_reads < max_calls && !actor->end_reason())
+    co_return ++state.joined_reads, true;
   auto& queue = actor->scheduling.waiters;
   const auto overload_error = [&](const char* detail) {
     return framework_error(code::resource_exhausted, std::to_string(queue.waiter_count()) +
@@ -210,15 +214,14 @@ task<bool> activation_manager::wait_for_turn(const activation_ptr& actor, const 
   if (const auto turn_elapsed = now - actor->scheduling.turn_started; turn_elapsed >= stuck_turn_threshold)
     runtime_.log_error("calls are queued for actor '" + actor->key().text +
                        "', whose current handler or hook started " + format_duration(turn_elapsed) + " ago");
-  if (request.is_awaited && !request.ignores_queue_limit &&
-      queue.waiter_count() >= runtime_.options.max_queued_calls)
+  if (request.is_awaited && !request.ignores_queue_limit && queue.waiter_count() >= max_calls)
     throw overload_error(" (hosting.actors.max_queued_calls)");
   if (request.is_delivery) {
     actor->scheduling.is_delivery_queued = true;
     actor->notify_update();
   }
-  co_await detail::wakeup_awaiter(queue,
-                                  request.is_delivery ? detail::queue_end::front : detail::queue_end::back);
+  co_await detail::wakeup_awaiter(
+      queue, request.is_delivery ? detail::queue_end::front : detail::queue_end::back, request.can_share);
   if (request.is_delivery) actor->scheduling.is_delivery_queued = false;
   // A commit may have failed after this call was given the turn. Nothing else would then remove the actor.
   if (actor->end_reason()) co_return table_.remove(actor), false;
@@ -249,6 +252,7 @@ task<std::optional<redirection>> activation_manager::prepare(activation& actor, 
 }
 
 void activation_manager::release(const activation_ptr& actor) {
+  if (actor->scheduling.joined_reads > 0) return void(--actor->scheduling.joined_reads);
   actor->end_turn();
   if (actor->has_unusable_object()) actor->end("the actor was deleted or failed to activate");
   if (actor->end_reason()) table_.remove(actor);
@@ -380,7 +384,7 @@ task<bool> activation_manager::lend_to_delivery(activation& actor, time_point de
   deadline = std::min(deadline, runtime_.now() + max_wait);
   while (!actor.scheduling.is_delivery_queued) {
     if (actor.end_reason() || runtime_.now() >= deadline) co_return false;
-    (void)co_await with_timeout(deadline - runtime_.now(), actor.wait_for_update());
+    (void)co_await with_timeout(deadline - runtime_.now(), actor.wait_for_update()).result();
   }
   if (actor.end_reason()) co_return false;
   actor.scheduling.waiters.wake_one();

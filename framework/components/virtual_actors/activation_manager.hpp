@@ -49,6 +49,8 @@ struct turn {
   /// If false, the outcome does not wait for the commit or the lease, because no caller outside this actor
   /// sees it.
   bool has_response = true;
+  /// True for a read, which may join the turn of another read; see `run_read`.
+  bool can_share = false;
   /// The context of the call, or null for other work.
   const context* call_context = nullptr;
   /// The time limit of `work`. Hooks need none here, because `activation` limits each of them.

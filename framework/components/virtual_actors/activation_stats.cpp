@@ -7,6 +7,7 @@
 
 #include <troupe/actor_key.hpp>
 
+#include "virtual_actors/stored_json.hpp"
 #include "wire/marked_field.hpp"
 
 namespace troupe::virtual_actors {
@@ -22,12 +23,6 @@ void insert_ranked(std::vector<activation_stats::entry>& ranking, const activati
   if (position == ranking.end() && ranking.size() == limit) return;
   ranking.insert(position, candidate);
   if (ranking.size() > limit) ranking.pop_back();
-}
-
-capnp::Type key_type(const interface_descriptor& interface) {
-  const std::string method_name(interface.methods.front().name);
-  const auto params = interface.schema().getMethodByName(method_name.c_str()).getParamType();
-  return wire::field_search(wire::affinity_annotation).find(params).front().path.back().getType();
 }
 
 key_and_shard to_key_and_shard(auto value) {
@@ -63,6 +58,12 @@ result<key_and_shard> parse_key(const std::string& key_text, capnp::Type type) {
 
 }  // namespace
 
+capnp::Type key_type(const interface_descriptor& interface) {
+  const std::string method_name(interface.methods.front().name);
+  const auto params = interface.schema().getMethodByName(method_name.c_str()).getParamType();
+  return wire::field_search(wire::affinity_annotation).find(params).front().path.back().getType();
+}
+
 result<key_and_shard> parse_actor_key(const interface_descriptor& interface, const std::string& key_text) {
   return parse_key(key_text, key_type(interface));
 }
@@ -72,11 +73,10 @@ std::string format_actor_key(const interface_descriptor& interface, const std::s
   return kj::encodeBase64(kj::arrayPtr(key.data(), key.size()).asBytes()).cStr();
 }
 
-examined_row examine_row(const runtime_context& runtime, const storage::row& row) {
+examined_row examine_row(const storage::row& row) {
   auto parsed = row.version != 0 ? actor_record::parse(row.bytes) : actor_record();
   if (!parsed) return {{}, parsed.error()};
-  const auto type_check = runtime.actors.state ? parsed->check_type(*runtime.actors.state) : result<void>();
-  return {std::move(*parsed), type_check ? std::nullopt : std::optional(type_check.error())};
+  return {std::move(*parsed), std::nullopt};
 }
 
 void activation_stats::merge(const activation_stats& other, std::size_t limit) {
@@ -113,7 +113,7 @@ task<result<actor_location>> locate(activation_manager& manager, const interface
   if (!stored_row)
     co_return error{code::unavailable,
                     stored_row.error().message + ": " + manager.runtime().last_store_error};
-  auto examined = examine_row(manager.runtime(), *stored_row);
+  auto examined = examine_row(*stored_row);
   const auto& assignment = manager.leases().current_directory().shards[shard];
   const auto actor = manager.table().find(shard, key);
   co_return actor_location{.shard = shard,
@@ -130,6 +130,26 @@ task<result<actor_location>> locate(activation_manager& manager, const interface
                            .record = std::make_shared<actor_record>(std::move(examined.record)),
                            .state_schema = manager.runtime().actors.state,
                            .damage = examined.damage};
+}
+
+task<result<item_page>> list_items(const runtime_context& runtime, const interface_descriptor& interface,
+                                   item_query query) {
+  const auto parsed = parse_actor_key(interface, query.key_text);
+  if (!parsed) co_return parsed.error();
+  const auto names = name_range::starting_with(item_prefix(query.collection.slot));
+  storage::entry_query range{{runtime.service, parsed->first, std::max(names.first, query.cursor), names.end},
+                             query.order,
+                             0,
+                             query.limit};
+  const auto stored = co_await runtime.read(range);
+  if (!stored) co_return stored.error();
+  item_page page{.cursor = stored->is_full ? stored->entries.back().name + '\0' : ""};
+  for (const auto& entry : stored->entries) {
+    auto item = item_to_json(entry, query.collection, runtime.actors.message_types);
+    if (!item) co_return item.error();
+    page.items.push_back(*std::move(item));
+  }
+  co_return page;
 }
 
 }  // namespace troupe::virtual_actors

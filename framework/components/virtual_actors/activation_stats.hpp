@@ -10,9 +10,11 @@
 #include <vector>
 
 #include "virtual_actors/activation_manager.hpp"
+#include "wire/annotations.hpp"
 
 namespace troupe::virtual_actors {
 
+capnp::Type key_type(const interface_descriptor& interface);
 using key_and_shard = std::pair<std::string, sharding::shard>;
 /// Returns the key as the store holds it. Fails with `invalid_argument` if it is not valid for `interface`.
 result<key_and_shard> parse_actor_key(const interface_descriptor& interface, const std::string& key_text);
@@ -22,9 +24,9 @@ std::string format_actor_key(const interface_descriptor& interface, const std::s
 /// A stored row, as far as it can be read.
 struct examined_row {
   actor_record record;          // empty if the row is corrupt or does not exist
-  std::optional<error> damage;  // set if the row is corrupt, or its state has the wrong type
+  std::optional<error> damage;  // set if the row is corrupt
 };
-examined_row examine_row(const runtime_context& runtime, const storage::row& row);
+examined_row examine_row(const storage::row& row);
 
 struct activation_stats {
   struct entry {
@@ -60,5 +62,19 @@ struct actor_location {
 /// `invalid_argument` if that is not a valid key for `interface`, or with the store's error.
 task<result<actor_location>> locate(activation_manager& manager, const interface_descriptor& interface,
                                     std::string key_text);
+
+struct item_query {
+  std::string key_text;
+  wire::collection_field collection;
+  std::string cursor{};  // from the previous page, if the order is ascending
+  std::uint32_t limit = 256;
+  storage::entry_order order = storage::entry_order::by_name;
+};
+struct item_page {
+  std::vector<std::string> items{};  // see `item_to_json`
+  std::string cursor;                // empty on the last page
+};
+task<result<item_page>> list_items(const runtime_context& runtime, const interface_descriptor& interface,
+                                   item_query query);
 
 }  // namespace troupe::virtual_actors

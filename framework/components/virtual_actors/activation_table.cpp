@@ -82,7 +82,7 @@ void activation_table::update(activation& actor, time_point alarm) {
   constexpr std::size_t overhead_bytes = 160;  // estimate for the index entries and the allocator
   if (!actor.scheduling.is_listed) return;
   const auto bytes = sizeof(activation) + overhead_bytes + runtime_.actors.object_bytes +
-                     actor.key().text.size() + actor.state_bytes();
+                     runtime_.actors.state_bytes + actor.key().text.size() + actor.state_bytes();
   account_bytes(actor, bytes);
   set_alarm(actor, alarm);
 }

@@ -13,8 +13,8 @@ namespace {
 capnp::uint count_of(const auto& elements) { return static_cast<capnp::uint>(elements.size()); }
 
 log_index read_log(stored::Actor::Log::Reader source) {
-  KJ_REQUIRE(source.hasName() && source.getFirst() <= source.getEnd(), "the index of a log is invalid");
-  log_index log{wire::text_of(source.getName()), source.getFirst(), source.getEnd()};
+  KJ_REQUIRE(source.getFirst() <= source.getEnd(), "the index of a log is invalid");
+  log_index log{source.getCollection(), source.getFirst(), source.getEnd()};
   for (const auto segment : source.getSegments()) {
     KJ_REQUIRE(segment.getEnd() > log.first, "a segment of a log is empty");
     log.segments.push_back({segment.getEnd(), segment.getBytes(), segment.getExpiresAt()});
@@ -23,7 +23,7 @@ log_index read_log(stored::Actor::Log::Reader source) {
 }
 
 void write_log(stored::Actor::Log::Builder target, const log_index& log) {
-  wire::fill(target.initName(wire::size_of(log.name)), log.name);
+  target.setCollection(log.id);
   target.setFirst(log.first);
   target.setEnd(log.end);
   auto segments = target.initSegments(count_of(log.segments));
@@ -54,7 +54,7 @@ result<actor_record> actor_record::parse(std::string_view bytes) {
   actor_record record;
   const auto status = read_stored_row<stored::Actor>(bytes, [&](stored::Actor::Reader root) {
     record.state = flat_struct::copy_of(root.getState());
-    record.schema_id = root.getSchemaId();
+    record.state_version = root.getStateVersion();
     record.term = root.getTerm();
     record.saved_at = root.getSavedAt();
     record.expires_at = root.getExpiresAt();
@@ -76,7 +76,7 @@ result<actor_record> actor_record::parse(std::string_view bytes) {
 std::string actor_record::serialize() const {
   return serialize_struct<stored::Actor>(memory_bytes(), [this](stored::Actor::Builder root) {
     root.getState().set(state.get());
-    root.setSchemaId(schema_id);
+    root.setStateVersion(state_version);
     root.setTerm(term);
     root.setSavedAt(saved_at);
     root.setExpiresAt(expires_at);
@@ -94,15 +94,6 @@ std::string actor_record::serialize() const {
     for (capnp::uint i = 0; i < suspects.calls.size(); ++i)
       write_suspect(root.getSuspects()[i], suspects.calls[i]);
   });
-}
-
-result<void> actor_record::check_type(capnp::StructSchema expected) const {
-  if (!state || schema_id == expected.getProto().getId()) return {};
-  const std::string name = expected.getShortDisplayName().cStr();
-  return error{code::failed_precondition,
-               "the stored state has a different struct type than " + name +
-                   "; if the struct was only renamed, give it its old ID: struct " + name + " @0x" +
-                   to_hex(schema_id)};
 }
 
 std::size_t actor_record::memory_bytes() const {

@@ -10,8 +10,6 @@
 #include <string_view>
 #include <vector>
 
-#include <capnp/schema.h>
-
 #include "virtual_actors/call_log.hpp"
 #include "virtual_actors/flat_struct.hpp"
 #include "virtual_actors/log_index.hpp"
@@ -26,8 +24,6 @@ struct actor_record {
   /// REQUIRES: the state and the results have passed `check_storable`.
   std::string serialize() const;
 
-  /// Fails with `failed_precondition` if the state was saved as a different struct type.
-  result<void> check_type(capnp::StructSchema expected) const;
   /// Returns an estimate of the record's size in memory.
   std::size_t memory_bytes() const;
   /// Returns true if the actor does not exist, or has been deleted.
@@ -40,13 +36,13 @@ struct actor_record {
   std::uint64_t next_cleanup() const;
 
   flat_struct state;
-  std::uint64_t schema_id = 0;
   std::uint64_t term = 0;
   std::uint64_t saved_at = 0;  // 0 if the actor has no row
   std::uint64_t expires_at = 0;
   std::uint64_t cleanup_at = 0;
   std::uint64_t call_entries_until = 0;
   std::uint64_t last_message_number = 0;
+  std::uint32_t state_version = 0;
   std::uint32_t held_senders = 0;
   bool may_have_entries = false;
   bool is_purging = false;

@@ -107,8 +107,11 @@ task<result<void>> actor_storage::load() {
     co_return error{code::unavailable,
                     "this node no longer owns the actor: a newer owner has already saved the actor's state"};
   }
-  if (runtime_.actors.state)
-    if (auto type_check = parsed->check_type(*runtime_.actors.state); !type_check) co_return type_check;
+  if (!parsed->is_deleted() && parsed->state_version > runtime_.state_version)
+    co_return error{code::failed_precondition,
+                    "its data has version " + std::to_string(parsed->state_version) +
+                        ", but this program has $Troupe.version " + std::to_string(runtime_.state_version) +
+                        "; upgrade the program"};
   head_ = std::move(*parsed);
   head_bytes_ = head_.memory_bytes();
   version_ = stored_row->version;
@@ -116,9 +119,7 @@ task<result<void>> actor_storage::load() {
 }
 
 std::optional<entry_cache::value> actor_storage::peek(const std::string& name, read_view view) const {
-  const std::initializer_list<const entry_changes*> newest_first{
-      view == read_view::current_turn ? staged_.get() : nullptr, waiting_.get(), committing_.get()};
-  for (const auto* const changes : newest_first)
+  for (const auto* const changes : pending_changes(view))
     if (auto found = changes != nullptr ? look_up(changes->own, name) : std::nullopt) return found;
   if (const auto* const cached = cache_ ? cache_->find(name) : nullptr) return *cached;
   return absent_if(version_ == 0);
@@ -147,6 +148,8 @@ task<storage::entry_page> actor_storage::read(storage::entry_query query, std::u
   query.range.service = runtime_.service;
   query.range.key = key_.text;
   const auto oldest = version_;
+  if (query.order == storage::entry_order::count_by_name)
+    co_return co_await fetch_page(query, oldest, batches);
   storage::entry_page merged{.is_full = true};
   for (auto next = query; merged.is_full && merged.entries.size() < wanted;) {
     const auto* const uncommitted = view == read_view::current_turn && staged_ ? &staged_->own : nullptr;
@@ -170,6 +173,25 @@ task<storage::entry_page> actor_storage::read(storage::entry_query query, std::u
   merged.is_full = merged.is_full || merged.entries.size() > query.limit;
   merged.entries.resize(std::min<std::size_t>(merged.entries.size(), query.limit));
   co_return merged;
+}
+
+// The store counts the stretches without pending changes. From each such change on, one page is read instead.
+task<std::uint64_t> actor_storage::count(name_range names, read_view view) {
+  constexpr std::uint32_t counted_per_page = 16384;  // so that a large range does not delay other reads
+  std::uint64_t total = 0;
+  while (names.first < names.end) {
+    auto stretch = names;
+    for (const auto* const changes : pending_changes(view))
+      if (changes != nullptr) changes->own.exclude_from(stretch);
+    const bool is_unchanged = stretch.first < stretch.end;
+    storage::entry_query query{.range = {.first = names.first, .end = is_unchanged ? stretch.end : names.end},
+                               .limit = is_unchanged ? counted_per_page : detail::item_scan::max_page_items};
+    if (is_unchanged) query.order = storage::entry_order::count_by_name;
+    const auto page = co_await read(query, 1, view);
+    total += is_unchanged ? page.count : page.entries.size();
+    names.first = page.is_full ? page.entries.back().name + '\0' : query.range.end;
+  }
+  co_return total;
 }
 
 task<storage::entry_page> actor_storage::fetch_page(storage::entry_query query, std::uint64_t oldest,
@@ -226,6 +248,7 @@ void actor_storage::seal() {
   const auto changes = std::move(staged_);
   auto& head = changes->head;
   head.term = term_;
+  if (head_.is_deleted()) head.state_version = runtime_.state_version;
   if (changes->action == row_action::save || head.saved_at == 0)
     head.saved_at = std::max(head.saved_at, runtime_.reminder_time());
   if (changes->action == row_action::remove)

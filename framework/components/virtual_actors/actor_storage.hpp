@@ -11,6 +11,7 @@
 // for good, no further gate opens, and the next call creates a new activation.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <list>
 #include <memory>
@@ -29,7 +30,8 @@
 namespace troupe::virtual_actors {
 
 using gate_ptr = std::shared_ptr<runtime::output_gate>;
-using detail::read_view;
+/// Whether a read includes the changes of the turn that is running.
+enum class read_view : bool { finished_turns, current_turn };
 
 /// Waits until `gate`, which may be null, is resolved. A cancellation does not interrupt the wait.
 task<> wait_for_gate(gate_ptr gate);
@@ -86,7 +88,7 @@ class actor_storage {
 
   /// Loads the head row. Fails with `unavailable` if the store is unavailable, or if a replica that has since
   /// taken over the actor has saved it. Fails with `data_loss` if the row is corrupt, and with
-  /// `failed_precondition` if the state has a different type.
+  /// `failed_precondition` if a newer program has migrated the actor.
   task<result<void>> load();
   /// Returns true if the actor has no row, and none is being written.
   bool is_new() const { return version_ == 0 && !committing_; }
@@ -101,6 +103,7 @@ class actor_storage {
   /// the key in `query`.
   task<storage::entry_page> read(storage::entry_query query, std::uint32_t wanted,
                                  read_view view = read_view::current_turn);
+  task<std::uint64_t> count(name_range names, read_view view);
   /// Reads one page of the inbox as the store has it, without the changes that are not durable yet.
   task<storage::entry_page> read_inbox(storage::entry_query query);
 
@@ -144,6 +147,10 @@ class actor_storage {
   };
   using batch_list = std::vector<std::shared_ptr<const batch>>;
 
+  /// Returns the changes that the store may not have, newest first. Any may be null.
+  std::array<const entry_changes*, 3> pending_changes(read_view view) const {
+    return {view == read_view::current_turn ? staged_.get() : nullptr, waiting_.get(), committing_.get()};
+  }
   void schedule_cleanup(staged_changes& changes) const;
   storage::row_update prepare_update(batch& next) const;
   task<> commit_batches();

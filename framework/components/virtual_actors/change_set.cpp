@@ -48,6 +48,14 @@ bool change_set::touches(std::string_view name) const {
   return (following != erased_.begin() && name < std::prev(following)->second) || puts_.contains(name);
 }
 
+void change_set::exclude_from(name_range& names) const {
+  if (touches(names.first)) names.end = names.first;
+  if (const auto put = puts_.lower_bound(names.first); put != puts_.end())
+    names.end = std::min(names.end, put->first);
+  if (const auto gap = erased_.lower_bound(names.first); gap != erased_.end())
+    names.end = std::min(names.end, gap->first);
+}
+
 void change_set::apply(std::vector<storage::entry>& page, const storage::entry_query& query,
                        const storage::entry* last) const {
   std::erase_if(page, [this](const storage::entry& stored) { return touches(stored.name); });

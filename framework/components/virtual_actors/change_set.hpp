@@ -32,6 +32,8 @@ class change_set {
   const value* find(std::string_view name) const;
   /// Returns true if the entry has been put or erased.
   bool touches(std::string_view name) const;
+  /// Lowers `names.end` so that the changes touch none of `names`.
+  void exclude_from(name_range& names) const;
   /// Applies the changes to `page`, which holds the results of `query` up to and including `last`, or all of
   /// them if `last` is null. The page is no longer sorted afterwards.
   void apply(std::vector<storage::entry>& page, const storage::entry_query& query,

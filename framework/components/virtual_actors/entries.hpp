@@ -21,7 +21,7 @@ enum class entry_kind : char {
   message = 'm',          // message id and number: a Message that is in the inbox, is delayed or is retried
   reminder = 'r',         // name: a Reminder
   usage = 'u',            // account: the bytes of results that are stored for it
-  item = 'v',             // kind and name of a collection, a zero byte, and a key: the application's struct
+  item = 'v',             // a collection's id in 2 bytes, and a key: the application's struct
   waiting_message = 'w',  // sender and number: a Message that waits behind one that has failed
   cleanup = 'x',          // empty; it is due when the head row has work to do
 };
@@ -35,6 +35,10 @@ inline constexpr std::string_view inbox_suffix = "/inbox";
 inline entry_kind kind_of_entry(std::string_view name) { return static_cast<entry_kind>(name.front()); }
 inline std::string entry_name(entry_kind kind, std::string_view rest = {}) {
   return static_cast<char>(kind) + std::string(rest);
+}
+inline std::string item_prefix(detail::collection_id collection) {
+  return {static_cast<char>(entry_kind::item), static_cast<char>(collection >> 8),
+          static_cast<char>(collection)};
 }
 inline std::string encode_number(std::uint64_t number) { return detail::encode_key(number); }
 inline std::uint64_t decode_number(std::string_view bytes) {

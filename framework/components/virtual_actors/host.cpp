@@ -10,6 +10,7 @@
 
 #include "server/incoming_request.hpp"
 #include "server/result_stream.hpp"
+#include "virtual_actors/turn_limits.hpp"
 #include "wire/kj_errors.hpp"
 
 namespace troupe::virtual_actors {
@@ -117,8 +118,10 @@ task<> skip_handler() { co_return; }
 task<> run_handler(activation& actor, context& ctx, const method_descriptor& method) {
   auto& request = detail::context_access::request(ctx);
   detail::context_access::set_activation(ctx, &actor, method.is_interleaved);
-  return actor.object()->dispatch(ctx, method.interface_id, method.ordinal, request.params(),
-                                  request.results());
+  auto handler =
+      actor.object()->dispatch(ctx, method.interface_id, method.ordinal, request.params(), request.results());
+  if (!is_read_only(method) || method.is_streaming || request.delivers_message()) return handler;
+  return run_read(actor, ctx, std::move(handler));
 }
 
 /// Returns true if the request may have crashed a node. A cache (`consistency::none`) must serve reads
@@ -236,6 +239,7 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
             .ignores_queue_limit = attempt.delivery != 0,
             .is_delivery = attempt.delivery != 0,
             .has_response = attempt.delivery == 0,
+            .can_share = is_read_only(method) && attempt.delivery == 0 && !attempt.is_retry,
             .call_context = &ctx,
             .time_limit = std::max(manager_.runtime().options.turn_timeout, method.traits.timeout)};
   if (method.is_streaming) call.flush_output = [&ctx] { detail::context_access::stream(ctx)->flush(); };
@@ -243,10 +247,8 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
                                            method_set::key_of({method.interface_id, method.ordinal})))
     co_return ctx.reject(code::unimplemented,
                          "the replica that owns the actor lacks this method; upgrade it");
-  if (call.key.text.size() > actor_key::max_bytes)
-    co_return ctx.fail(code::invalid_argument, "the actor key has " + std::to_string(call.key.text.size()) +
-                                                   " bytes, but the limit is " +
-                                                   std::to_string(actor_key::max_bytes));
+  if (const auto valid = check_actor_key(call.key); !valid)
+    co_return ctx.fail(valid.error().code, valid.error().message);
   // On exit, clear the pointer from `ctx` to the actor's in-memory instance. Interceptors still use `ctx`
   // afterwards, when that instance may have been destroyed.
   KJ_DEFER(detail::context_access::set_activation(ctx, nullptr));

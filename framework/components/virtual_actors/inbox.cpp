@@ -174,7 +174,7 @@ task<> inbox::run_call(delivery& current, gate_ptr gate) {
     outgoing->spec.pinned_node = runtime.self;
     outgoing->spec.traits.timeout = std::max(outgoing->spec.traits.timeout, min_timeout);
     call<capnp::AnyPointer> attempt({std::move(outgoing), runtime.channel});
-    const auto reply = co_await std::move(attempt);
+    const auto reply = co_await std::move(attempt).result();
     if (reply) break;
     current.is_refused = !current.has_started && is_transient(reply.error());
     if (!current.is_refused || round == max_refusals) {

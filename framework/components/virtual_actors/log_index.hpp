@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <string>
 #include <vector>
 
 #include <troupe/state_log.hpp>
@@ -52,7 +51,7 @@ struct log_index {
     drop_before(position);
   }
 
-  std::string name;
+  detail::collection_id id = 0;
   std::uint64_t first = 1, end = 1;  // REQUIRES: `first <= end`
   std::vector<segment> segments;     // oldest first
 };

@@ -167,7 +167,7 @@ task<result<void>> delete_damaged_actor(const runtime_context& runtime, key_and_
   storage::row query{runtime.service, target.first};
   const auto stored_row = co_await runtime.load(query);
   if (!stored_row) co_return stored_row.error();
-  auto examined = examine_row(runtime, *stored_row);
+  auto examined = examine_row(*stored_row);
   if (!examined.damage) co_return turn_error;
   staged_changes changes;
   changes.head = std::move(examined.record);
@@ -197,7 +197,7 @@ task<result<actor_page>> list_actors(const runtime_context& runtime, const inter
   const auto rows = co_await runtime.scan(range);
   if (!rows) co_return rows.error();
   for (const auto& row : *rows)
-    if (const auto [record, damage] = examine_row(runtime, row); damage || !record.is_deleted())
+    if (const auto [record, damage] = examine_row(row); damage || !record.is_deleted())
       page.actors.push_back(
           {format_actor_key(interface, row.key), row.bytes.size(), record.saved_at, damage});
   if (rows->size() == rows_per_page) page.cursor = cursor_prefix + rows->back().key;

@@ -16,6 +16,13 @@ inline bool is_internal_service(std::string_view row_service) {
   return row_service.find('/') != std::string_view::npos;
 }
 
+/// The `service` of the rows of the catalog (store_catalog.hpp).
+inline constexpr const char *store_id_service = "troupe/id", *schema_service = "troupe/schema";
+/// Returns the key of the schema of one type of topic messages.
+inline std::string message_schema_name(const std::string& service, std::uint64_t type_id) {
+  return service + '/' + to_hex(type_id);
+}
+
 /// A service's shard directory is stored in a row whose `service` is the service's name plus this suffix.
 inline constexpr std::string_view directory_suffix = "/directory";
 std::string serialize_directory(const sharding::directory& shard_directory);

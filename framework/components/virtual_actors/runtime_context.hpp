@@ -26,6 +26,7 @@ namespace troupe::virtual_actors {
 /// address.
 inline constexpr const char* store_unavailable_message = "the actor store is unavailable";
 
+class activation;
 class receiver_directory;
 struct attempt_context;
 
@@ -53,6 +54,9 @@ struct runtime_context {
   /// The limit on the results that one actor stores for one client or end user. Above it, further calls of
   /// that principal with an idempotency key fail with `resource_exhausted`.
   std::uint64_t max_result_bytes = 256 << 20;
+  std::uint64_t interface_id = 0;
+  capnp::Type key_type;
+  std::uint32_t state_version = 0;  // see `$Troupe.version`
   std::string node_name;
   std::string node_principal;  // such as "node:bank-1"; empty if this node has no certificate
 
@@ -77,6 +81,8 @@ struct runtime_context {
   std::function<void(const std::string&)> log_incident;
   /// Sets the readiness of the service on this node. `reason` is empty if the service is ready.
   std::function<void(const std::string& reason)> set_unready_reason;
+  /// Sets the id of the store that the other replicas see for this one.
+  std::function<void(std::uint64_t)> announce_store;
 
   // The `activation_manager` sets the next four members.
 

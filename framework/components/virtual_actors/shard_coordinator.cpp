@@ -11,11 +11,12 @@ namespace troupe::virtual_actors {
 shard_coordinator::shard_coordinator(const runtime_context& runtime, std::function<void()> on_published)
     : runtime_(runtime),
       leases_(runtime.self, runtime.wall_micros(), runtime.options, runtime.shards),
-      monitor_(runtime, leases_,
-               {.on_writable = [this] { refresh_directory(); },
-                .on_health_changed = [this] { publish(); },
-                .on_rollback =
-                    [this](const std::string& detail) { handle_rollback(detail, revisions_.current); }}) {
+      monitor_(
+          runtime, leases_,
+          {.on_writable = [this] { refresh_directory(); },
+           .on_health_changed = [this] { publish(); },
+           .on_rollback = [this](const std::string& detail) { handle_rollback(detail, revisions_.current); },
+           .is_store_confirmed = [this] { return catalog_.is_confirmed(); }}) {
   const auto previous = runtime.group->fetch_snapshot(runtime.instance);
   const auto first = previous ? previous->revisions.current + 1 : 1;
   revisions_ = {first, first, "the service restarted", std::vector<std::uint64_t>(runtime.shards, first)};
@@ -98,6 +99,7 @@ void shard_coordinator::handle_rollback(const std::string& detail, std::uint64_t
                           "); dropping all actors, which will be loaded again from the store's older state");
   }
   monitor_.forget_heartbeat();
+  catalog_.invalidate();
   revisions_.last_reset = ++revisions_.current;
   revisions_.reset_reason = store_rollback_message;
   publish();
@@ -205,6 +207,7 @@ task<result<void>> shard_coordinator::read_directory() {
     version_ = stored_row->version;
     adopt_directory(std::move(*stored), started);
   }
+  if (auto verified = co_await catalog_.verify(); !verified) co_return verified;
   leases_.renew_lease(started);
   last_read_started_ = started;
   co_return result<void>();

@@ -12,6 +12,7 @@
 #include "virtual_actors/ownership_snapshot.hpp"
 #include "virtual_actors/runtime_context.hpp"
 #include "virtual_actors/sharding/shard_lease_manager.hpp"
+#include "virtual_actors/store_catalog.hpp"
 #include "virtual_actors/store_monitor.hpp"
 
 namespace troupe::virtual_actors {
@@ -78,6 +79,7 @@ class shard_coordinator {
   std::function<void()> on_published_, on_left_;
   sharding::shard_lease_manager leases_;
   store_monitor monitor_;
+  store_catalog catalog_{runtime_, leases_.membership()};
   ownership_revisions revisions_;
   std::shared_ptr<const ownership_snapshot> published_;
   std::uint64_t rollbacks_ = 0;

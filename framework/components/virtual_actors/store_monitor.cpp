@@ -55,6 +55,8 @@ void store_monitor::publish(time_point now) {
   std::string reason;
   if (!health_.is_ready(now))
     reason = problem(now);
+  else if (!callbacks_.is_store_confirmed())
+    reason = failure_.empty() ? "it has not compared its actor store with the other replicas yet" : failure_;
   else if (is_waiting && now - waiting_since_ >= waiting_grace)
     reason = leases_.uncertainty_reason();
   if (reason != unready_reason_) runtime_.set_unready_reason(unready_reason_ = std::move(reason));

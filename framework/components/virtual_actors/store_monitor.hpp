@@ -25,6 +25,8 @@ class store_monitor {
     std::function<void()> on_writable;                           // the replica has become able to write
     std::function<void()> on_health_changed;                     // `writable_until` has changed
     std::function<void(const std::string& detail)> on_rollback;  // the store has lost data
+    /// The replica is not ready while this returns false; see `store_catalog::is_confirmed`.
+    std::function<bool()> is_store_confirmed;
   };
 
   /// The references must outlive this object.

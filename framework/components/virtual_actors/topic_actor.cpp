@@ -5,6 +5,7 @@
 #include <iterator>
 #include <list>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include <troupe/topics.troupe.hpp>
@@ -41,24 +42,25 @@ class listed_subscriber {
 
 class topic_actor final : public topics::TopicService {
  public:
-  using State = topics::TopicState;
+  topic_actor(const topic_options& options, std::shared_ptr<const std::set<std::uint64_t>> type_ids)
+      : options_(options), type_ids_(std::move(type_ids)) {
+    messages_.set_retention({options.max_messages, options.max_bytes, options.max_age});
+  }
 
-  topic_actor(const actor_key&, state<State> saved, const topic_options& options)
-      : state_(saved),
-        log_(saved, "messages", {options.max_messages, options.max_bytes, options.max_age}),
-        options_(options) {}
-
-  task<std::uint64_t> publish(context&, std::string, std::string text, byte_vector data,
-                              std::uint64_t type_id) override {
+  task<std::uint64_t> publish(context&, std::string text, byte_vector data, std::uint64_t type_id) override {
+    if (type_id != 0 && !type_ids_->contains(type_id))
+      throw application_error(code::failed_precondition,
+                              "the host of the topics does not know the type " + to_hex(type_id) +
+                                  "; list it there, as in host_topics<Alert>(node, store)");
     topics::Message message{.text = std::move(text), .data = std::move(data), .type_id = type_id};
-    if (const auto valid = topic_log::check_message(*state_, message, options_); !valid)
+    if (const auto valid = topic_log::check_message(state_, message, options_); !valid)
       throw application_error(valid.error().code, valid.error().message);
-    log_.append(topic_log::append(state_.edit(), std::move(message), runtime::wall_micros()));
+    messages_.append(topic_log::append(state_.edit(), std::move(message), runtime::wall_micros()));
     set_expiry(options_.idle_expiry);
     co_return state_->last_position;
   }
 
-  task<> subscribe(context& ctx, std::string, std::uint64_t after, bool from_oldest,
+  task<> subscribe(context& ctx, std::uint64_t after, bool from_oldest,
                    sink<topics::Message> messages) const override {
     auto cursor = after;
     if (cursor == 0) cursor = co_await start_cursor(from_oldest);
@@ -73,8 +75,8 @@ class topic_actor final : public topics::TopicService {
     // page.
     constexpr std::uint64_t page_bytes = 64 << 10;
     for (std::uint64_t limit = 1;;) {
-      co_await log_.wait_for(subscribed->next);
-      const auto page = co_await log_.read(subscribed->next, static_cast<std::uint32_t>(limit));
+      co_await messages_.wait_for(subscribed->next);
+      const auto page = co_await messages_.read(subscribed->next, static_cast<std::uint32_t>(limit));
       if (page.empty() || page.front().value.previous_position != position_of(cursor))
         throw_gap(cursor, true);
       for (const auto& retained : page) {
@@ -91,7 +93,7 @@ class topic_actor final : public topics::TopicService {
   topic_report make_report(const std::string& name) const {
     const auto now = runtime::wall_micros();
     const auto count_from = [this](std::uint64_t next) {
-      return static_cast<std::uint32_t>(log_.end() - std::max(next, log_.first()));
+      return static_cast<std::uint32_t>(messages_.end() - std::max(next, messages_.first()));
     };
     std::vector<subscriber_position> slowest(std::min(subscribers_->size(), topic_report::max_subscribers));
     std::ranges::partial_sort_copy(*subscribers_, slowest, {}, &subscriber_position::next,
@@ -123,21 +125,21 @@ class topic_actor final : public topics::TopicService {
 
   task<std::uint64_t> start_cursor(bool from_oldest) const {
     const auto topic = state_.snapshot();
-    const auto oldest = co_await log_.read(log_.first(), from_oldest ? 1 : 0);
+    const auto oldest = co_await messages_.read(messages_.first(), from_oldest ? 1 : 0);
     co_return oldest.empty() ? topic_log::newest_cursor(*topic, runtime::wall_micros())
                              : oldest.front().value.previous_position;
   }
 
-  /// Returns where in `log_` the message after `cursor` is or will be. Uses binary search. Throws
+  /// Returns where in `messages_` the message after `cursor` is or will be. Uses binary search. Throws
   /// `application_error` unless it is certain that the subscriber has missed no message.
   task<std::uint64_t> find_next(std::uint64_t cursor) const {
     const auto topic = state_.snapshot();
     const auto position = position_of(cursor);
-    if (position == topic->last_position) co_return log_.end();
-    auto low = log_.first();
-    for (auto high = log_.end(); low < high;) {
+    if (position == topic->last_position) co_return messages_.end();
+    auto low = messages_.first();
+    for (auto high = messages_.end(); low < high;) {
       const auto middle = low + (high - low) / 2;
-      const auto found = co_await log_.read(middle, 1);
+      const auto found = co_await messages_.read(middle, 1);
       if (found.empty()) break;
       const auto previous = found.front().value.previous_position;
       if (previous == position) co_return found.front().position;
@@ -146,12 +148,11 @@ class topic_actor final : public topics::TopicService {
       else
         high = middle;
     }
-    throw_gap(cursor, low <= log_.first());
+    throw_gap(cursor, low <= messages_.first());
   }
 
-  state<State> state_;
-  state_log<topics::RetainedMessage> log_;
   topic_options options_;
+  std::shared_ptr<const std::set<std::uint64_t>> type_ids_;
   const std::shared_ptr<subscriber_list> subscribers_ = std::make_shared<subscriber_list>();
 };
 
@@ -159,9 +160,14 @@ class topic_actor final : public topics::TopicService {
 
 const interface_descriptor& topic_interface() { return topic_actor::descriptor(); }
 
-result<actor_class> make_topic_class(const topic_options& options) {
+result<actor_class> make_topic_class(const topic_options& options,
+                                     std::vector<capnp::StructSchema> message_types) {
   if (const auto valid = topic_log::validate(options); !valid) return valid.error();
-  return actor_class::of<topic_actor>(options);
+  const auto type_ids = std::make_shared<std::set<std::uint64_t>>();
+  for (const auto type : message_types) type_ids->insert(type.getProto().getId());
+  auto actors = actor_class::of<topic_actor>(options, type_ids);
+  actors.message_types = std::move(message_types);
+  return actors;
 }
 
 void topic_ranking::merge(topic_ranking other, std::size_t limit) {

@@ -18,7 +18,8 @@ class activation_manager;
 
 const interface_descriptor& topic_interface();
 /// Fails with `invalid_argument` if an option is out of range.
-result<actor_class> make_topic_class(const topic_options& options);
+result<actor_class> make_topic_class(const topic_options& options,
+                                     std::vector<capnp::StructSchema> message_types);
 
 /// The state of an active topic, for `ActorAdmin.topics`.
 struct topic_report {

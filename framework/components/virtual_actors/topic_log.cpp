@@ -35,7 +35,7 @@ result<void> validate(const topic_options& options) {
   return {};
 }
 
-result<void> check_message(const topics::TopicState& topic, const topics::Message& message,
+result<void> check_message(const topics::Topic::State& topic, const topics::Message& message,
                            const topic_options& options) {
   if (topic.last_position != 0 && topic.type_id != message.type_id)
     return error{code::failed_precondition, "the topic's messages have the type id " + to_hex(topic.type_id) +
@@ -49,7 +49,7 @@ result<void> check_message(const topics::TopicState& topic, const topics::Messag
                                            " (topic_options::max_bytes, and at most 8 MiB)"};
 }
 
-topics::RetainedMessage append(topics::TopicState& topic, topics::Message message, std::uint64_t now) {
+topics::RetainedMessage append(topics::Topic::State& topic, topics::Message message, std::uint64_t now) {
   if (topic.last_position == 0) {
     topic.created_micros = topic.last_position = now;
     topic.type_id = message.type_id;
@@ -60,11 +60,11 @@ topics::RetainedMessage append(topics::TopicState& topic, topics::Message messag
   return {.message = std::move(message), .previous_position = previous};
 }
 
-std::uint64_t newest_cursor(const topics::TopicState& topic, std::uint64_t now) {
+std::uint64_t newest_cursor(const topics::Topic::State& topic, std::uint64_t now) {
   return topic.last_position != 0 ? topic.last_position : now / micros_per_second;
 }
 
-result<std::uint64_t> position_of(const topics::TopicState& topic, std::uint64_t cursor, std::uint64_t now,
+result<std::uint64_t> position_of(const topics::Topic::State& topic, std::uint64_t cursor, std::uint64_t now,
                                   const topic_options& options) {
   if (cursor >= min_position) return cursor;
   // A topic lives for at least `idle_expiry`, so within that time it cannot have been created and deleted.
@@ -75,7 +75,7 @@ result<std::uint64_t> position_of(const topics::TopicState& topic, std::uint64_t
   return topic.created_micros;
 }
 
-error gap_error(const topics::TopicState& topic, std::uint64_t position, bool is_dropped) {
+error gap_error(const topics::Topic::State& topic, std::uint64_t position, bool is_dropped) {
   if (is_dropped && position >= topic.created_micros && position < topic.last_position)
     return out_of_range_error("the subscriber has missed messages that are no longer retained");
   return out_of_range_error("the topic has no position " + std::to_string(position) +

@@ -18,21 +18,21 @@ namespace troupe::topic_log {
 result<void> validate(const topic_options& options);
 /// Returns `invalid_argument` if the message is too large, and `failed_precondition` if it has the wrong
 /// type.
-result<void> check_message(const topics::TopicState& topic, const topics::Message& message,
+result<void> check_message(const topics::Topic::State& topic, const topics::Message& message,
                            const topic_options& options);
 
 /// Gives `message` the next position of `topic`, and returns the item for the log.
-topics::RetainedMessage append(topics::TopicState& topic, topics::Message message, std::uint64_t now);
+topics::RetainedMessage append(topics::Topic::State& topic, topics::Message message, std::uint64_t now);
 
 /// Returns the cursor of a subscriber that skips the retained messages.
-std::uint64_t newest_cursor(const topics::TopicState& topic, std::uint64_t now);
+std::uint64_t newest_cursor(const topics::Topic::State& topic, std::uint64_t now);
 /// Returns the position that `cursor` stands for, or 0 if it is an empty cursor and the topic still does not
 /// exist. Fails with `out_of_range` if the topic may have been created and deleted since.
-result<std::uint64_t> position_of(const topics::TopicState& topic, std::uint64_t cursor, std::uint64_t now,
+result<std::uint64_t> position_of(const topics::Topic::State& topic, std::uint64_t cursor, std::uint64_t now,
                                   const topic_options& options);
 /// Returns the `out_of_range` error for a subscriber at `position`, whose next message does not exist.
 /// `is_dropped` says that no older message is retained either.
-error gap_error(const topics::TopicState& topic, std::uint64_t position, bool is_dropped);
+error gap_error(const topics::Topic::State& topic, std::uint64_t position, bool is_dropped);
 
 /// How far a subscriber is behind the newest message.
 struct subscriber_lag {

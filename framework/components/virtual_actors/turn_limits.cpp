@@ -5,6 +5,7 @@
 
 #include <troupe/combinators.hpp>
 
+#include "api/start_task.hpp"
 #include "api/waiting_turns.hpp"
 
 namespace troupe::virtual_actors {
@@ -27,7 +28,7 @@ struct join_task {
 task<> finish_turn(const runtime_context& runtime, activation& actor, task<>& work,
                    std::optional<duration> limit) {
   if (!limit) co_return co_await join_task{&work};
-  const auto finished = co_await with_timeout(*limit, join_task{&work});
+  const auto finished = co_await with_timeout(*limit, join_task{&work}).result();
   if (finished) co_return;
   work = {};
   const auto message = "a handler of " + actor.name() + " did not finish within " + format_duration(*limit) +
@@ -35,6 +36,26 @@ task<> finish_turn(const runtime_context& runtime, activation& actor, task<>& wo
   runtime.log_error(message);
   co_await actor.fail_call();
   throw framework_error(code::deadline_exceeded, message);
+}
+
+task<> run_read(activation& actor, const context& ctx, task<> handler) {
+  auto running = std::move(handler);  // unlike a parameter, it is destroyed when this coroutine finishes
+  co_await start_with_same_cancellation{running};
+  if (running.done()) co_return void(detail::take_value(running));
+  // A read that has overtaken a waiting turn invites no others, so that reads cannot starve that turn. While
+  // a call is suspected of a crash, each read needs a commit of its own.
+  auto& state = actor.scheduling;
+  const bool invites = detail::context_access::activation_of(ctx) != nullptr &&
+                       (state.joined_reads == 0 || state.waiters.waiter_count() == 0) &&
+                       actor.storage().head().suspects.calls.empty();
+  state.inviting_reads += invites;
+  KJ_DEFER(state.inviting_reads -= invites);
+  if (invites) state.joined_reads += state.waiters.wake_sharers();
+  const auto first = co_await when_any(join_task{&running}, sleep(ctx.remaining()));
+  if (first.index() == 1)
+    throw framework_error(code::deadline_exceeded,
+                          "a read of " + actor.name() + " did not finish by its deadline");
+  detail::take_value(running);
 }
 
 void reject_call_cycle(const activation& actor, const context& ctx) {

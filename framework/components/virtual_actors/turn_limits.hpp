@@ -13,5 +13,8 @@ task<> finish_turn(const runtime_context& runtime, activation& actor, task<>& wo
 
 /// Throws `application_error` if the current turn of `actor` is waiting for the request of `ctx`.
 void reject_call_cycle(const activation& actor, const context& ctx);
+/// Runs the handler of a unary `readOnly` method, and destroys it if the call of `ctx` is cancelled or
+/// reaches its deadline. While the handler is suspended, other reads can join its turn.
+task<> run_read(activation& actor, const context& ctx, task<> handler);
 
 }  // namespace troupe::virtual_actors

@@ -89,21 +89,22 @@ void unsent_call::then(std::function<void(call_ptr)> callback) {
 void cancel(call_ptr call, const channel_ptr& channel) { channel->cancel(std::move(call)); }
 
 void call_awaiter::await_suspend(awaiting_coroutine handler) {
-  call_->completion_queue = runtime::run_queue::current();
-  call_->on_done = [handler](const call_ptr&) { handler.resume(); };
+  auto& outgoing = unsent_.get();
+  outgoing.completion_queue = runtime::run_queue::current();
+  outgoing.on_done = [handler](const call_ptr&) { handler.resume(); };
   is_suspended_ = true;
-  is_read_only_ = call_->spec.traits.idempotency == rpc::idempotency::read_only;
+  is_read_only_ = outgoing.spec.traits.idempotency == rpc::idempotency::read_only;
   // The coroutine frame, which contains this awaiter, may be destroyed before `submit` returns.
-  const auto keep_alive = channel_;
-  keep_alive->submit(call_);
+  const auto keep_alive = unsent_.channel;
+  keep_alive->submit(unsent_.call);
 }
 
 // Prevents a late response from resuming a destroyed handler. This destructor and `on_done` both run on the
 // handler's actor, so they cannot race.
 call_awaiter::~call_awaiter() {
   if (!is_suspended_) return;
-  call_->on_done = nullptr;
-  if (is_read_only_) channel_->cancel(std::move(call_));
+  unsent_.call->on_done = nullptr;
+  if (is_read_only_) unsent_.channel->cancel(std::move(unsent_.call));
 }
 
 // --- After a call has finished -------------------------------------------------------------------------

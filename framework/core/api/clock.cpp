@@ -6,6 +6,6 @@ namespace troupe {
 
 time_point steady_now() { return runtime::now(); }
 
-duration wall_now() { return runtime::wall_time(); }
+std::chrono::sys_time<duration> wall_now() { return std::chrono::sys_time<duration>(runtime::wall_time()); }
 
 }  // namespace troupe

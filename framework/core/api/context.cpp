@@ -225,13 +225,19 @@ void context::spawn(task<> work) const {
     host_.background().start("a background task", std::move(work));
 }
 
-void context::set_reminder(std::string_view name, const schedule& timing,
-                           const reminder_payload& payload) const {
+activation_context& activation_context::current() {
+  const auto* const running = detail::handler_scope::current;
+  if (auto* const actor = running != nullptr ? detail::context_access::activation_of(*running) : nullptr)
+    return *actor;
+  throw std::logic_error("only Troupe can construct a virtual actor; pass its class to host_virtual()");
+}
+
+void context::set_reminder(std::string_view name, const schedule& timing, std::string_view payload) const {
   if (activation_ == nullptr)
     throw framework_error(
         code::failed_precondition,
         "set_reminder() requires a virtual actor; annotate the interface with $Troupe.virtualActor");
-  activation_in_turn("set_reminder()").set_reminder(name, timing, payload.bytes());
+  activation_in_turn("set_reminder()").set_reminder(name, timing, payload);
 }
 
 void context::fail(code code, std::string_view message, const error_details& details) {

@@ -59,7 +59,8 @@ bool exports_series(const metric_definition& metric, std::string_view name) {
 
 result<void> validate(const metric_definition& metric) {
   if (!is_identifier(metric.name)) return definition_error(std::string("the name") + name_rule);
-  if (metric.name.starts_with("troupe_"))
+  // Connection pools belong to the application, so they keep their metrics in its registry.
+  if (metric.name.starts_with("troupe_") && !metric.name.starts_with("troupe_pool_"))
     return definition_error("the prefix 'troupe_' is reserved; use the name of your application instead");
   if (metric.help != to_printable_utf8(metric.help, max_help_bytes) ||
       metric.help.find('\\') != std::string::npos)

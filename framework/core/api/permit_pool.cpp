@@ -23,7 +23,7 @@ void permit_pool::release() {
   if (waiters_.empty())
     ++available_;
   else
-    wake_first().has_permit = true;
+    wake(waiters_.begin()).has_permit = true;
 }
 
 void permit_pool::set_unlimited(bool unlimited) {
@@ -33,7 +33,7 @@ void permit_pool::set_unlimited(bool unlimited) {
 
 bool permit_pool::wake_one() {
   if (waiters_.empty()) return false;
-  wake_first();
+  wake(waiters_.begin());
   return true;
 }
 
@@ -41,17 +41,24 @@ void permit_pool::wake_all() {
   while (wake_one()) continue;
 }
 
-permit_pool::waiter& permit_pool::wake_first() {
+std::uint32_t permit_pool::wake_sharers() {
+  std::uint32_t count = 0;
+  for (auto next = waiters_.begin(); next != waiters_.end();)
+    if (const auto position = next++; (*position)->can_share) wake(position), ++count;
+  return count;
+}
+
+permit_pool::waiter& permit_pool::wake(waiter_list::iterator position) {
   const auto& queue = runtime::run_queue::require_current("an async_event or async_channel");
-  if (waiters_.front()->actor != queue.get())
+  if ((*position)->actor != queue.get())
     throw std::logic_error(
         "two service objects use one async_event or async_channel; give each its own, and signal another "
         "service with a call or a oneshot");
-  auto first = std::move(waiters_.front());
-  waiters_.pop_front();
-  first->is_queued = false;
-  queue->post([first] { first->resume(); });
-  return *first;  // The waiter's `permit_awaiter` keeps it alive.
+  auto woken = std::move(*position);
+  waiters_.erase(position);
+  woken->is_queued = false;
+  queue->post([woken] { woken->resume(); });
+  return *woken;  // The waiter's `permit_awaiter` keeps it alive.
 }
 
 permit_awaiter::~permit_awaiter() {
@@ -65,6 +72,7 @@ void permit_awaiter::await_suspend(awaiting_coroutine coroutine) {
   const auto& queue = runtime::run_queue::require_current("an async_event or async_channel");
   waiter_ = std::make_shared<permit_pool::waiter>();
   waiter_->actor = queue.get();
+  waiter_->can_share = can_share_;
   auto& waiters = pool_->waiters_;
   position_ = waiters.insert(entry_ == queue_end::front ? waiters.begin() : waiters.end(), waiter_);
   suspend_interruptibly(waiter_, coroutine);

@@ -1,5 +1,7 @@
 // The waits that count as queue time: for a permit of an `async_semaphore`, and for a thread of `on_thread`
 // or `on_pool`. They all wait at a `runtime::semaphore`, on behalf of the awaiting handler's request.
+#include "api/queued_waits.hpp"
+
 #include <atomic>
 #include <limits>
 #include <optional>
@@ -25,20 +27,6 @@ namespace troupe {
 namespace {
 
 using permit_consumer = std::function<void(runtime::semaphore::permit)>;
-
-/// Yields the request of the awaiting task, without suspending. Yields null if the task is uninterruptible or
-/// belongs to no request.
-struct current_request {
-  bool await_ready() const noexcept { return false; }
-  bool await_suspend(detail::awaiting_coroutine waiter) noexcept {
-    if (waiter.cancellation != nullptr && detail::context_access::has_request(*waiter.cancellation))
-      request = &detail::context_access::request(*waiter.cancellation);
-    return false;
-  }
-  server::incoming_request* await_resume() const noexcept { return request; }
-
-  server::incoming_request* request = nullptr;
-};
 
 class queued_wait final : public runtime::semaphore::waiter {
  public:
@@ -72,7 +60,10 @@ class queued_wait final : public runtime::semaphore::waiter {
 /// throws, `consume` is never called. `resource` names the permit in errors.
 task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, const char* resource,
                        std::size_t max_waiters) {
-  auto* request = co_await current_request();
+  const context* const ctx = co_await current_cancellation();
+  auto* request = ctx != nullptr && detail::context_access::has_request(*ctx)
+                      ? &detail::context_access::request(*ctx)
+                      : nullptr;
   // An open stream has no deadline, so its wait counts as load but is never shed.
   auto* const stream_service = request != nullptr && request->was_completed()
                                    ? std::exchange(request, nullptr)->shared_state()
@@ -113,23 +104,24 @@ task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, cons
                                                       "; the handler was waiting for " + resource);
 }
 
-task<async_semaphore::permit> acquire_permit(std::shared_ptr<runtime::semaphore> source) {
+}  // namespace
+
+task<async_semaphore::permit> acquire_permit(std::shared_ptr<runtime::semaphore> source,
+                                             const char* resource) {
   if (auto free_permit = source->try_acquire()) co_return async_semaphore::permit(std::move(free_permit));
   const oneshot<runtime::semaphore::permit> granted;
   permit_consumer deliver = [granted](auto permit) { granted.set(std::move(permit)); };
-  co_await wait_for_permit(*source, std::move(deliver), "an async_mutex or async_semaphore",
-                           std::numeric_limits<std::size_t>::max());
+  co_await wait_for_permit(*source, std::move(deliver), resource, std::numeric_limits<std::size_t>::max());
   co_return async_semaphore::permit(co_await granted);
 }
-
-}  // namespace
 
 async_semaphore::async_semaphore(std::size_t permits)
     : permits_(std::make_shared<runtime::semaphore>(permits)) {}
 
 task<async_semaphore::permit> async_semaphore::acquire() {
-  (void)runtime::run_queue::require_current("an async_mutex or async_semaphore");
-  return acquire_permit(permits_);
+  constexpr const char* resource = "an async_mutex or async_semaphore";
+  (void)runtime::run_queue::require_current(resource);
+  return acquire_permit(permits_, resource);
 }
 
 task<> detail::start_job(pool_kind pool, offloaded_job job) {

@@ -278,13 +278,21 @@ void output_awaiter::await_suspend(awaiting_coroutine handler) {
 }
 
 bool output_awaiter::send(write_function write) {
+  if (try_send(write)) return true;
+  if (stream_->failure()) throw call_failed(*stream_->failure());
+  return false;
+}
+
+result<void> output_awaiter::try_send(write_function write) {
   wait_.end();
   throw_if_interrupted();
-  if (stream_->is_closed()) return false;
+  if (stream_->is_closed())
+    return stream_->failure() ? error(*stream_->failure())
+                              : error{code::failed_precondition, "the service has stopped reading"};
   wire::item_envelope item(stream_->attempt(), stream_->last_item_words());
   write(item.content());
   stream_->write(item);
-  return true;
+  return {};
 }
 
 void block_until_ready(caller_output& stream) { block_on_stream(stream); }

@@ -26,7 +26,7 @@ inline duration default_run_timeout(duration period) { return std::max<duration>
 /// Awaits `work`. After `limit`, destroys it and throws an error that names the work by `subject`, and the
 /// `setting` that holds the limit.
 inline task<> run_within(duration limit, task<> work, const char* subject, const char* setting) {
-  const auto outcome = co_await with_timeout(limit, std::move(work));
+  const auto outcome = co_await with_timeout(limit, std::move(work)).result();
   if (!outcome)
     throw std::runtime_error(std::string(subject) + " did not finish within " + format_duration(limit) +
                              " (" + setting + ")");

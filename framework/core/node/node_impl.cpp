@@ -479,6 +479,7 @@ std::vector<membership::service_entry> node_impl::advertised_services() const {
     const auto current = health.get(name);
     entries.emplace_back(record.entry).stuck = current.stuck;
     entries.back().readiness = current.status.state;
+    entries.back().store_id = current.store_id;
   }
   return entries;
 }
@@ -503,6 +504,11 @@ void node_impl::set_store_problem(const std::string& service, const std::string&
   if (status.state == previous) return;
   shared->log->log(status.state == ready_state::not_ready ? spdlog::level::warn : spdlog::level::info,
                    "service {} is {}", service, status.describe());
+  publish_services();
+}
+
+void node_impl::set_store_id(const std::string& service, std::uint64_t id) {
+  health.set_store_id(service, id);
   publish_services();
 }
 

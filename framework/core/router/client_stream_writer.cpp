@@ -79,10 +79,10 @@ void client_stream_writer::pause() {
   credited_bytes_ = 0;
 }
 
-void client_stream_writer::close() {
+void client_stream_writer::close(std::unique_ptr<call_error> call_failure) {
   {
     const std::lock_guard lock(mutex_);
-    is_closed_ = true;
+    if (!std::exchange(is_closed_, true)) failure_ = std::move(call_failure);
   }
   notify_if_ready();
 }

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 
+#include <troupe/call_error.hpp>
 #include <troupe/ids.hpp>
 
 #include "actors/adaptive_mutex.hpp"
@@ -26,6 +27,8 @@ class client_stream_writer final : public std::enable_shared_from_this<client_st
   bool has_credit() const;
   /// Returns true if no replica will read more items, because the call has completed or failed.
   bool is_closed() const;
+  /// Returns the error of the call, or null if it has succeeded. REQUIRES: `is_closed()`.
+  const call_error* failure() const { return failure_.get(); }
   /// Runs `on_ready` once the stream has credit or is closed: immediately if that is already the case, and
   /// otherwise on the event loop.
   void when_ready(std::function<void()> on_ready);
@@ -50,7 +53,8 @@ class client_stream_writer final : public std::enable_shared_from_this<client_st
   /// Blocks further writes while the router reopens the stream after losing its replica. `begin` unblocks
   /// them.
   void pause();
-  void close();
+  /// `call_failure` is null if the call has succeeded.
+  void close(std::unique_ptr<call_error> call_failure);
 
  private:
   void send(std::vector<std::byte> frame);
@@ -65,6 +69,7 @@ class client_stream_writer final : public std::enable_shared_from_this<client_st
   std::size_t credited_bytes_ = 0;  // writing pauses when `sent_bytes_` reaches this value
   std::function<void()> on_ready_;
   bool is_closed_ = false;
+  std::unique_ptr<call_error> failure_;
 };
 
 }  // namespace troupe::router

@@ -31,9 +31,10 @@ bool incoming_stream::begin(attempt_id attempt) {
 
 void incoming_stream::end(std::unique_ptr<call_error> stream_error) {
   if (is_end_observed_.exchange(false)) end_observer_(stream_error.get());
+  auto writer_error = writer && stream_error ? std::make_unique<call_error>(*stream_error) : nullptr;
   items_.end(std::move(stream_error));
   end_wait_for_headers();
-  if (writer) writer->close();
+  if (writer) writer->close(std::move(writer_error));
 }
 
 void incoming_stream::receive_headers(metadata_list headers) {

@@ -95,6 +95,14 @@ constexpr std::array hosting_option_table = {
         "The longest delay between two attempts of a reminder or message. The delay starts at 1 s and grows "
         "by "
         "a factor of 4."),
+    option_of<&service_config::actors, &actor_options::store_id>(
+        "actors.store_id", any_value(),
+        "The id that the actor store must have. If it is empty, the store must only be that of the other "
+        "running replicas."),
+    option_of<&service_config::actors, &actor_options::has_separate_data>(
+        "actors.has_separate_data", any_value(),
+        "Allows a service to start without actors although the store has actors of the same interface under "
+        "another name."),
 };
 // Checks that every member of `service_config` has a table entry, with three exceptions: `name` and
 // `interceptors` are not options, and `actors` is covered field by field by the last entries of the table.

@@ -1,6 +1,7 @@
 // The health of a node's services, as gossip, `/ready` and the admin service report it.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -28,6 +29,7 @@ struct readiness_status {
 struct service_health {
   readiness_status status;
   bool stuck = false;  // no running instance is making progress
+  std::uint64_t store_id = 0;
   friend bool operator==(const service_health&, const service_health&) = default;
 };
 
@@ -53,6 +55,10 @@ class service_health_table {
       status.state = ready_state::not_ready;
     status.reason = std::move(reason);
   }
+  void set_store_id(const std::string& service, std::uint64_t id) {
+    const std::lock_guard lock(mutex_);
+    store_ids_[service] = id;
+  }
   /// A service without a report is healthy.
   service_health get(std::string_view service) const {
     const std::lock_guard lock(mutex_);
@@ -73,12 +79,14 @@ class service_health_table {
     const auto found = store_statuses_.find(service);
     if (found != store_statuses_.end() && health.status.state == ready_state::ready)
       health.status = found->second;
+    if (store_ids_.contains(service)) health.store_id = store_ids_.at(service);
     return health;
   }
 
   mutable std::mutex mutex_;
   std::map<std::string, service_health, std::less<>> services_;
   std::map<std::string, readiness_status> store_statuses_;
+  std::map<std::string, std::uint64_t> store_ids_;
 };
 
 }  // namespace troupe::server

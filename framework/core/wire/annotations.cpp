@@ -59,13 +59,14 @@ void apply_annotations(annotation_list annotations, rpc::method_traits& traits,
   }
 }
 
-/// Returns the `T` of a field of type `Marker(T)`, where `Marker` is the interface with the id `marker_id`.
+/// Returns the `T` of a field of type `Marker(T, ...)`, where `Marker` is the interface with the id
+/// `marker_id`.
 std::optional<capnp::Type> marker_argument(capnp::StructSchema::Field field, std::uint64_t marker_id) {
   if (!field.getType().isInterface()) return std::nullopt;
   const auto marker = field.getType().asInterface();
   if (marker.getProto().getId() != marker_id) return std::nullopt;
   const auto arguments = marker.getBrandArgumentsAtScope(marker_id);
-  return arguments.size() == 1 ? std::optional(arguments[0]) : std::nullopt;
+  return arguments.size() == (marker_id == state_map_id ? 2 : 1) ? std::optional(arguments[0]) : std::nullopt;
 }
 
 /// Returns true if `type` consists of exactly these fields, and has no groups, unions or default values.
@@ -166,6 +167,33 @@ std::vector<capnp::StructSchema::Field> visible_fields(capnp::StructSchema type)
   for (const auto field : type.getFields())
     if (!is_hidden(field)) fields.push_back(field);
   return fields;
+}
+
+std::uint64_t state_id_of(capnp::schema::Node::Reader interface) {
+  if (!find_annotation(interface.getAnnotations(), virtual_annotation.id)) return 0;
+  for (const auto nested : interface.getNestedNodes())
+    if (nested.getName() == "State") return nested.getId();
+  return 0;
+}
+
+std::uint32_t state_version(const std::optional<capnp::StructSchema>& state) {
+  if (!state) return 0;
+  const auto value = find_annotation(state->getProto().getAnnotations(), version_annotation.id);
+  return value && value->isUint32() ? value->getUint32() : 0;
+}
+
+std::vector<collection_field> collections_of(capnp::StructSchema state) {
+  std::vector<collection_field> collections;
+  for (const auto field : state.getFields()) {
+    if (!field.getType().isInterface()) continue;
+    const auto slot = static_cast<std::uint16_t>(field.getProto().getSlot().getOffset());
+    if (const auto item = marker_argument(field, state_log_id))
+      collections.push_back({field, slot, {}, *item});
+    if (const auto key = marker_argument(field, state_map_id))
+      collections.push_back(
+          {field, slot, key, field.getType().asInterface().getBrandArgumentsAtScope(state_map_id)[1]});
+  }
+  return collections;
 }
 
 std::optional<map_fields> map_of(capnp::Type type) {

@@ -39,6 +39,8 @@ inline constexpr known_annotation resume_annotation{"resumeAfter", 0xd8b263f8930
 inline constexpr known_annotation optional_annotation{"optional", 0xa41c7e93d5b2f086};
 inline constexpr known_annotation wrapper_annotation{"wrapper", 0xb7d92f4a61c8e350};
 inline constexpr known_annotation zero_copy_only_annotation{"zeroCopyOnly", 0xc9e5b1837a4d6f02};
+inline constexpr known_annotation version_annotation{"version", 0xd47b2e91c6a3f058};
+inline constexpr known_annotation retention_annotation{"retention", 0xc1e84a7f30d96b25};
 // The annotations of idl/troupe/protobuf.capnp.
 inline constexpr known_annotation proto_name_annotation{"name", 0xa8c35e17f90d4b62};
 inline constexpr known_annotation proto_uncommitted_annotation{"uncommitted", 0xa47c91e3d58b20f6};
@@ -56,6 +58,8 @@ inline constexpr std::uint64_t map_id = 0xe1a6c3f8492b7d15;
 inline constexpr std::uint64_t stream_id = 0xdb8741535e6fd749;
 /// The id of the marker interface `Troupe.Error`.
 inline constexpr std::uint64_t error_id = 0xc35d7a91e4b2f608;
+/// The ids of the marker interfaces `Troupe.StateMap` and `Troupe.StateLog`.
+inline constexpr std::uint64_t state_map_id = 0xa6f30d8c5e217b94, state_log_id = 0xf85c19e2b7d04a63;
 
 /// Returns the value of the first annotation with this id, or nullopt if there is none.
 std::optional<capnp::schema::Value::Reader> find_annotation(annotation_list annotations, std::uint64_t id);
@@ -103,6 +107,20 @@ struct map_fields {
 /// Returns the fields of a `Troupe.Map`. Returns nullopt for any other type, for a map whose key type is not
 /// allowed, and for a struct that has only the id of `Troupe.Map`.
 std::optional<map_fields> map_of(capnp::Type type);
+
+/// Returns the id of the declaration named `State` in a virtual actor's interface, or 0 if there is none.
+std::uint64_t state_id_of(capnp::schema::Node::Reader interface);
+/// Returns the `$Troupe.version` of an actor's state, or 0.
+std::uint32_t state_version(const std::optional<capnp::StructSchema>& state);
+
+/// A `Troupe.StateMap` or `Troupe.StateLog`.
+struct collection_field {
+  capnp::StructSchema::Field field;
+  std::uint16_t slot;              // identifies the collection in the store
+  std::optional<capnp::Type> key;  // empty for a log
+  capnp::Type value;
+};
+std::vector<collection_field> collections_of(capnp::StructSchema state);
 
 /// The result of `read_traits`: a method's call settings (traits), such as its timeout and idempotency. An
 /// annotation on the method overrides one on its interface, which overrides the default. An invalid value is

@@ -15,6 +15,16 @@ namespace {
 
 class node_collector {
  public:
+  /// Visits the fields of all structs. This uses a queue, because a chain of structs can be too long for
+  /// recursion.
+  std::vector<capnp::Schema> collect(capnp::Schema root) {
+    root.getProto().isStruct() ? add(root.asStruct()) : add(root.asInterface());
+    for (; !unvisited_.empty(); unvisited_.pop())
+      for (const auto field : unvisited_.front().getFields()) add(field.getType());
+    return std::move(nodes_);
+  }
+
+ private:
   void add(capnp::InterfaceSchema interface) {
     if (!add_node(interface)) return;
     for (const auto superclass : interface.getSuperclasses()) add(superclass);
@@ -24,15 +34,6 @@ class node_collector {
     }
   }
 
-  /// Visits the fields of all structs. This uses a queue, because a chain of structs can be too long for
-  /// recursion.
-  std::vector<capnp::Schema> finish() {
-    for (; !unvisited_.empty(); unvisited_.pop())
-      for (const auto field : unvisited_.front().getFields()) add(field.getType());
-    return std::move(nodes_);
-  }
-
- private:
   /// Collects a struct's schema node, and queues its fields. Each instantiation of a generic struct,
   /// such as `Box(A)` and `Box(B)`, is visited separately, because it refers to different types.
   void add(capnp::StructSchema type) {
@@ -79,11 +80,7 @@ class node_collector {
 
 }  // namespace
 
-std::vector<capnp::Schema> schema_nodes(capnp::InterfaceSchema interface) {
-  node_collector collector;
-  collector.add(interface);
-  return collector.finish();
-}
+std::vector<capnp::Schema> schema_nodes(capnp::Schema root) { return node_collector().collect(root); }
 
 std::uint64_t schema_digest(capnp::InterfaceSchema interface) {
   std::uint64_t digest = 0;

@@ -8,8 +8,8 @@
 
 namespace troupe::reflection {
 
-/// Returns the interface, its superclasses, and every type that their methods refer to, without duplicates.
-std::vector<capnp::Schema> schema_nodes(capnp::InterfaceSchema interface);
+/// Returns `root`, which is an interface or a struct, and then every type that it uses, without duplicates.
+std::vector<capnp::Schema> schema_nodes(capnp::Schema root);
 /// Returns a hash of those nodes, including their annotations.
 std::uint64_t schema_digest(capnp::InterfaceSchema interface);
 

@@ -1,5 +1,5 @@
 // The key that identifies a virtual actor within its service. It is the value of the call's
-// `$Troupe.affinityKey` parameter, and is passed to the actor's constructor.
+// `$Troupe.affinityKey` parameter, which the actor reads with `key()`.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@
 namespace troupe {
 
 struct actor_key {
-  /// Calls with a longer key fail with INVALID_ARGUMENT.
+  /// Calls with an empty or longer key fail with INVALID_ARGUMENT.
   static constexpr std::size_t max_bytes = 1024;
   /// The key as a string. Text and Data keys are stored unchanged; integers, Bool and enums are written in
   /// decimal.

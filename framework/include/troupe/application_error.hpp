@@ -51,8 +51,8 @@ class restart_service : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// Thrown by `response::value()` if the call failed, and when reading from a stream that has failed. If a
-/// handler does not catch it, the handler's own request fails with the same code and message.
+/// Thrown by a call or a stream that has failed. If a handler does not catch it, the handler's own request
+/// fails with the same code and message, and the turn of a virtual actor is rolled back.
 class call_failed : public std::runtime_error {
  public:
   explicit call_failed(call_error failure)

@@ -127,7 +127,7 @@ task<caf_result<Values...>> await_request(const context& ctx, Handle receiver, M
   const oneshot<caf_result<Values...>> done;
   caf::actor_system& system = receiver->home_system();
   const requester_guard guard(system.spawn<requester<Values...>>(done, receiver, std::move(message)));
-  auto outcome = co_await with_timeout(limit, done);
+  auto outcome = co_await with_timeout(limit, done).result();
   if (!outcome) co_return caf_timeout_error(limit);
   co_return std::move(*outcome);
 }
@@ -160,12 +160,13 @@ class response_delivery {
 
 }  // namespace detail
 
-/// Returns a task that sends `arguments` to the CAF actor `receiver` as a request, and yields its response.
-/// `Values` are the types in the response. The task yields `result<void>` for none, `result<T>` for one, and
-/// a result with a `std::tuple` for several. For a statically typed actor, the compiler checks the types.
+/// Returns a `fallible` operation that sends `arguments` to the CAF actor `receiver` as a request, and yields
+/// its response. `Values` are the types in the response; several become a `std::tuple`. For a statically
+/// typed actor, the compiler checks the types.
 ///
-/// The task waits until the deadline of `ctx`, or for 30 s if it has none. It throws `operation_cancelled` if
-/// the handler's request is cancelled. CAF cannot cancel a message, so the actor still handles it. Errors:
+/// It waits until the deadline of `ctx`, or for 30 s if it has none. It throws `operation_cancelled` if the
+/// handler's request is cancelled. CAF cannot cancel a message, so the actor still handles it. These errors
+/// are thrown as `application_error`, or yielded by `result()`:
 /// - UNAVAILABLE if the actor has exited, or discards its response promise.
 /// - UNIMPLEMENTED if the actor has no handler for the message.
 /// - INTERNAL if the response has other types, or the actor throws an exception.
@@ -175,11 +176,10 @@ class response_delivery {
 ///
 /// `receiver` may belong to any actor system in the process. REQUIRES: called from a handler.
 template <class... Values, class Handle, class... Arguments>
-task<detail::caf_result<Values...>> request(const context& ctx, const Handle& receiver,
-                                            Arguments&&... arguments) {
+auto request(const context& ctx, const Handle& receiver, Arguments&&... arguments) {
   static_assert(!(std::is_void_v<Values> || ...), "for an empty response, write request() without a type");
-  return detail::await_request<Values...>(
-      ctx, receiver, std::tuple<detail::caf_argument<Arguments>...>(std::forward<Arguments>(arguments)...));
+  return fallible(detail::await_request<Values...>(
+      ctx, receiver, std::tuple<detail::caf_argument<Arguments>...>(std::forward<Arguments>(arguments)...)));
 }
 
 /// Sends the call `outgoing`, and later sends its `response`, followed by copies of `tags`, to `receiver` as

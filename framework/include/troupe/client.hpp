@@ -1,12 +1,13 @@
 // The client API. Each method of a generated stub, `client<Interface>`, returns a `call`. Set options on the
-// call, then send it in one of three ways to get a `response`:
+// call, and then send it. It yields its value, or throws `call_failed`:
 //
-//   auto reply = cart.get("ann").timeout(250ms).wait();  // blocks; not allowed in a handler
-//   auto reply = co_await cart.get(ctx, "ann");          // in a handler; propagates deadline and trace
-//   cart.get("ann").then([](auto reply) { ... });        // runs a callback
+//   auto items = co_await cart.get(ctx, "ann");          // in a handler; propagates deadline and trace
+//   auto items = cart.get("ann").timeout(250ms).wait();  // blocks; not allowed in a handler
 //
-//   if (!reply) std::cerr << reply.error().explain();
-//   else use(*reply);
+// To get the outcome as a `response`, with its error, metadata and replica, add `result()`:
+//
+//   auto reply = co_await cart.get(ctx, "ann").result();
+//   if (!reply) ctx.log().warn("{}", reply.error().explain());
 //
 // The node's router picks a replica, and retries or hedges the call as far as the method's annotations allow.
 // See framework/docs/concepts/life-of-a-call.md.
@@ -23,6 +24,7 @@
 
 #include <troupe/context.hpp>
 #include <troupe/detail/api/calls.hpp>
+#include <troupe/fallible.hpp>
 #include <troupe/interface.hpp>
 
 namespace troupe {
@@ -34,7 +36,7 @@ namespace troupe {
 /// `T` is the method's only result, a struct with its several results, or `void`. With a zero-copy stub it is
 /// a Cap'n Proto struct, and the result is a `Reader` that is valid only as long as this object.
 template <class T>
-class [[nodiscard]] response : public detail::finished_call {
+class response : public detail::finished_call {
  public:
   using value_type = detail::received<T>;
 
@@ -72,6 +74,14 @@ class [[nodiscard]] response : public detail::finished_call {
   void operator->() const&& = delete;
 
  private:
+  friend auto unwrap(response&& reply) {
+    reply.throw_if_failed();
+    if constexpr (detail::zero_copy_type<T>)
+      return std::move(reply);
+    else if constexpr (!std::is_void_v<T>)
+      return std::move(reply.value_);
+  }
+
   value_type value_{};
 };
 
@@ -93,6 +103,15 @@ class [[nodiscard]] broadcast_response : public detail::finished_call {
   void responses() const&& = delete;
 
  private:
+  friend auto unwrap(broadcast_response&& replies) {
+    replies.throw_if_failed();
+    if constexpr (!std::is_void_v<T>) {
+      std::vector<decltype(unwrap(response<T>()))> values;
+      for (auto& reply : replies.responses_) values.push_back(unwrap(std::move(reply)));
+      return values;
+    }
+  }
+
   std::vector<response<T>> responses_;
 };
 
@@ -120,8 +139,27 @@ using size_admission = std::function<result<void>(std::size_t bytes)>;
 
 class virtual_actor;
 
+/// An unsent call whose `co_await` and `wait()` yield the `Response`, even if it fails. See `call::result`.
+template <class T, class Response = response<T>>
+class [[nodiscard("a call is not sent until you use wait() or co_await")]] outcome_call
+    : public detail::call_awaiter {
+ public:
+  /// For internal use.
+  outcome_call(detail::unsent_call & unsent, detail::decoder<T> decode_result)
+      : call_awaiter(unsent), decode_result_(decode_result) {}
+
+  [[nodiscard]] Response await_resume() { return Response(take_call(), decode_result_); }
+  [[nodiscard]] Response wait()&& { return Response(unsent_.wait(), decode_result_); }
+
+ private:
+  detail::decoder<T> decode_result_;
+};
+
 /// A call that has not been sent yet. `wait`, `then`, `start` or `co_await` sends it. A call can be sent only
 /// once; afterwards every member of it and of its copies throws `std::logic_error`. Not thread-safe.
+///
+/// The value of a call is a `T`. With a zero-copy stub, it is the successful `response`, which owns the
+/// memory of the `Reader`. The value of a streaming call is the open stream.
 template <class T, class Response = response<T>>
 class [[nodiscard("a call is not sent until you use wait(), then() or co_await")]] call {
  public:
@@ -141,8 +179,8 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
     unsent_.set_node(node);
     return std::move(*this);
   }
-  /// Makes the call go to every replica that this node knows of, instead of to one. The outcome is a
-  /// `broadcast_response`. Not available for streams and virtual actors.
+  /// Makes the call go to every replica that this node knows of, instead of to one. Its value is a vector of
+  /// their values, and its outcome a `broadcast_response`. Not available for streams and virtual actors.
   call<T, broadcast_response<T>> broadcast()&& {
     static_assert(std::is_same_v<Response, response<T>>, "only a call without streams can be broadcast");
     unsent_.set_broadcast();
@@ -200,10 +238,13 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
     return std::move(*this);
   }
 
-  /// Sends the call and blocks until it completes or its deadline expires. Fails immediately with
-  /// FAILED_PRECONDITION if called from a handler or on the event loop, where blocking would stall other
-  /// work.
-  Response wait()&& { return Response(unsent_.wait(), decode_result_); }
+  /// Makes the call yield its `Response`, so that it does not throw if it fails. Set all options first.
+  outcome_call<T, Response> result()&& { return {unsent_, decode_result_}; }
+
+  /// Sends the call, blocks until it completes, and returns its value. Throws `call_failed` if it fails. It
+  /// fails immediately with FAILED_PRECONDITION in a handler or on the event loop, where blocking would stall
+  /// other work.
+  auto wait()&& { return unwrap(std::move(*this).result().wait()); }
 
   /// Sends the call and passes the response to `callback`. If `then` is called from a handler, the callback
   /// runs on that handler's actor. Otherwise it runs on the node's first event loop, where it must not block;
@@ -225,18 +266,11 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
     return handle;
   }
 
-  /// Sends the call and suspends the handler until the response arrives. If the handler stops waiting, as
-  /// with `when_any`, a `readOnly` call is cancelled and any other call runs to its end.
+  /// Sends the call and suspends the handler until its value arrives. Throws `call_failed` if it fails. If
+  /// the handler stops waiting, as with `when_any`, a `readOnly` call is cancelled and any other call runs to
+  /// its end.
   auto operator co_await()&& {
-    struct awaiter : detail::call_awaiter {
-      awaiter(detail::unsent_call& unsent, detail::decoder<T> decode)
-          : call_awaiter(std::move(unsent.call), std::move(unsent.channel)), decode_result(decode) {}
-      Response await_resume() { return Response(take_call(), decode_result); }
-
-      detail::decoder<T> decode_result;
-    };
-    (void)unsent_.get();
-    return awaiter(unsent_, decode_result_);
+    return detail::unwrapping_awaiter<outcome_call<T, Response>>(unsent_, decode_result_);
   }
 
  private:

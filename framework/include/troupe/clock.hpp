@@ -8,7 +8,7 @@ namespace troupe {
 /// Returns the current monotonic time, which is comparable with `context::deadline`. Thread-safe.
 time_point steady_now();
 
-/// Returns the wall-clock time since the Unix epoch. It may jump in either direction. Thread-safe.
-duration wall_now();
+/// Returns the wall-clock time. It may jump in either direction. Thread-safe.
+std::chrono::sys_time<duration> wall_now();
 
 }  // namespace troupe

@@ -18,6 +18,7 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/fallible.hpp>
 #include <troupe/result.hpp>
 #include <troupe/task.hpp>
 #include <troupe/time.hpp>
@@ -26,11 +27,6 @@
 namespace troupe {
 
 namespace detail {
-
-template <class T>
-concept has_co_await_operator = requires(T&& awaitable) {
-  std::forward<T>(awaitable).operator co_await();
-};
 
 /// Anything that a task can `co_await`.
 template <class T>
@@ -169,8 +165,8 @@ task<std::conditional_t<std::is_void_v<T>, void, std::vector<await_value<task<T>
 ///
 ///     auto [stock, price] = co_await when_all(inventory.stock(ctx, item), price_of(ctx, item));
 ///
-/// A failure does not cancel the other operations. A failed call yields a failed response. If tasks throw,
-/// `when_all` still waits for the others, and then rethrows the exception of the first in argument order.
+/// A failure does not cancel the other operations. `when_all` waits for them, and then rethrows the first
+/// exception in argument order. To tolerate the failure of a call, pass its `result()`.
 template <detail::awaitable... Operations>
 auto when_all(Operations&&... operations) {
   return detail::join_all(detail::as_task(std::forward<Operations>(operations))...);
@@ -273,16 +269,16 @@ task<result<T>> race_with_timer(duration limit, task<T> operation) {
 
 }  // namespace detail
 
-/// Returns a task that awaits `operation` for at most `limit`. It yields a `result` that holds the
-/// operation's result, or the error `deadline_exceeded`. An exception from the operation is rethrown.
+/// Returns a `fallible` operation that awaits `operation` for at most `limit`, and yields its value. After
+/// the limit, it throws `application_error` with DEADLINE_EXCEEDED, or yields that error from `result()`. An
+/// exception from `operation` is rethrown in both forms.
 ///
 ///     const auto offer = co_await troupe::with_timeout(2s, offers_.receive());
-///     if (!offer) co_return ctx.fail(offer.error());  // DEADLINE_EXCEEDED
 ///
 /// For a single call, prefer `call::timeout`, which also sends the deadline to the replica.
 template <detail::awaitable Operation>
 auto with_timeout(duration limit, Operation&& operation) {
-  return detail::race_with_timer(limit, detail::as_task(std::forward<Operation>(operation)));
+  return fallible(detail::race_with_timer(limit, detail::as_task(std::forward<Operation>(operation))));
 }
 
 /// Returns a task that awaits `operation`, whose waits do not end if the request is cancelled. Use it for

@@ -4,7 +4,7 @@
 //
 //   troupe::task<std::string> checkout(troupe::context& ctx, std::string user) override {
 //     ctx.log().info("checking out for {}", ctx.caller());
-//     co_return (co_await payment_.charge(ctx, user)).value();
+//     co_return co_await payment_.charge(ctx, user);
 //   }
 #pragma once
 
@@ -18,6 +18,7 @@
 
 #include <capnp/any.h>
 
+#include <troupe/actor_ref.hpp>
 #include <troupe/application_error.hpp>
 #include <troupe/detail/api/await_state.hpp>
 #include <troupe/detail/api/handles.hpp>
@@ -148,6 +149,11 @@ class context {
   troupe::client<Interface> client() const {
     return troupe::client<Interface>(channel_);
   }
+  /// Returns a stub for the virtual actor `key`, whose calls use this context.
+  template <class Interface>
+  actor_ref<Interface, detail::within_context> actor(typename actor_ref<Interface>::Key key) const {
+    return {client<Interface>(), std::move(key), *this};
+  }
 
   /// Returns a logger that tags each line with this call's id. To find the lines, use `troupe logs --call` or
   /// `troupe trace`.
@@ -232,8 +238,7 @@ class context {
   void set_ready(bool is_ready, std::string_view reason = {}) const;
   /// Sets a reminder; see `virtual_actor::set_reminder`. Throws `application_error` if the service is not a
   /// virtual actor, or if the method is `readOnly`.
-  void set_reminder(std::string_view name, const schedule& timing,
-                    const reminder_payload& payload = {}) const;
+  void set_reminder(std::string_view name, const schedule& timing, std::string_view payload = {}) const;
 
  private:
   friend struct detail::context_access;

@@ -10,7 +10,7 @@
 // A client:
 //
 //   auto node = troupe::connect("127.0.0.1:7000");
-//   auto reply = node.client<shop::Cart>().get("ann").wait();
+//   auto items = node.client<shop::Cart>().get("ann").wait();
 #pragma once
 
 #include <functional>
@@ -108,6 +108,11 @@ class node {
   template <class Interface>
   troupe::client<Interface> client(std::string service) const {
     return troupe::client<Interface>(channel(), std::move(service));
+  }
+  /// Returns a stub for the virtual actor `key`.
+  template <class Interface>
+  actor_ref<Interface> actor(typename actor_ref<Interface>::Key key) const {
+    return {client<Interface>(), std::move(key)};
   }
 
   /// Returns the node's CAF actor system, in which you can spawn your own actors; see troupe/caf.hpp. They

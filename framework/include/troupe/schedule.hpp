@@ -6,10 +6,8 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 #include <troupe/time.hpp>
-#include <troupe/values.hpp>
 
 namespace troupe {
 
@@ -27,32 +25,11 @@ struct schedule {
   troupe::missed_policy missed = missed_policy::coalesce;
 };
 
-/// The argument with which `set_reminder` takes a payload: a generated struct, or arbitrary bytes.
-class reminder_payload {
- public:
-  reminder_payload() = default;
-  template <std::convertible_to<std::string_view> Text>
-  reminder_payload(const Text& text) : bytes_(std::string_view(text)) {}
-  template <detail::generated_struct T>
-  reminder_payload(const T& value) : bytes_(to_message(value)) {}
-
-  const std::string& bytes() const { return bytes_; }
-
- private:
-  std::string bytes_;
-};
-
 /// One firing of a reminder, as passed to `virtual_actor::on_reminder`.
 struct reminder {
   std::string name;
   std::string payload;        // the bytes that were passed to `set_reminder`
   std::uint32_t attempt = 1;  // counts the attempts of this firing, starting at 1
-
-  /// Decodes the struct that was passed to `set_reminder`. Throws `kj::Exception` if it was not a struct.
-  template <detail::generated_struct T>
-  T payload_as() const {
-    return from_message<T>(payload);
-  }
 };
 
 }  // namespace troupe

@@ -1,8 +1,9 @@
 // The persistent state of a virtual actor: one struct that survives deactivation and node failures.
 //
-//   auto& account = state_.edit();
-//   account.balance += cents;
-//   co_return account.balance;
+//   struct State { balance @0 :Int64; }  # in the actor's interface
+//
+//   state_.edit()->balance += cents;
+//   co_return state_->balance;
 //
 // Each run of a handler or hook is a transaction. If it succeeds, Troupe commits its changes and its results
 // in one write before it responds. If it fails or throws, the changes are discarded. Each commit writes the
@@ -12,47 +13,19 @@
 #include <memory>
 #include <utility>
 
-#include <troupe/detail/api/activation_context.hpp>
+#include <troupe/detail/api/collection.hpp>
+#include <troupe/state_ref.hpp>
 
 namespace troupe {
 
 template <class T>
 class state;
 
-/// The state that `state::edit` returns. It is a `T` that cannot be copied by accident.
-template <class T>
-struct editable : T {
-  editable() = default;
-  editable(const editable&) = delete;  // A copy would not be saved. Write `auto&`, or copy it into a `T`.
-  editable& operator=(T replacement) { return T::operator=(std::move(replacement)), *this; }
-  editable& operator=(const volatile editable&) = delete;  // `volatile` keeps `= {}` unambiguous
-  ~editable() = default;
-};
-
-namespace detail {
-
-class collection;
-
-template <class T>
-struct value_traits<editable<T>> : value_traits<T> {};
-
-template <class T>
-struct typed_state final : state_value {
-  static std::unique_ptr<state_value> make() { return std::make_unique<typed_state>(); }
-  void read(capnp::AnyPointer::Reader source) override { value = decode_trusted<T>(source); }
-  void write(capnp::AnyPointer::Builder target) const override { write_pointer<T>(target, value); }
-  bool is_default() const override { return static_cast<const T&>(value) == T(); }
-
-  editable<T> value;
-};
-
-}  // namespace detail
-
 /// An immutable copy of a virtual actor's state, which later turns do not affect. Copies share their memory.
 template <class T>
 class state_snapshot {
  public:
-  const T& operator*() const& { return static_cast<const detail::typed_state<T>&>(*copy_.value).value; }
+  const T& operator*() const& { return static_cast<const detail::typed_value<T>&>(*copy_.value).value; }
   const T* operator->() const& { return &**this; }
   // The value is valid only as long as this object, so store the object in a variable first.
   void operator*() const&& = delete;
@@ -68,7 +41,7 @@ class state_snapshot {
   detail::state_copy copy_;
 };
 
-/// A handle to a virtual actor's state, which is loaded from the store and passed to the actor's constructor.
+/// A virtual actor's state, which its generated base class offers as the member `state_`.
 /// The schema may evolve: stored fields that this program does not know are preserved, and fields that are
 /// missing from the stored data have their default values.
 ///
@@ -77,30 +50,28 @@ class state_snapshot {
 /// `snapshot`, `changed` and `exists`.
 template <class T>
 class state {
-  static_assert(detail::check_storable<T>());
-
  public:
   /// For internal use.
   explicit state(activation_context& activation) : activation_(&activation) {}
+  state(const state&) = delete;
 
   /// Returns the state, including this turn's changes. References into it stay valid until the turn ends,
   /// as far as they would for any `T`.
-  const T& operator*() { return value(); }
-  const T* operator->() { return &value(); }
+  const T* operator->() { return &static_cast<detail::typed_value<T>&>(activation_->state()).value; }
+  operator const T&() { return *operator->(); }
+  /// Returns a copy, whose changes are not saved.
+  T copy() { return *operator->(); }
+  operator T() = delete;      // Changes to a copy are not saved. Use edit(), or call copy().
+  void operator*() = delete;  // Use `->`, edit() or copy().
   /// Returns true if a turn has edited the state, and none has cleared it since. Otherwise all fields have
-  /// their default values. On a `const` handle, only finished turns count.
-  bool exists() { return activation_->has_state(detail::read_view::current_turn); }
-  bool exists() const { return activation_->has_state(detail::read_view::finished_turns); }
+  /// their default values. The collections do not count.
+  bool exists() const { return activation_->has_state(); }
 
   /// Returns the state for writing. It is committed if the current handler or hook succeeds, so call `edit`
   /// in each turn that changes it. The commit fails with RESOURCE_EXHAUSTED if the state would exceed 16 MiB.
-  editable<T>& edit() {
-    auto& current = value();
-    activation_->mark_edited();
-    return current;
-  }
+  state_ref<T> edit() { return state_ref<T>(detail::typed_value<T>::of(activation_->edit_state())); }
   /// Resets all fields, and deletes the stored state when the current handler or hook commits, unless it
-  /// changes them again. The actor's reminders are kept; see also `virtual_actor::delete_actor`.
+  /// changes them again. Collections and reminders are kept; see also `virtual_actor::delete_actor`.
   void clear() {
     edit() = T();
     activation_->mark_cleared();
@@ -118,15 +89,11 @@ class state {
   /// can change the state whenever such a handler is suspended. Each version is decoded only once.
   state_snapshot<T> snapshot() const { return state_snapshot<T>(activation_->snapshot()); }
   /// Waits until a turn has edited the state since `seen` was taken, which may already be the case. Throws
-  /// `operation_cancelled` if the request is cancelled. Await it only in a `const` handler: any other handler
-  /// would block the change that it is waiting for.
+  /// `operation_cancelled` if the request is cancelled. In a turn, which would block the change that it
+  /// waits for, it throws `application_error`.
   task<> changed(const state_snapshot<T>& seen) const { return activation_->changed(seen.copy_.version); }
 
  private:
-  friend class detail::collection;
-
-  editable<T>& value() { return static_cast<detail::typed_state<T>&>(activation_->state()).value; }
-
   activation_context* activation_;
 };
 

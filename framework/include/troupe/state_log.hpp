@@ -1,18 +1,16 @@
 // A durable append-only log that belongs to one virtual actor. Unlike the actor's state, it is loaded on
 // demand, and a commit writes only the items that were appended.
 //
-//   room(const troupe::actor_key&, troupe::state<State> state) : posts_(state, "posts", {.max_age = 24h}) {}
-//   troupe::state_log<Post> posts_;
+//   struct State { posts @0 :Troupe.StateLog(Post) $Troupe.retention(maxAge = "24h"); }  # in the interface
 //
 //   posts_.append({.text = "hello"});
-//   for (const auto& post : co_await posts_.read(posts_.first(), 50)) ...
+//   auto posts = posts_.scan();
+//   while (const auto post = co_await posts.next()) use(post->position, post->value);
 //
 // See framework/docs/guides/collections.md.
 #pragma once
 
 #include <cstdint>
-#include <string>
-#include <utility>
 #include <vector>
 
 #include <troupe/detail/api/collection.hpp>
@@ -33,60 +31,56 @@ struct log_retention {
 /// Changes and reads behave like those of a `state_map`. The actor's row holds a small index for each log, so
 /// an actor should have only a few.
 template <class T>
-class state_log : detail::collection {
-  static_assert(detail::check_storable<T>());
-
+class state_log {
  public:
   struct item {
     std::uint64_t position;
-    T value;
+    const T value;
   };
+  using cursor = state_cursor<item, std::uint64_t>;
 
-  /// `name` identifies the log within its actor. It can have up to 100 bytes, none of which may be zero.
-  template <class State>
-  state_log(const state<State>& owner, std::string name, log_retention retention = {})
-      : detail::collection(owner, {detail::collection_id::kind::log, std::move(name)}),
-        retention_(retention) {}
+  /// For internal use.
+  state_log(activation_context& activation, std::uint16_t slot, log_retention retention = {})
+      : activation_(activation), slot_(slot), retention_(retention) {}
+  state_log(const state_log&) = delete;
+
+  /// Replaces the limits of `$Troupe.retention`. They are not stored, so call this in the actor's
+  /// constructor.
+  void set_retention(const log_retention& retention) { retention_ = retention; }
 
   /// Returns the position of the oldest item, which equals `end` if the log is empty.
-  std::uint64_t first() { return activation_->bounds_of(id_, view::current_turn).first; }
-  std::uint64_t first() const { return activation_->bounds_of(id_, view::finished_turns).first; }
+  std::uint64_t first() const { return activation_.bounds_of(slot_).first; }
   /// Returns the position that the next item will get.
-  std::uint64_t end() { return activation_->bounds_of(id_, view::current_turn).end; }
-  std::uint64_t end() const { return activation_->bounds_of(id_, view::finished_turns).end; }
+  std::uint64_t end() const { return activation_.bounds_of(slot_).end; }
 
-  /// Returns the first `limit` items whose position is at least `position`, or all of them if there are
-  /// fewer. If the item at `position` has been dropped, the result starts at a later one.
-  task<std::vector<item>> read(std::uint64_t position, std::uint32_t limit = 100) {
-    return read_from(*this, position, limit, view::current_turn);
+  /// Returns a cursor over the items from `position` on, or from the oldest if it is 0. If the next item has
+  /// been dropped, the cursor throws `application_error` with OUT_OF_RANGE.
+  cursor scan(std::uint64_t position = 0) const {
+    return {activation_, {.collection = slot_, .position = position}};
   }
-  task<std::vector<item>> read(std::uint64_t position, std::uint32_t limit = 100) const {
-    return read_from(*this, position, limit, view::finished_turns);
+  /// Like `scan`, but at the end of the log, the cursor waits for the next item as `wait_for` does.
+  cursor follow(std::uint64_t position = 0) const {
+    return {activation_, {.collection = slot_, .position = position, .waits_at_end = true}};
   }
-  /// Waits until the item at `position` has been appended, which may already be the case. Like
-  /// `state::changed`, it is only for `const` handlers, and throws `operation_cancelled` on a cancellation.
-  task<> wait_for(std::uint64_t position) const { return activation_->wait_for_item(id_, position); }
+  /// Yields the first `limit` items that are still retained and whose position is at least `position`.
+  task<std::vector<item>> read(std::uint64_t position, std::uint32_t limit) const {
+    return detail::collect_items<item, std::uint64_t>(
+        activation_, {.collection = slot_, .position = position, .skips_dropped = true}, limit);
+  }
+  /// Waits until the item at `position` has been appended, which may already be the case. Throws as
+  /// `state::changed` does.
+  task<> wait_for(std::uint64_t position) const { return activation_.wait_for_item(slot_, position); }
 
   /// Appends an item, and returns its position. Throws `application_error` if it is too large.
   std::uint64_t append(const T& value) {
-    return activation_->append(id_, retention_, [&](auto target) { detail::write_item(target, value); });
+    return activation_.append(slot_, retention_, [&](auto target) { detail::write_item(target, value); });
   }
   /// Drops the items before `position`. The positions of the others do not change.
-  void drop_before(std::uint64_t position) { activation_->truncate(id_, position); }
+  void drop_before(std::uint64_t position) { activation_.truncate(slot_, position); }
 
  private:
-  using view = detail::read_view;
-
-  static task<std::vector<item>> read_from(state_log log, std::uint64_t position, std::uint32_t limit,
-                                           view seen) {
-    auto found =
-        co_await log.activation_->read_items(log.id_, {detail::encode_key(position), {}}, limit, false, seen);
-    std::vector<item> items;
-    for (auto& stored : found)
-      items.push_back({detail::decode_key<std::uint64_t>(stored.key), detail::read_item<T>(stored.value)});
-    co_return items;
-  }
-
+  activation_context& activation_;
+  detail::collection_id slot_;
   log_retention retention_;
 };
 

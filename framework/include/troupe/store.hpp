@@ -64,7 +64,8 @@ enum class save_result : bool { conflict, ok };
 enum class entry_order : std::uint8_t {
   by_name,
   by_name_descending,
-  by_due,  // by due time and then by name; leaves out the entries whose `due` is 0
+  by_due,         // by due time and then by name; leaves out the entries whose `due` is 0
+  count_by_name,  // like `by_name`, but the page has only its `count` and the name of its last entry
 };
 
 /// Selects one page of the entries of one service and key, for `store::read`.
@@ -95,6 +96,7 @@ struct entry_page {
   bool is_full = false;  // true if the page has reached either limit, so that more entries may follow
   /// For `store::read`, the version that the row of the same service and key had in the same snapshot.
   std::uint64_t version = 0;
+  std::uint64_t count = 0;  // only for `entry_order::count_by_name`
 };
 
 /// Selects one page of rows for `store::scan`.

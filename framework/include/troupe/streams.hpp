@@ -86,10 +86,10 @@ class [[nodiscard("use co_await, wait() or then() to receive the response")]] re
   response_awaiter(upload_awaiter upload, decoder<T> decode_result)
       : upload_awaiter(std::move(upload)), decode_result_(decode_result) {}
 
-  response<T> await_resume() { return response<T>(take_response(), decode_result_); }
+  [[nodiscard]] response<T> await_resume() { return response<T>(take_response(), decode_result_); }
   /// Blocks until the response arrives. Throws `call_failed` if it would have to block in a handler or on the
   /// event loop.
-  response<T> wait()&& {
+  [[nodiscard]] response<T> wait()&& {
     if (!await_ready()) block_until_ready(*stream_);
     return await_resume();
   }
@@ -232,9 +232,10 @@ class [[nodiscard]] stream_response : public response<T> {
 
 /// The sending side of an `upload` or a `bidi_stream`.
 ///
-/// Send one item at a time, with `co_await send(item)` or `send(item).wait()`. The result is false if the
-/// service has stopped reading because it responded or failed. `send` throws `std::logic_error` if the stream
-/// was closed or moved from, or if another task is waiting to send.
+/// Send one item at a time, with `co_await send(item)` or `send(item).wait()`. It throws `call_failed` if
+/// the call has failed, and yields false if the service has succeeded without reading all items. In both
+/// cases, `send(item).result()` yields an error instead. `send` throws `std::logic_error` if the stream was
+/// closed or moved from, or if another task is waiting to send.
 template <class Item>
 class outgoing_stream : public detail::item_sender<outgoing_stream<Item>, Item> {
  public:
@@ -251,14 +252,12 @@ class outgoing_stream : public detail::item_sender<outgoing_stream<Item>, Item> 
   detail::output_awaiter capacity() const { return detail::output_awaiter(output_.get()); }
 };
 
-/// A client-streaming call in progress, like gRPC's `ClientWriter`. It converts to true if the call has
-/// started: the service is reading the stream or has already responded. Otherwise `error` has the cause.
-/// Destroying an upload before `finish` cancels the call.
+/// A client-streaming call in progress, like gRPC's `ClientWriter`. Destroying an upload before `finish`
+/// cancels the call.
 ///
 ///   auto photo = co_await files.upload(ctx, "cat.jpg");  // or .wait() outside a handler
-///   for (const auto& chunk : chunks)
-///     if (!co_await photo.send(chunk)) break;            // the service has stopped reading
-///   const auto stored = co_await photo.finish();         // an ordinary `response`
+///   for (const auto& chunk : chunks) co_await photo.send(chunk);
+///   const auto url = co_await photo.finish();
 template <class T, class Sent>
 class [[nodiscard]] upload : public detail::finished_call, public outgoing_stream<Sent> {
  public:
@@ -266,8 +265,8 @@ class [[nodiscard]] upload : public detail::finished_call, public outgoing_strea
   upload(const detail::call_ptr& call, detail::decoder<T> decode_result)
       : finished_call(call), outgoing_stream<Sent>(*call), input_(*call), decode_result_(decode_result) {}
 
-  /// Closes the stream and returns the service's response, which you receive with `co_await`, `wait()` or
-  /// `then()`. Throws `std::logic_error` if called twice.
+  /// Closes the stream, and returns a `fallible` operation that yields the method's value as a call does. Its
+  /// `result()` also has `then()`. Throws `std::logic_error` if called twice.
   auto finish() {
     (void)this->output_.get();
     this->close_send();
@@ -275,7 +274,9 @@ class [[nodiscard]] upload : public detail::finished_call, public outgoing_strea
   }
   /// With `close_send`, the two halves of `finish`. Await it while another task sends, to notice at once if
   /// the service responds early or the call fails. Call it at most once, and not together with `finish`.
-  auto receive_response() { return detail::response_awaiter<T>({input_.get(), call_}, decode_result_); }
+  auto receive_response() {
+    return fallible(detail::response_awaiter<T>({input_.get(), call_}, decode_result_));
+  }
   /// Waits until the handler has called `context::send_headers` and yields true, or until the call has ended.
   /// The final response has the headers in any case.
   auto wait_for_headers() { return detail::headers_awaiter(input_.get()); }

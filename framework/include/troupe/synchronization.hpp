@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <list>
 #include <memory>
@@ -97,6 +98,8 @@ class permit_pool {
   /// Wakes the first waiter without handing it a permit. Returns false if there is none.
   bool wake_one();
   void wake_all();
+  /// Wakes the waiters that can share a resource; see `wakeup_awaiter`. Returns their number.
+  std::uint32_t wake_sharers();
   std::size_t waiter_count() const { return waiters_.size(); }
 
  private:
@@ -106,11 +109,12 @@ class permit_pool {
     const runtime::run_queue* actor = nullptr;  // the only actor that may wake it
     bool is_queued = true;
     bool has_permit = false;  // true from `release` until the coroutine resumes
+    bool can_share = false;
     void abandon() { handler_ = {}; }
   };
   using waiter_list = std::list<std::shared_ptr<waiter>>;
 
-  waiter& wake_first();
+  waiter& wake(waiter_list::iterator position);
 
   std::size_t available_;
   bool unlimited_ = false;
@@ -134,6 +138,7 @@ class [[nodiscard("nothing waits until you co_await this")]] permit_awaiter {
 
  protected:
   std::shared_ptr<permit_pool> pool_;
+  bool can_share_ = false;
 
  private:
   queue_end entry_;
@@ -142,10 +147,12 @@ class [[nodiscard("nothing waits until you co_await this")]] permit_awaiter {
 };
 
 /// Waits in a pool without permits until `wake_one` or `wake_all`. It does not own the pool, and cancellation
-/// does not interrupt it.
+/// does not interrupt it. With `can_share`, `wake_sharers` also ends the wait.
 struct wakeup_awaiter : permit_awaiter {
-  explicit wakeup_awaiter(permit_pool& pool, queue_end entry = queue_end::back)
-      : permit_awaiter({std::shared_ptr<void>(), &pool}, entry) {}
+  explicit wakeup_awaiter(permit_pool& pool, queue_end entry = queue_end::back, bool can_share = false)
+      : permit_awaiter({std::shared_ptr<void>(), &pool}, entry) {
+    can_share_ = can_share;
+  }
   void await_suspend(std::coroutine_handle<> coroutine) { permit_awaiter::await_suspend(coroutine); }
 };
 

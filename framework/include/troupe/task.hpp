@@ -1,8 +1,8 @@
 // `task<T>` is the coroutine type of handlers and of the functions that they await.
 //
 //   troupe::task<std::int64_t> price_of(troupe::context& ctx, std::string item) {
-//     const auto reply = co_await prices_.get(ctx, item);
-//     co_return reply.value().cents;
+//     const auto price = co_await prices_.get(ctx, item);
+//     co_return price.cents;
 //   }
 //
 // A task is lazy: it starts when it is awaited, runs on the awaiting actor, and passes its result or

@@ -55,8 +55,9 @@ std::uint64_t subscribed_after(call_record& call);
 
 }  // namespace detail
 
-/// An open subscription. It converts to false if it could not be opened, and `error` has the cause. If the
-/// topic moves to another node, the subscription follows it. Destroying it unsubscribes. Not thread-safe.
+/// An open subscription. If the topic moves to another node, the subscription follows it. Destroying it
+/// unsubscribes. Not thread-safe. As the outcome of `result()`, it converts to false if it could not be
+/// opened, and `error` has the cause.
 template <class T>
 class [[nodiscard]] subscription : private stream_response<void, topics::Message> {
   using stream = stream_response<void, topics::Message>;
@@ -90,6 +91,8 @@ class [[nodiscard]] subscription : private stream_response<void, topics::Message
   std::uint64_t position() const { return position_; }
 
  private:
+  friend subscription unwrap(subscription&& opened) { return opened.throw_if_failed(), std::move(opened); }
+
   task<next_message> receive() {
     while (auto item = co_await stream::next())
       if (auto message = accept(*item)) co_return message;
@@ -126,7 +129,7 @@ class topic {
 
   /// Returns an unsent call that appends `value`, and whose result is the message's position. The call fails
   /// with INVALID_ARGUMENT if the message is too large, and with FAILED_PRECONDITION if the topic has
-  /// messages of another type.
+  /// messages of another type, or if `host_topics` does not list `T`.
   call<std::uint64_t> publish(const T& value) const { return make_publish(value); }
   call<std::uint64_t> publish(const context& ctx, const T& value) const { return make_publish(value, ctx); }
 

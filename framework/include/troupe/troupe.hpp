@@ -32,6 +32,7 @@
 
 // Coroutines: tasks, waiting, synchronization and blocking work.
 #include <troupe/combinators.hpp>
+#include <troupe/connection_pool.hpp>
 #include <troupe/offload.hpp>
 #include <troupe/synchronization.hpp>
 #include <troupe/task.hpp>

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <type_traits>
+#include <vector>
 
 #include <troupe/actor_key.hpp>
 #include <troupe/client.hpp>
@@ -21,10 +22,6 @@
 
 namespace troupe {
 
-namespace virtual_actors {
-class activation;
-}
-
 /// The base class of generated virtual actor services. Virtual actors are not reentrant: a handler or hook
 /// runs to completion, including everything that it awaits, before the next one for the same key starts. Such
 /// a run is called a turn. A turn is a transaction: its changes to the state, its reminders and its messages
@@ -32,7 +29,10 @@ class activation;
 /// commit, but responses, stream items and outgoing calls wait until the state that they saw is durable. An
 /// awaited call that cycles back to its own key fails with FAILED_PRECONDITION.
 ///
-/// Methods that return a stream or have `$Troupe.interleave` are the exception. Their handlers are `const`,
+/// The turns of `readOnly` methods can overlap with each other, but with no other turn. Such a turn is
+/// destroyed at its current `co_await` if its call is cancelled or reaches its deadline.
+///
+/// Methods that return a stream or have `$Troupe.interleave` take no turn. Their handlers are `const`,
 /// run alongside the turns, and are destroyed at their current `co_await` if the actor is deactivated. See
 /// framework/docs/guides/actor-streams.md.
 ///
@@ -43,6 +43,10 @@ class virtual_actor : public service {
   // Each hook gets a context without a request, whose deadline is `hosting.actors.turn_timeout` away. A hook
   // that exceeds that limit is abandoned (see combinators.hpp) and logged, and counts as having thrown.
 
+  /// Converts the data of an actor that was saved under a lower `$Troupe.version` of the struct `State`. It
+  /// runs before `on_activate`, and its changes commit together with the new version. If it throws, the call
+  /// fails, and the next call tries again. See framework/docs/guides/stored-data.md.
+  virtual task<> on_migrate(context&, std::uint32_t /*stored_version*/) { co_return; }
   /// Runs after the actor is constructed and before it handles its first call. If it throws, that call fails
   /// with the exception.
   virtual task<> on_activate(context&) { co_return; }
@@ -64,20 +68,18 @@ class virtual_actor : public service {
 
   /// Sets an in-memory timer. The timer does not prevent an idle actor from being deactivated, and is lost
   /// when that happens.
-  void set_timer(std::string_view name, const schedule& timing) {
-    require_activation().set_timer(name, timing);
-  }
-  void cancel_timer(std::string_view name) { require_activation().set_timer(name, std::nullopt); }
+  void set_timer(std::string_view name, const schedule& timing) { troupe_activation.set_timer(name, timing); }
+  void cancel_timer(std::string_view name) { troupe_activation.set_timer(name, std::nullopt); }
   /// Sets a persistent reminder, which survives deactivation and node failures. The node that owns the actor
-  /// fires it according to that node's wall clock. `name` can have 1,024 bytes. `payload` is a struct
-  /// or a string of up to 16 MiB for `on_reminder`.
+  /// fires it according to that node's wall clock. `name` can have 1,024 bytes. `payload` is a
+  /// string of up to 16 MiB for `on_reminder`. Keep structured data in a `state_map`, which has a schema.
   ///
   /// If called from `on_activate`, leaves an existing reminder unchanged, because each activation would
   /// otherwise postpone it.
-  void set_reminder(std::string_view name, const schedule& timing, const reminder_payload& payload = {}) {
-    require_activation().set_reminder(name, timing, payload.bytes());
+  void set_reminder(std::string_view name, const schedule& timing, std::string_view payload = {}) {
+    troupe_activation.set_reminder(name, timing, payload);
   }
-  void cancel_reminder(std::string_view name) { require_activation().set_reminder(name, std::nullopt); }
+  void cancel_reminder(std::string_view name) { troupe_activation.set_reminder(name, std::nullopt); }
 
   /// Sends a durable one-way message: an unsent call to a virtual actor, such as `accounts.credit("bob", 5)`.
   /// The turn's commit puts it into the receiver's inbox. It is delivered after `delay`, and takes effect
@@ -89,69 +91,72 @@ class virtual_actor : public service {
   /// framework/docs/guides/durable-messages.md.
   template <class Results>
   void send_message(call<Results>&& message, duration delay = duration::zero()) {
-    require_activation().send_message(message.unsent_.get(), delay);
+    troupe_activation.send_message(message.unsent_.get(), delay);
   }
 
   /// Deletes the actor's state, collections, reminders and dead letters, and deactivates the actor without
   /// running `on_deactivate`. Messages from it and to it are still delivered. Its row is removed from the
-  /// store once no retry can need it. A later call with the same key starts a new actor.
-  void delete_actor() { require_activation().delete_actor(); }
+  /// store once no retry can need it. A later call with the same key starts a new actor. It throws in
+  /// `on_migrate` and `on_activate`.
+  void delete_actor() { troupe_activation.delete_actor(); }
   /// Makes Troupe call `delete_actor` after `delay`, replacing any earlier expiry.
-  void set_expiry(duration delay) { require_activation().set_expiry(delay); }
-  void cancel_expiry() { require_activation().set_expiry(std::nullopt); }
+  void set_expiry(duration delay) { troupe_activation.set_expiry(delay); }
+  void cancel_expiry() { troupe_activation.set_expiry(std::nullopt); }
+
+  /// For internal use.
+  activation_context& troupe_activation = activation_context::current();
 
  private:
-  friend class virtual_actors::activation;  // sets `activation_` after construction
-
   // The hooks of an ordinary service would never run. Override `on_activate` and `on_deactivate` instead.
   task<> on_start(context&) final { co_return; }
   task<> on_stop(context&) final { co_return; }
-
-  activation_context& require_activation() const {
-    if (activation_ != nullptr) return *activation_;
-    throw framework_error(
-        code::failed_precondition,
-        "a constructor cannot use timers, reminders or messages; use on_activate() instead");
-  }
-
-  activation_context* activation_ = nullptr;
 };
 
-/// A type-erased factory for one class of virtual actors. Used by `host_virtual`.
-struct actor_class {
-  std::function<std::unique_ptr<virtual_actor>(const actor_key&, activation_context&)> make;
+namespace detail {
+
+/// Converts a key back to the type of its parameter.
+template <class Key>
+decltype(auto) key_as(const actor_key& key) {
+  if constexpr (std::is_same_v<Key, std::string>)
+    return (key.text);
+  else if constexpr (std::is_same_v<Key, byte_vector>)
+    return to_bytes(key.text);
+  else
+    return static_cast<Key>(std::stoull(key.text));  // A negative number wraps around twice.
+}
+
+/// What the IDL declares about the data of a virtual actor service.
+struct actor_declaration {
   std::optional<capnp::StructSchema> state;
-  std::unique_ptr<detail::state_value> (*make_state)() = nullptr;  // null if `state` is empty
+  value_factory make_state = nullptr;  // null if `state` is empty
+  std::size_t state_bytes = 0;
+  std::uint64_t file_id = 0;
+  std::vector<std::uint64_t> file_interfaces;  // the ids of all virtual actors of that file
+};
+
+}  // namespace detail
+
+/// A type-erased factory for one class of virtual actors. Used by `host_virtual`.
+struct actor_class : detail::actor_declaration {
+  std::function<std::unique_ptr<virtual_actor>()> make;
   std::size_t object_bytes = 0;
   /// The key of an actor that its owner activates without waiting for a call, as for a singleton job. The
   /// interface's key must have the type `Text`.
   std::optional<actor_key> resident_key = std::nullopt;
+  /// The structs that the actors store in encoded form, as topics do.
+  std::vector<capnp::StructSchema> message_types{};
 
-  /// Creates the factory for `Actor`. See `host_virtual` for the constructor's signature.
   template <class Actor, class... Arguments>
   static actor_class of(Arguments... arguments) {
     static_assert(std::is_base_of_v<virtual_actor, Actor>,
                   "host_virtual() requires an interface annotated with $Troupe.virtualActor");
-    if constexpr (requires { typename Actor::State; }) {
-      static_assert(detail::non_generic_struct<typename Actor::State>,
-                    "State must be a struct from a schema with value types, and must not be generic");
-      return {[... captured = std::move(arguments)](const actor_key& key, activation_context& activation) {
-                return std::make_unique<Actor>(key, troupe::state<typename Actor::State>(activation),
-                                               captured...);
-              },
-              capnp::Schema::from<typename Actor::State::Reader::Reads>(),
-              detail::typed_state<typename Actor::State>::make,
-              sizeof(Actor) + sizeof(typename Actor::State)};
-    } else {
-      static_assert(
-          std::is_constructible_v<Actor, const actor_key&, const Arguments&...>,
-          "the actor must be constructible from a troupe::actor_key followed by the given arguments; to also "
-          "receive a troupe::state<Struct> after the key, declare a public `using State = Struct;`");
-      return {[... captured = std::move(arguments)](const actor_key& key, activation_context&) {
-                return std::make_unique<Actor>(key, captured...);
-              },
-              std::nullopt, nullptr, sizeof(Actor)};
-    }
+    static_assert(!std::is_abstract_v<Actor>,
+                  "the actor must override on_migrate() if its State has $Troupe.version");
+    static_assert(std::is_abstract_v<Actor> || std::is_constructible_v<Actor, const Arguments&...>,
+                  "the actor needs a public constructor that takes the arguments that follow the store");
+    return {Actor::troupe_declaration(),
+            [... captured = std::move(arguments)] { return std::make_unique<Actor>(captured...); },
+            sizeof(Actor)};
   }
 };
 

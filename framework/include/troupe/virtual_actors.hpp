@@ -6,10 +6,9 @@
 // its first call and deactivated when it is idle.
 //
 //   class account final : public bank::AccountService {
-//    public:
-//     using State = bank::AccountState;
-//     account(const troupe::actor_key&, troupe::state<State> state) : state_(state) {}
-//     ...
+//     troupe::task<std::int64_t> deposit(troupe::context&, std::uint32_t cents) override {
+//       co_return state_.edit()->balance += cents;
+//     }
 //   };
 //
 //   troupe::host_virtual<account>(node, troupe::open_store("bank.db"));
@@ -37,7 +36,9 @@ namespace troupe {
 namespace detail {
 void host_actors(node& host, const interface_descriptor& interface, const service_config& config,
                  std::shared_ptr<storage::store> store, actor_class actors);
-}
+void host_topics(node& host, const std::shared_ptr<storage::store>& store, const topic_options& options,
+                 const service_config& config, std::vector<capnp::StructSchema> message_types);
+}  // namespace detail
 
 /// Opens a state store for `host_virtual`. `location` is a SQLite file ("bank.db"), a PostgreSQL URL
 /// ("postgresql://db/bank") or "memory". Link `troupe::sqlite` or `troupe::postgres` to use a database.
@@ -47,14 +48,15 @@ std::shared_ptr<storage::store> open_store(std::string_view location);
 
 /// Hosts a virtual actor service, whose interface is annotated with `$Troupe.virtualActor`. Serving starts
 /// after `node::mark_ready`. Each key is owned by one node, which constructs an `Actor` on the first call for
-/// that key. The constructor receives the `actor_key`, then a `troupe::state` if the class declares `using
-/// State = ...;`, then `arguments`.
+/// that key. The constructor receives `arguments`. It can use `key()`, but not the state.
 ///
 /// All replicas must use the same store. Several services may share a store, but different clusters must
-/// not. Throws `start_error` as `node::host` does.
+/// not. The service logs an error and does not become ready if it has another store than the other replicas,
+/// or if its types cannot read the stored data. Throws `start_error` as `node::host` does.
 template <class Actor, class... Arguments>
 void host_virtual(node& host, const service_config& config, const std::shared_ptr<storage::store>& store,
                   Arguments... arguments) {
+  (void)descriptor_of<Actor>();  // checks the signatures of the handlers
   detail::host_actors(host, Actor::descriptor(), config, store,
                       actor_class::of<Actor>(std::move(arguments)...));
 }
@@ -88,10 +90,15 @@ void host_singleton_job(node& host, const std::string& name, const std::shared_p
                         duration period, task_function work, const job_options& options = {});
 
 /// Hosts the publish/subscribe service "troupe.Topic", whose topics are virtual actors in `store`. Use them
-/// through `topic`. See framework/docs/guides/topics.md.
+/// through `topic`. `Messages` are the structs that may be published besides strings. The store keeps their
+/// schemas. See framework/docs/guides/topics.md.
 ///
 /// Throws `start_error` as `host_virtual` does, or if an option is out of range.
+template <detail::non_generic_struct... Messages>
 void host_topics(node& host, const std::shared_ptr<storage::store>& store, const topic_options& options = {},
-                 const service_config& config = {});
+                 const service_config& config = {}) {
+  detail::host_topics(host, store, options, config,
+                      {capnp::Schema::from<typename Messages::Reader::Reads>()...});
+}
 
 }  // namespace troupe

@@ -1,8 +1,7 @@
 // Quorum fan-out: sends several calls concurrently and waits until enough of them have succeeded, such as two
 // of three replicas or the first of five.
 //
-//   for (auto& reply : co_await when_quorum(2, std::move(calls)))  // in the order of `calls`
-//     if (reply && *reply) ...                                     // completed, and succeeded
+//   const auto versions = co_await when_quorum(2, std::move(calls));  // two values
 //
 // The handler resumes as soon as the quorum is reached or has become unreachable. The calls still in flight
 // are then cancelled.
@@ -19,6 +18,38 @@
 
 namespace troupe {
 
+/// The outcome of `when_quorum`: one optional response for each call, in the same order. An entry is empty if
+/// its call had not completed.
+template <class Response>
+struct [[nodiscard]] quorum_responses : std::vector<std::optional<Response>> {
+  std::size_t required = 0;
+
+  /// Returns true if the quorum was reached.
+  explicit operator bool() const {
+    return std::cmp_greater_equal(std::ranges::count_if(*this, succeeded), required);
+  }
+
+ private:
+  static bool succeeded(const std::optional<Response>& reply) { return reply && *reply; }
+
+  [[noreturn]] void throw_failure() const {
+    for (const auto& reply : *this)
+      if (reply && !*reply) throw call_failed(reply->error());
+    throw framework_error(code::unavailable, "a quorum of " + std::to_string(required) + " needs more than " +
+                                                 std::to_string(this->size()) + " calls");
+  }
+
+  friend auto unwrap(quorum_responses&& replies) {
+    if (!replies) replies.throw_failure();
+    if constexpr (!std::is_void_v<decltype(unwrap(std::declval<Response>()))>) {
+      std::vector<decltype(unwrap(std::declval<Response>()))> values;
+      for (auto& reply : replies)
+        if (succeeded(reply)) values.push_back(unwrap(std::move(*reply)));
+      return values;
+    }
+  }
+};
+
 namespace detail {
 
 template <class Response>
@@ -26,7 +57,7 @@ struct quorum {
   std::size_t successes_needed;
   std::size_t failures_allowed;
   bool is_decided;
-  std::vector<std::optional<Response>> responses;
+  quorum_responses<Response> responses;
   std::vector<pending_call> pending;
 
   void record(std::size_t index, Response reply) {
@@ -41,10 +72,9 @@ struct quorum {
 
 }  // namespace detail
 
-/// Returns an awaitable that sends all `calls` and waits until `required` of them have succeeded, or until
-/// that has become impossible. It yields one optional response per call, in the same order; an entry is empty
-/// if its call had not completed by then. If `required` exceeds the number of calls, all of them must
-/// succeed.
+/// Returns a `fallible` operation that sends all `calls` and yields the values of the first `required` that
+/// succeed, in the order of `calls`. If that becomes impossible, it throws the error of a failed call. If
+/// there are too few calls, it sends none and fails with UNAVAILABLE. `result()` yields `quorum_responses`.
 /// REQUIRES: awaited in a handler.
 template <class Results, class Response>
 auto when_quorum(std::size_t required, std::vector<call<Results, Response>> calls) {
@@ -54,8 +84,8 @@ auto when_quorum(std::size_t required, std::vector<call<Results, Response>> call
     awaiter(std::size_t required, std::vector<call<Results, Response>> calls)
         : detail::resumable<quorum>({required,
                                      calls.size() - required,
-                                     required == 0,
-                                     decltype(quorum::responses)(calls.size()),
+                                     required == 0 || required > calls.size(),
+                                     {std::vector<std::optional<Response>>(calls.size()), required},
                                      {}}),
           calls_(std::move(calls)) {}
 
@@ -77,7 +107,7 @@ auto when_quorum(std::size_t required, std::vector<call<Results, Response>> call
       if (!progress.is_decided) state->suspend(handler);
       return !progress.is_decided;
     }
-    std::vector<std::optional<Response>> await_resume() {
+    quorum_responses<Response> await_resume() {
       this->await_state_->value.pending.clear();
       return std::move(this->await_state_->value.responses);
     }
@@ -85,8 +115,7 @@ auto when_quorum(std::size_t required, std::vector<call<Results, Response>> call
    private:
     std::vector<call<Results, Response>> calls_;
   };
-  required = std::min(required, calls.size());
-  return awaiter(required, std::move(calls));
+  return fallible(awaiter(required, std::move(calls)));
 }
 
 }  // namespace troupe

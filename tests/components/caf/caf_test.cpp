@@ -66,7 +66,7 @@ class calculator final : public CalculatorService {
   }
 
   troupe::task<int> add(troupe::context& ctx, int a, int b) override {
-    const auto sum = co_await troupe::request<int>(ctx, adder_, a, b);
+    const auto sum = co_await troupe::request<int>(ctx, adder_, a, b).result();
     if (sum) co_return *sum;
     ctx.fail(sum.error());
     co_return {};
@@ -99,9 +99,11 @@ struct single_node {
   }
   troupe::error failure_of(const caf::actor& actor) {
     const auto reply = start([&](troupe::context& ctx) -> troupe::task<> {
-                         const auto value = co_await troupe::request<int>(ctx, actor, 1);
+                         const auto value = co_await troupe::request<int>(ctx, actor, 1).result();
                          if (!value) ctx.fail(value.error());
-                       }).wait();
+                       })
+                           .result()
+                           .wait();
     REQUIRE_FALSE(reply);
     return reply.error();
   }
@@ -129,18 +131,18 @@ TEST_CASE_FIXTURE(single_node, "caf: a handler awaits dynamically and statically
             [](caf::put_atom, const std::string&, int) {}};
   });
   const script body = [&](troupe::context& ctx) -> troupe::task<> {
-    const auto stored = co_await troupe::request(ctx, store, caf::put_atom{}, "ann", 7);
+    const auto stored = co_await troupe::request(ctx, store, caf::put_atom{}, "ann", 7).result();
     const auto found =
-        co_await troupe::request<caf::ok_atom, std::string>(ctx, store, caf::get_atom{}, "ann");
-    const auto sum = co_await troupe::request<int>(ctx, typed, 1, 2);
-    const auto nothing = co_await troupe::request(ctx, typed, "text");
+        co_await troupe::request<caf::ok_atom, std::string>(ctx, store, caf::get_atom{}, "ann").result();
+    const auto sum = co_await troupe::request<int>(ctx, typed, 1, 2).result();
+    const auto nothing = co_await troupe::request(ctx, typed, "text").result();
     CHECK(stored);
     CHECK(std::get<1>(found.value()) == "ann");
     CHECK(sum.value() == 3);
     CHECK(nothing);
   };
   const auto actors_before = system.registry().running();
-  CHECK(start(body).wait());
+  CHECK(start(body).result().wait());
   CHECK(has_actors(actors_before + 1));  // the service
 }
 
@@ -194,11 +196,11 @@ TEST_CASE_FIXTURE(single_node, "caf: a request ends at the deadline and leaves n
   std::atomic<code> outcome = code::ok;
   const script body = [&](troupe::context& ctx) -> troupe::task<> {
     // The caller cancels its request when it times out, so ignore that.
-    const auto value = co_await troupe::uninterruptible(troupe::request<int>(ctx, actor, 1));
+    const auto value = co_await troupe::uninterruptible(troupe::request<int>(ctx, actor, 1).result());
     outcome = value.error().code;
     ctx.fail(value.error());
   };
-  CHECK_FALSE(start(body).timeout(500ms).wait());
+  CHECK_FALSE(start(body).timeout(500ms).result().wait());
   CHECK(cluster.eventually([&] { return outcome == code::deadline_exceeded; }));
   CHECK(has_actors(actors_before + 1));  // the service
 }
@@ -209,7 +211,7 @@ TEST_CASE_FIXTURE(single_node, "caf: a request ends on cancellation and leaves n
   std::atomic<bool> cancelled = false;
   const script body = [&](troupe::context& ctx) -> troupe::task<> {
     try {
-      const auto value = co_await troupe::request<int>(ctx, actor, 1);
+      const auto value = co_await troupe::request<int>(ctx, actor, 1).result();
       ctx.fail(value.error());
     } catch (const troupe::operation_cancelled&) {
       cancelled = true;
@@ -229,10 +231,10 @@ TEST_CASE("caf: a handler awaits an actor of the application's own actor system"
   caf::actor_system own_system(config);  // its destructor must not wait for the node's threads
   const auto actor = own_system.spawn(adder);
   const script body = [&](troupe::context& ctx) -> troupe::task<> {
-    const auto sum = co_await troupe::request<int>(ctx, actor, 1, 2);
+    const auto sum = co_await troupe::request<int>(ctx, actor, 1, 2).result();
     CHECK(sum.value() == 3);
   };
-  CHECK(fixture.start(body).wait());
+  CHECK(fixture.start(body).result().wait());
 }
 
 TEST_CASE_FIXTURE(single_node, "caf: an actor receives each response as a message, also after a stop") {
@@ -261,16 +263,16 @@ TEST_CASE("caf: if a linked actor dies, calls fail over and the actor is spawned
   };
   cluster.add("math", 2, [&](troupe::node& node) { node.host<calculator>({}, &node.system(), on_spawn); });
   const auto stub = cluster.client<Calculator>();
-  REQUIRE(stub.add(1, 2).wait());
+  REQUIRE(stub.add(1, 2).result().wait());
   CHECK(spawns == 2);
 
   caf::anon_send_exit(first.get_future().get(), caf::exit_reason::kill);
   REQUIRE(
       cluster.eventually([&] { return cluster.log().find("its CAF actor exited") != std::string::npos; }));
-  for (int i = 0; i < 20; ++i) CHECK(stub.add(i, 1).wait());  // `add` is not idempotent
+  for (int i = 0; i < 20; ++i) CHECK(stub.add(i, 1).result().wait());  // `add` is not idempotent
 
   const auto second_exit = exit_reason_of(respawned.get_future().get());
-  CHECK(cluster.eventually([&] { return stub.add(1, 2).to_node(cluster[0].self().node).wait(); }));
+  CHECK(cluster.eventually([&] { return stub.add(1, 2).to_node(cluster[0].self().node).result().wait(); }));
   cluster.drain(0);
   CHECK(is_ready(second_exit));
   CHECK(spawns == 3);
@@ -351,7 +353,9 @@ TEST_CASE_FIXTURE(single_node,
     finished.set_value();
   });
   finished.get_future().wait();
-  CHECK(start([&](troupe::context&) -> troupe::task<> { co_await troupe::on_pool(stop_node); }).wait());
+  CHECK(start([&](troupe::context&) -> troupe::task<> { co_await troupe::on_pool(stop_node); })
+            .result()
+            .wait());
 }
 
 TEST_CASE("caf: configure_caf adjusts the actor system") {

@@ -91,7 +91,7 @@ TEST_CASE_FIXTURE(dashboard_fixture, "the admin API streams membership events as
 TEST_CASE("a membership watcher sees the node drain and does not delay its shutdown") {
   node watched(lab::options_of("watched"));
   const node watcher(lab::options_of("watcher", {lab::address_of(watched)}));
-  auto events = watcher.client<admin::Admin>().watch().to_node(watched.self().node).wait();
+  auto events = watcher.client<admin::Admin>().watch().to_node(watched.self().node).result().wait();
   REQUIRE(events);
   std::thread stop_thread([&] { watched.stop(); });
   std::string last_mode;
@@ -116,17 +116,18 @@ TEST_CASE_FIXTURE(
 TEST_CASE_FIXTURE(dashboard_fixture,
                   "the gateway records traffic and operator actions while no page is open") {
   const auto bench = server.client<lab::Bench>();
-  REQUIRE(bench.echo("hi").wait());
+  REQUIRE(bench.echo("hi").result().wait());
   REQUIRE(server.client<admin::Admin>()
               .applyTrafficPolicies([](auto params) {
                 auto change = params.initChanges(1)[0];
                 change.setService("lab.Bench");
                 change.setText("[service.\"lab.Bench\"]\npolicy = \"round_robin\"");
               })
+              .result()
               .wait());
   nlohmann::json history;
   REQUIRE(lab::eventually([&] {
-    (void)bench.echo("hi").wait();
+    (void)bench.echo("hi").result().wait();
     history = dashboard_view(server, "history?service=lab.Bench");
     return history.contains("requests") && history["requests"].back().is_number() &&
            history["requests"].back() > 0;

@@ -28,7 +28,8 @@ TEST_CASE("a draining node rejects new calls but still serves probes, serves met
   node caller(lab::options_of("caller", {lab::address_of(server)}));
   auto succeeded = std::async(std::launch::async, [&] {
     if (!uses_gateway)
-      return static_cast<bool>(caller.client<lab::Bench>().hold().parent_trace(sampled_trace).wait());
+      return static_cast<bool>(
+          caller.client<lab::Bench>().hold().parent_trace(sampled_trace).result().wait());
     return raw_http::get(*server.gateway_address(), "/lab.Bench/hold",
                          {"traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"})
                .status == 200;

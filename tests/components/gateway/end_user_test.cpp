@@ -37,7 +37,7 @@ class session_authenticator final : public troupe::authenticator {
     if (session_id.empty()) co_return identity;  // no credentials
 
     const auto sessions = ctx.client<Sessions>();
-    const auto session = co_await sessions.find(ctx, session_id);
+    const auto session = co_await sessions.find(ctx, session_id).result();
     if (!session && session.error().code == troupe::code::not_found)
       co_return troupe::error{troupe::code::unauthenticated, "the session has ended; sign in again"};
     if (!session) co_return troupe::error{troupe::code::unavailable, "cannot check the session"};
@@ -139,8 +139,9 @@ TEST_CASE("tokens from PyJWT are validated, reach the third hop, and survive key
   third.host<trap_service>({.name = "bank.Trap"}, &trapped_calls);
   for (auto* const member : {&first, &second, &third}) member->mark_ready();
   const auto chain = front.client<guides::authentication::Account>("relay.First");
-  REQUIRE(lab::eventually(
-      [&] { return chain.inspect("", "").wait() && lab::known_replica_count(front, "bank.Trap") == 1; }));
+  REQUIRE(lab::eventually([&] {
+    return chain.inspect("", "").result().wait() && lab::known_replica_count(front, "bank.Trap") == 1;
+  }));
 
   const auto command = "/usr/bin/python3 " + std::string(std::getenv("TROUPE_SOURCE_DIR")) +
                        "/tests/components/gateway/jwt/pyjwt_client.py " +
@@ -164,8 +165,8 @@ TEST_CASE("with certificates, only the nodes that an impersonate rule lists can 
   const auto status_of = [&](const char* kind, const char* name) {
     const node caller(options_for(kind, name, lab::address_of(server)));
     const auto account = caller.client<guides::authentication::Account>();
-    REQUIRE(lab::eventually([&] { return static_cast<bool>(account.inspect("", "").wait()); }));
-    const auto reply = account.inspect("", "").as_user(end_user("ann")).wait();
+    REQUIRE(lab::eventually([&] { return static_cast<bool>(account.inspect("", "").result().wait()); }));
+    const auto reply = account.inspect("", "").as_user(end_user("ann")).result().wait();
     return reply ? code::ok : reply.error().code;
   };
   CHECK(status_of("node", "listed") == code::ok);

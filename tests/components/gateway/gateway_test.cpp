@@ -185,7 +185,7 @@ TEST_CASE("tracestate propagates to the calls that a handler makes") {
   struct relay final : lab::AideService {
     explicit relay(client<lab::Bench> bench_client) : bench(std::move(bench_client)) {}
     task<lab::Facts> urgent(context& ctx) override {
-      co_return (co_await bench.about(ctx, "tracestate")).value();
+      co_return (co_await bench.about(ctx, "tracestate").result()).value();
     }
     client<lab::Bench> bench;
   };

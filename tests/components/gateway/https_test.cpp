@@ -198,7 +198,7 @@ TEST_CASE_FIXTURE(https_gateway,
 
 TEST_CASE_FIXTURE(https_gateway, "the node's status shows whether the gateway's certificate needs renewal") {
   const auto needs_renewal = [this] {
-    const auto reply = server->client<admin::Admin>().status().wait();
+    const auto reply = server->client<admin::Admin>().status().result().wait();
     return reply.value().getStatus().getCertificates()[0].getNeedsRenewal();
   };
   const auto expiring = ca.issue({.alt_names = "DNS:localhost", .validity_seconds = 600});

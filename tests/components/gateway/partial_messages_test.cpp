@@ -45,7 +45,7 @@ struct remote_replica {
     replica.host<sized_receipts>();
     replica.mark_ready();
     proxy.mark_ready();
-    const auto first = proxy.client<lab::Bench>().echo("x").wait();
+    const auto first = proxy.client<lab::Bench>().echo("x").result().wait();
     REQUIRE(first);
   }
   static node_options proxy_options(const node& seed) {
@@ -64,7 +64,7 @@ struct remote_replica {
     return client.read_all();
   }
   std::uint64_t received_bytes() const {
-    const auto reply = proxy.client<admin::Admin>().connections().to_node(proxy.self().node).wait();
+    const auto reply = proxy.client<admin::Admin>().connections().to_node(proxy.self().node).result().wait();
     REQUIRE(reply);
     std::uint64_t bytes = 0;
     for (const auto link : reply->getConnections()) bytes += link.getReceivedBytes();
@@ -122,6 +122,7 @@ TEST_CASE_FIXTURE(remote_replica,
         .limit_memory([](std::size_t) -> result<void> {
           return error{code::resource_exhausted, "too large"};
         })
+        .result()
         .wait();
   };
   const auto large = call(1'000'000);

@@ -44,7 +44,7 @@ class orders final : public OrdersService {
   troupe::task<> place(troupe::context& ctx, std::string item) override {
     if (item.empty())
       co_return ctx.fail(troupe::code::invalid_argument, "choose an item");  // shown to the client
-    const auto reply = co_await stock_.reserve(ctx, item);
+    const auto reply = co_await stock_.reserve(ctx, item).result();
     if (!reply) co_return ctx.fail(reply.error());  // shown only if the Stock handler wrote the message
   }
 

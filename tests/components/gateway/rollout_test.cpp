@@ -141,7 +141,7 @@ TEST_CASE("a replica that has not joined rejects the calls of others, whose rule
   alone.mark_ready();
   const auto caller = connect(lab::address_of(alone), lab::options_of(""));
   CHECK(eventually([&] {
-    const auto reply = caller.client<lab::Bench>().echo("hi").wait();
+    const auto reply = caller.client<lab::Bench>().echo("hi").result().wait();
     REQUIRE_FALSE(reply);
     return contains(reply.error().explain(), "has not joined");
   }));

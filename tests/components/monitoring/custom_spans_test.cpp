@@ -25,7 +25,7 @@ class pricing_service final : public PricingService {
 
     auto span = ctx.start_span("convert");
     span.set_attribute("shop.cents", cents);
-    const auto rate = co_await rates_.rate(ctx, currency).parent_span(span);
+    const auto rate = co_await rates_.rate(ctx, currency).parent_span(span).result();
     if (!rate) {
       span.set_error(rate.error().message);
       throw troupe::call_failed(rate.error());
@@ -45,7 +45,7 @@ class pricing_service final : public PricingService {
     co_await currencies.open();
     ctx.set_span_attribute("late", true);
     const auto span = ctx.start_span("poll");
-    (void)co_await rates_.rate(ctx, "EUR");
+    (void)co_await rates_.rate(ctx, "EUR").result();
   }
 
  private:
@@ -56,7 +56,7 @@ class broadcasting_service final : public PricingService {
  public:
   troupe::task<double> quote(troupe::context& ctx, std::string, std::uint32_t) override {
     const auto span = ctx.start_span("refresh");
-    (void)co_await ctx.client<Pricing>().rate(ctx, "EUR").parent_span(span).broadcast();
+    (void)co_await ctx.client<Pricing>().rate(ctx, "EUR").parent_span(span).broadcast().result();
     co_return 0;
   }
 };
@@ -103,7 +103,7 @@ struct pricing_fixture {
 };
 
 TEST_CASE_FIXTURE(pricing_fixture, "custom spans are exported with their parents and attributes") {
-  REQUIRE(start().quote("EUR", 250).wait());
+  REQUIRE(start().quote("EUR", 250).result().wait());
   stop();
   const auto request = find("shop.Pricing/quote", server_kind);
   const auto convert = find("convert", internal_kind);
@@ -122,21 +122,21 @@ TEST_CASE_FIXTURE(pricing_fixture, "the calls of a broadcast are children of its
   server.emplace(options);
   server->host<broadcasting_service>();
   server->mark_ready();
-  REQUIRE(server->client<Pricing>().quote("EUR", 250).wait());
+  REQUIRE(server->client<Pricing>().quote("EUR", 250).result().wait());
   stop();
   CHECK(find("shop.Pricing/rate", client_kind).at("parentSpanId") ==
         find("refresh", internal_kind).at("spanId"));
 }
 
 TEST_CASE_FIXTURE(pricing_fixture, "a custom span is exported with its error") {
-  REQUIRE(!start().quote("XYZ", 250).wait());
+  REQUIRE(!start().quote("XYZ", 250).result().wait());
   stop();
   CHECK(find("convert", internal_kind).at("status") == json{{"code", 2}, {"message", "unknown currency"}});
 }
 
 TEST_CASE_FIXTURE(pricing_fixture, "after a stream has started, spans and calls join the server span") {
   {
-    auto stream = start().watch().wait();
+    auto stream = start().watch().result().wait();
     REQUIRE(stream);
     CHECK(!stream.next().wait());
   }
@@ -152,7 +152,7 @@ TEST_CASE_FIXTURE(pricing_fixture, "after a stream has started, spans and calls 
 TEST_CASE_FIXTURE(pricing_fixture, "a trace that is not sampled exports no custom spans") {
   options.tracing.sample_ratio = 0;
   const auto pricing = start();
-  for (int i = 0; i < 100; ++i) REQUIRE(pricing.quote("EUR", 250).wait());
+  for (int i = 0; i < 100; ++i) REQUIRE(pricing.quote("EUR", 250).result().wait());
   stop();
   for (const auto& span : spans) CHECK(span.at("name").get<std::string>().starts_with("shop.Pricing/"));
 }
@@ -161,7 +161,7 @@ TEST_CASE_FIXTURE(pricing_fixture, "the collector receives the configured header
   options.tracing.otlp_headers = "Authorization=Bearer%20abc==, x-team = shop";
   options.tracing.service_name = "checkout";
   options.tracing.resource_attributes = "service.name=other,service.namespace=retail,region=eu%2Cwest";
-  REQUIRE(start().rate("EUR").wait());
+  REQUIRE(start().rate("EUR").result().wait());
   stop();
   CHECK(collector.last_head().find("\r\nAuthorization: Bearer abc==\r\nx-team: shop\r\n") !=
         std::string::npos);

@@ -58,7 +58,7 @@ struct probed_node {
 /// Asks the node `observer` for the cluster's member list, and returns the concatenated names of all services
 /// that the list marks as stuck.
 std::string stuck_services_seen_by(const node& observer) {
-  const auto reply = observer.client<admin::Admin>().members().to_node(observer.self().node).wait();
+  const auto reply = observer.client<admin::Admin>().members().to_node(observer.self().node).result().wait();
   std::string names;
   for (const auto member : reply.value().getMembers())
     for (const auto service : member.getStuckServices()) names += service.cStr();
@@ -139,7 +139,7 @@ TEST_CASE(
     for (const auto* probed : {&idle, &busy, &awaiting, &partly_stuck}) REQUIRE(probed->is_ready());
     std::this_thread::sleep_for(90ms);
   }
-  CHECK(partly_stuck.bench.echo("").wait());
+  CHECK(partly_stuck.bench.echo("").result().wait());
 }
 
 TEST_CASE("a service is not ready while its only replica drains") {

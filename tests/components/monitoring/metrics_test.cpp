@@ -45,8 +45,8 @@ std::string metric_value(const std::string& metrics, const std::string& series) 
 TEST_CASE_FIXTURE(metrics_fixture,
                   "calls are counted on the client and the server by method and status code") {
   const auto bench = server.client<lab::Bench>();
-  for (int i = 0; i < 3; ++i) CHECK(bench.echo("x").wait());
-  CHECK(!bench.fail("application").wait());
+  for (int i = 0; i < 3; ++i) CHECK(bench.echo("x").result().wait());
+  CHECK(!bench.fail("application").result().wait());
   const auto metrics = scrape();
   for (const std::string family : {"client_calls", "server_requests"}) {
     CHECK(metric_value(metrics,
@@ -92,7 +92,7 @@ TEST_CASE_FIXTURE(metrics_fixture, "calls over HTTP and gRPC health checks need 
 TEST_CASE_FIXTURE(metrics_fixture,
                   "promtool reports no problems with the metrics" * doctest::test_suite("promtool")) {
   SKIP_UNLESS(std::system("command -v promtool > /dev/null") == 0, "promtool");
-  CHECK(server.client<lab::Bench>().echo("x").wait());
+  CHECK(server.client<lab::Bench>().echo("x").result().wait());
   FILE* const promtool = ::popen("promtool check metrics 2>&1", "w");
   REQUIRE(promtool != nullptr);
   const auto metrics = scrape();
@@ -105,7 +105,7 @@ TEST_CASE_FIXTURE(metrics_fixture, "the reference lists every exported metric") 
   REQUIRE(source_dir != nullptr);
   std::ifstream file(std::string(source_dir) + "/framework/docs/reference/metrics.md");
   const std::string reference(std::istreambuf_iterator<char>(file), {});
-  CHECK(server.client<lab::Bench>().echo("x").wait());
+  CHECK(server.client<lab::Bench>().echo("x").result().wait());
   constexpr std::string_view prefix = "# TYPE troupe_";
   std::istringstream lines(scrape());
   for (std::string line; std::getline(lines, line);) {

@@ -58,7 +58,7 @@ std::string attribute_value(const nlohmann::json& object, const std::string& key
 }  // namespace
 
 TEST_CASE_FIXTURE(tracing_fixture, "a sampled call exports a client span and a child server span") {
-  REQUIRE(server->client<lab::Bench>().echo("x").parent_trace(sampled_trace).wait());
+  REQUIRE(server->client<lab::Bench>().echo("x").parent_trace(sampled_trace).result().wait());
   const auto exported = wait_for_spans(2);
   REQUIRE(exported.size() == 2);
   const auto& call = exported[0];
@@ -85,7 +85,7 @@ TEST_CASE_FIXTURE(tracing_fixture, "a sampled call exports a client span and a c
 }
 
 TEST_CASE_FIXTURE(tracing_fixture, "a failed call is exported even if its trace is not sampled") {
-  REQUIRE(!server->client<lab::Bench>().fail("application").wait());
+  REQUIRE(!server->client<lab::Bench>().fail("application").result().wait());
   const auto exported = wait_for_spans(2);
   for (const auto& span : exported) {
     CHECK(span.at("status").at("code") == 2);
@@ -98,26 +98,25 @@ TEST_CASE_FIXTURE(tracing_fixture,
                   "spans are buffered while the collector is unavailable and flushed when the node stops") {
   collector.set_response_status(503);
   const auto bench = server->client<lab::Bench>();
-  REQUIRE(bench.echo("while it is away").parent_trace(sampled_trace).wait());
+  REQUIRE(bench.echo("while it is away").parent_trace(sampled_trace).result().wait());
   std::this_thread::sleep_for(1200ms);  // Wait for one export attempt (about one per second).
   CHECK(collector.spans().empty());
   collector.set_response_status(200);
-  REQUIRE(bench.echo("the last").parent_trace(sampled_trace).wait());
+  REQUIRE(bench.echo("the last").parent_trace(sampled_trace).result().wait());
   server.reset();
   CHECK(collector.spans().size() == 4);
 }
 
 TEST_CASE_FIXTURE(tracing_fixture, "a call that waits for a store does not export a span for each poll") {
   struct loans final : guides::metadata::LoansService {
-    explicit loans(const actor_key&) {}
-    task<> borrow(context&, std::string) override { co_return; }
+    task<> borrow(context&) override { co_return; }
   };
   const scratch_directory directory;
   const std::string file = directory.path() / "a.db";
   const auto deleted_store = open_store(file);
   std::filesystem::remove(file);
   host_virtual<loans>(*server, {}, deleted_store);
-  CHECK(!server->client<guides::metadata::Loans>().borrow("ann").timeout(3s).wait());
+  CHECK(!server->client<guides::metadata::Loans>().borrow("ann").timeout(3s).result().wait());
   server.reset();
   std::set<std::string> ids;
   for (const auto& span : collector.spans()) {
@@ -142,7 +141,8 @@ TEST_CASE_FIXTURE(tracing_fixture,
     node traced(options);
     lab::host_bench(traced, std::make_shared<lab::bench_state>());
     const auto bench = traced.client<lab::Bench>();
-    for (std::size_t i = 0; i < call_count; ++i) REQUIRE(bench.echo("x").parent_trace(sampled_trace).wait());
+    for (std::size_t i = 0; i < call_count; ++i)
+      REQUIRE(bench.echo("x").parent_trace(sampled_trace).result().wait());
     collector.set_response_status(200);
     wait_for_spans(1);
   }
@@ -161,8 +161,8 @@ TEST_CASE_FIXTURE(tracing_fixture,
           "python3 -c 'import opentelemetry.proto.collector.trace.v1.trace_service_pb2' 2> /dev/null") == 0,
       "the Python package opentelemetry-proto");
   const auto bench = server->client<lab::Bench>();
-  REQUIRE(bench.echo("x").parent_trace(sampled_trace).wait());
-  REQUIRE(!bench.fail("exception").wait());
+  REQUIRE(bench.echo("x").parent_trace(sampled_trace).result().wait());
+  REQUIRE(!bench.fail("exception").result().wait());
   const auto count = wait_for_spans(4).size();
   const scratch_directory scratch;
   const auto file = scratch.path() / "sent";
@@ -187,7 +187,7 @@ TEST_CASE("a collector URL that the HTTP client rejects does not stop the node")
   node server(options);
   lab::host_bench(server, std::make_shared<lab::bench_state>());
   server.mark_ready();
-  REQUIRE(server.client<lab::Bench>().echo("x").parent_trace(sampled_trace).wait());
+  REQUIRE(server.client<lab::Bench>().echo("x").parent_trace(sampled_trace).result().wait());
   std::this_thread::sleep_for(1200ms);  // Wait for one export attempt (about one per second).
   CHECK(raw_http::get(*server.metrics_address(), "/live").status == 200);
 }

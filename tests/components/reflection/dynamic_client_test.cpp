@@ -29,7 +29,7 @@ response<capnp::AnyPointer> call_bench(const node& caller, const std::string& me
   REQUIRE(target != nullptr);
   const described::params params(*target, json);
   REQUIRE(params.outcome);
-  return reflection::dynamic_client(caller).start(*target, params.builder.asReader()).wait();
+  return reflection::dynamic_client(caller).start(*target, params.builder.asReader()).result().wait();
 }
 
 std::string observed_criticality(const response<capnp::AnyPointer>& reply) {
@@ -69,7 +69,8 @@ TEST_CASE("a dynamic stream resumes on another replica after a connection is los
   const auto interface = described::load_interface<desk::zero_copy::Post>("test.Post");
   const auto& parcels = *interface.find("parcels");
   const described::params params(parcels, "{}");
-  auto stream = reflection::dynamic_client(caller).start_stream(parcels, params.builder.asReader()).wait();
+  auto stream =
+      reflection::dynamic_client(caller).start_stream(parcels, params.builder.asReader()).result().wait();
   REQUIRE(stream);
   std::string labels;
   while (const auto parcel = stream.next().wait()) {
@@ -142,11 +143,11 @@ TEST_CASE("dynamic calls and stub calls with the same affinity key reach the sam
   std::set<std::string> replica_names;
   for (int i = 0; i < 12; ++i) {
     const auto customer = "customer " + std::to_string(i);
-    const auto stub_reply = stub.serve(customer).wait();
+    const auto stub_reply = stub.serve(customer).result().wait();
     REQUIRE(stub_reply);
     const described::params params(serve, R"({"customer": ")" + customer + R"("})");
     const auto dynamic_reply =
-        reflection::dynamic_client(caller).start(serve, params.builder.asReader()).wait();
+        reflection::dynamic_client(caller).start(serve, params.builder.asReader()).result().wait();
     REQUIRE(dynamic_reply);
     CHECK(dynamic_reply->getAs<desk::zero_copy::Clerk::ServeResults>().getBy() == stub_reply->c_str());
     replica_names.insert(*stub_reply);

@@ -64,7 +64,7 @@ class work_service final : public bottleneck::WorkService {
     } else if (backend_.waits == style::uninterruptible) {
       co_await uninterruptible(use_permit(work));
     } else if (backend_.waits == style::nested_call) {
-      const auto reply = co_await host_.client<Work>("inner").run(ctx, micros);
+      const auto reply = co_await host_.client<Work>("inner").run(ctx, micros).result();
       if (!reply) ctx.fail(reply.error());
     } else {
       auto& first_free = *std::ranges::min_element(backend_.free_at);
@@ -76,7 +76,7 @@ class work_service final : public bottleneck::WorkService {
   task<> relay(context& ctx, std::string path) override {
     co_await sleep(5ms);
     if (path.empty()) co_return;
-    const auto reply = co_await host_.client<Work>(path.substr(0, 1)).relay(ctx, path.substr(1));
+    const auto reply = co_await host_.client<Work>(path.substr(0, 1)).relay(ctx, path.substr(1)).result();
     if (!reply) ctx.fail(reply.error());
   }
   task<> poll(context&) override { co_await sleep(1min); }
@@ -226,7 +226,7 @@ TEST_CASE("no call fails that a FIFO semaphore would complete within 80% of its 
       const auto waits = seed % 3 == 0 ? style::external_server : style::semaphore;
       add_replica(sim, waits, {.max_concurrency = waits == style::external_server ? slots : 0});
       const auto work = sim.client<Work>();
-      REQUIRE(work.run(0).wait());
+      REQUIRE(work.run(0).result().wait());
       // Bursts of random size at up to 95% load. Computing their FIFO latencies gives the timeout.
       const double mean_work = sim.random.between(.002, .2), load = sim.random.between(.3, .95);
       const std::uint32_t burst_size = 1 + sim.random.below(seed % 2 == 0 ? 3 : 60);
@@ -321,10 +321,10 @@ TEST_CASE("max_concurrency bounds the handlers of all instances, but not streams
   simulate_once(1, [](simulation& sim) {
     const auto& replica = add_replica(sim, style::external_server, {.max_concurrency = 3, .instances = 2});
     const auto work = sim.client<Work>();
-    std::vector<decltype(work.download(1).wait())> streams;
+    std::vector<decltype(work.download(1).result().wait())> streams;
     for (int i = 0; i < 5; ++i) {
       work.poll().timeout(2min).then([](auto) {});
-      REQUIRE(streams.emplace_back(work.download(1).wait()));
+      REQUIRE(streams.emplace_back(work.download(1).result().wait()));
     }
     auto& counts = sim.make_fixture<call_counts>();
     for (int i = 0; i < 40; ++i) work.run(10'000).then(counts.callback());
@@ -355,8 +355,8 @@ TEST_CASE("a stream counts with its final status, and a replica that fails all u
     std::uint64_t failed = 0;
     for (int i = 0; i < 300; ++i) {
       sim.wait(20ms);
-      auto upload = work.upload().wait();
-      failed += !upload || !upload.send(part).wait() || !upload.finish().wait();
+      auto upload = work.upload().result().wait();
+      failed += !upload || !upload.send(part).result().wait() || !upload.finish().result().wait();
     }
     CHECK(failed > 0);
     CHECK(failed <= 10);
@@ -371,10 +371,10 @@ TEST_CASE("streams that wait for a semaphore are load, so a slow replica gets fe
     add_replica(sim, style::semaphore).time_per_part = 10ms;
     const auto work = sim.client<Work>();
     const byte_vector part(10);
-    std::vector<decltype(work.upload().wait())> uploads;
+    std::vector<decltype(work.upload().result().wait())> uploads;
     for (int i = 0; i < 300; ++i) {
       sim.wait(60ms);
-      REQUIRE(uploads.emplace_back(work.upload().wait()).send(part).wait());
+      REQUIRE(uploads.emplace_back(work.upload().result().wait()).send(part).wait());
     }
     CHECK(fetch_stats(sim, 0).count("server_requests_queued") <= 15);  // An equal share would leave over 100.
   });
@@ -407,17 +407,17 @@ TEST_CASE("a message above its receiver's size limit fails only its own call") {
       work.run(2'000'000).timeout(10s).then(others.callback());
     sim.wait(1s);
 
-    const auto fetched = to_generous.fetch(200'000).wait();
+    const auto fetched = to_generous.fetch(200'000).result().wait();
     CHECK(fetched.error().code == code::resource_exhausted);
     CHECK(fetched.error().message.ends_with("(connections.max_message_size) of the caller"));
-    auto download = to_generous.download(200'000).wait();
+    auto download = to_generous.download(200'000).result().wait();
     auto& status = sim.make_fixture<code>(code::ok);
     std::move(download).for_each([](auto) {},
                                  [&status](const call_error* failure) { status = failure->code; });
     CHECK(sim.eventually([&] { return status == code::resource_exhausted; }));
-    auto upload = to_strict.upload().wait();
+    auto upload = to_strict.upload().result().wait();
     (void)upload.send(large).wait();
-    CHECK(upload.finish().wait().error().code == code::resource_exhausted);
+    CHECK(upload.finish().result().wait().error().code == code::resource_exhausted);
     CHECK(sim.eventually([&] { return others.succeeded == 2; }));
   });
 }

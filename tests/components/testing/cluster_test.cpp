@@ -26,6 +26,7 @@ auto assess(testing::cluster& cluster, std::size_t caller, std::size_t target, d
       .assess(1)
       .to_node(cluster[target].self().node)
       .timeout(timeout)
+      .result()
       .wait();
 }
 
@@ -43,7 +44,7 @@ TEST_CASE("a service responds while one replica is partitioned and another is ki
     CHECK(cluster.name(2) == "risk-3");
     cluster.partition({0}, {1, 2});
     cluster.kill(1);
-    CHECK(risk.assess(1).timeout(10s).wait());
+    CHECK(risk.assess(1).timeout(10s).result().wait());
     CHECK(!assess(cluster, 0, 2, 100ms));
     cluster.heal();
     cluster.restart(1);
@@ -85,13 +86,13 @@ TEST_CASE("a frozen node executes a pending call if it is thawed but not if it i
   run_simulated_and_real([&](testing::cluster& cluster) {
     const auto risk = cluster.host<scripted_risk>(
         1, [&](context&, std::uint64_t) -> task<> { co_return void(++executed); });
-    REQUIRE(risk.assess(1).timeout(10s).wait());
+    REQUIRE(risk.assess(1).timeout(10s).result().wait());
     for (const bool thaws : {true, false}) {
       cluster.freeze(0);
       executed = 0;
       cluster.run(2, [&](std::size_t user) -> task<> {
         if (user == 0) {
-          const auto reply = co_await risk.assess(1).timeout(thaws ? 10s : 300ms);
+          const auto reply = co_await risk.assess(1).timeout(thaws ? 10s : 300ms).result();
           CHECK(static_cast<bool>(reply) == thaws);
           co_return;
         }
@@ -110,7 +111,7 @@ TEST_CASE("a client can be created before its service and outlives the nodes tha
     cluster.host<shop::risk_service>();
     cluster.kill(0);
     cluster.host<shop::risk_service>();
-    CHECK(risk.assess(1).timeout(10s).wait());
+    CHECK(risk.assess(1).timeout(10s).result().wait());
   });
 }
 
@@ -169,7 +170,7 @@ TEST_CASE("only idempotent calls are retried from a connection that stays silent
     cluster.add("caller", 1, [](node&) {});
     cluster.host<shop::payment_service>(1, testing::client_of<shop::Risk>);
     const auto payment = cluster[0].client<shop::Payment>();
-    REQUIRE(payment.report().wait());
+    REQUIRE(payment.report().result().wait());
     auto& outcomes = cluster.make_fixture<std::vector<std::string>>();
     const auto record_as = [&outcomes](const std::string& method) {
       return [&outcomes, method](auto reply) {

@@ -17,7 +17,8 @@ namespace lifecycle {
 
 /// Returns what the node `observer` reports about the unready services of all members.
 std::string unready_services(simulation& sim, std::size_t observer) {
-  const auto reply = sim.client<troupe::admin::Admin>().members().to_node(sim[observer].self().node).wait();
+  const auto reply =
+      sim.client<troupe::admin::Admin>().members().to_node(sim[observer].self().node).result().wait();
   std::string text;
   for (const auto member : reply.value().getMembers())
     for (const auto service : member.getUnreadyServices())
@@ -36,9 +37,9 @@ TEST_CASE("a replica gets no request until on_start returns, and host does not w
     const auto began = sim.now();
     sim[1].host<scripted_worker>({}, &slow);
     sim.check(sim.now() - began < 1s, "host returns");
-    while (sim.now() - began < 9s) sim.check(worker.work(100).wait(), "the other replica serves");
+    while (sim.now() - began < 9s) sim.check(worker.work(100).result().wait(), "the other replica serves");
     sim.check(slow.requests == 0 && unready_services(sim, 0) == "starting:", "the replica is starting");
-    sim.check(sim.eventually([&] { return worker.work(0).wait() && slow.requests > 0; }, 60s),
+    sim.check(sim.eventually([&] { return worker.work(0).result().wait() && slow.requests > 0; }, 60s),
               "then it serves");
     sim.check(unready_services(sim, 0).empty(), "it is ready");
   });
@@ -54,14 +55,14 @@ TEST_CASE("an on_start that throws or hangs restarts its service and does not af
     sim.add("node", 1, [&](troupe::node& node) { node.host<plain_worker>({.name = "other"}, &other); });
     sim[0].host<scripted_worker>({.start_timeout = 3s}, &plan);
     sim.wait(1s);
-    sim.check(sim[0].client<Worker>("other").work(0).wait(), "the other service works");
+    sim.check(sim[0].client<Worker>("other").work(0).result().wait(), "the other service works");
     sim.check(unready_services(sim, 0).find("no database") != std::string::npos, "the reason is reported");
-    sim.check(sim.client<Worker>().work(0).wait() && plan.starts == 3, "the third start succeeds");
+    sim.check(sim.client<Worker>().work(0).result().wait() && plan.starts == 3, "the third start succeeds");
     sim.check(logged(sim, "on_start() threw an exception: no database"), "the exception is logged");
     sim.check(logged(sim, "(hosting.start_timeout)"), "the timeout is logged");
 
     plan.on_request = [](context&) -> task<> { throw troupe::restart_service("corrupt"); };
-    sim.check(!sim.client<Worker>().work(0).wait(), "the request fails");
+    sim.check(!sim.client<Worker>().work(0).result().wait(), "the request fails");
     sim.check(sim.eventually([&] { return plan.starts == 4; }), "on_start runs again after a restart");
   });
 }
@@ -180,7 +181,7 @@ TEST_CASE("a timer survives runs that throw or hang, never overlaps, and can be 
     sim.check(seconds == std::vector<long>{2, 4, 10, 12}, "the runs keep to the schedule");
     sim.check(logged(sim, "timer 'tick' threw an exception: bad run"), "the exception is logged");
     sim.check(logged(sim, "the run did not finish within 5"), "the timeout is logged");
-    sim.check(worker.work(0).wait() && plan.starts == 1, "the service is not affected");
+    sim.check(worker.work(0).result().wait() && plan.starts == 1, "the service is not affected");
     plan.timer.cancel();  // The timer has ended, so this does nothing.
   });
 }
@@ -206,18 +207,19 @@ TEST_CASE("a replica that is not ready executes nothing, and leaves load balanci
     const auto worker = sim.host<scripted_worker>(1, &plan);
     is_ready = false;
     sim.wait(20ms);
-    for (int i = 0; i < 20; ++i) sim.check(worker.work(0).wait(), "calls fail over at once");
+    for (int i = 0; i < 20; ++i) sim.check(worker.work(0).result().wait(), "calls fail over at once");
     sim.check(sim.eventually([&] { return unready_services(sim, 0) == "not ready:"; }),
               "the state is gossiped");
     sim.check(unready_services(sim, 1) == "not ready:no disk", "the node itself gives the reason");
-    sim.check(sim[0].client<Worker>().work(0).wait(), "the other node calls");
+    sim.check(sim[0].client<Worker>().work(0).result().wait(), "the other node calls");
     const auto balance = sim[0].explain("life.Worker");
     for (const auto& candidate : balance.value().candidates)
       if (candidate.node == sim[1].self().node)
         sim.check(candidate.pick_probability == 0, "it is not picked");
     sim.check(plan.requests == 0, "the replica has executed nothing");
     is_ready = true;
-    sim.check(sim.eventually([&] { return worker.work(0).wait() && plan.requests > 0; }, 60s), "it returns");
+    sim.check(sim.eventually([&] { return worker.work(0).result().wait() && plan.requests > 0; }, 60s),
+              "it returns");
   });
 }
 
@@ -247,10 +249,11 @@ TEST_CASE("requests go only to the instances that have started and are ready") {
     plan.on_request = [](context& ctx) { return ctx.set_ready(false, "used"), do_nothing(ctx); };
     sim.add("node", 1, [&](troupe::node& node) { node.host<scripted_worker>({.instances = 3}, &plan); });
     const auto worker = sim.client<Worker>();
-    for (int i = 0; i < 3; ++i, sim.wait(10ms)) (void)worker.work(0).timeout(1s).wait();
+    for (int i = 0; i < 3; ++i, sim.wait(10ms)) (void)worker.work(0).timeout(1s).result().wait();
     sim.check(plan.starts == 3 && plan.requests == 2, "the two started instances served one request each");
     sim.wait(30s);
-    sim.check(worker.work(0).wait() && plan.requests == 3, "the slow instance serves once it has started");
+    sim.check(worker.work(0).result().wait() && plan.requests == 3,
+              "the slow instance serves once it has started");
   });
 }
 

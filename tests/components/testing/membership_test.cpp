@@ -14,7 +14,7 @@ namespace {
 void host_nothing(node&) {}
 
 std::uint64_t counter_of(node& member, const std::string& name) {
-  const auto reply = member.client<admin::Admin>().connections().to_node(member.self().node).wait();
+  const auto reply = member.client<admin::Admin>().connections().to_node(member.self().node).result().wait();
   REQUIRE(reply);
   for (const auto entry : reply->getCounters())
     if (entry.getName() == name.c_str()) return entry.getValue();
@@ -24,7 +24,8 @@ std::uint64_t counter_of(node& member, const std::string& name) {
 
 /// Returns true if the test's client can call the node with the id `target`.
 bool can_call(testing::cluster& cluster, node_id target) {
-  return static_cast<bool>(cluster.client<admin::Admin>().node().to_node(target).timeout(100ms).wait());
+  return static_cast<bool>(
+      cluster.client<admin::Admin>().node().to_node(target).timeout(100ms).result().wait());
 }
 
 }  // namespace

@@ -33,7 +33,7 @@ class lost_update_inventory final : public shop::InventoryService {
 
   task<std::uint64_t> reserve(context& ctx, std::string, std::vector<shop::Item> items) override {
     const auto old_count = tea_;
-    const auto total_cents = (co_await catalog_.quote(ctx, items)).value();
+    const auto total_cents = (co_await catalog_.quote(ctx, items).result()).value();
     tea_ = old_count - 1;
     co_return total_cents;
   }
@@ -48,7 +48,7 @@ template <class Inventory>
 void check_stock(testing::simulation& sim) {
   start_shop<shop::cart_service, Inventory>(sim);
   const auto bought = run_shoppers(sim, 3, 10);
-  const auto remaining = sim.client<shop::Inventory>().stock("tea").wait();
+  const auto remaining = sim.client<shop::Inventory>().stock("tea").result().wait();
   sim.check(remaining.value() + bought == 10'000, "every item is either sold or in stock");
 }
 
@@ -62,8 +62,8 @@ class retrying_cart final : public shop::cart_service {
 
   task<CheckoutResults> checkout(context& ctx, std::string user) override {
     const auto order = ctx.call_id();
-    const auto paid = co_await payment_client_.charge(ctx, user, 450, order);
-    if (!paid) (void)co_await payment_client_.charge(ctx, user, 450, order);
+    const auto paid = co_await payment_client_.charge(ctx, user, 450, order).result();
+    if (!paid) (void)co_await payment_client_.charge(ctx, user, 450, order).result();
     co_return {};
   }
 
@@ -77,7 +77,7 @@ void audit_charges(testing::simulation& sim) {
   sim.start_faults();
   run_shoppers(sim, 3, 20);
   sim.stop_faults();
-  const auto report = sim.client<shop::Payment>().report().timeout(10s).wait();
+  const auto report = sim.client<shop::Payment>().report().timeout(10s).result().wait();
   std::set<std::string> orders;
   for (const auto& charge : report.value().charges)
     sim.check(orders.insert(charge.order_id).second, "no order is charged twice");
@@ -112,9 +112,9 @@ class locking_catalog final : public shop::catalog_service {
       : inventory_(std::move(inventory)), mode_(mode) {}
 
   task<std::uint64_t> quote(context& ctx, std::vector<shop::Item> items) override {
-    if (items.empty() && mode_ == call_mode::unlocked) (void)co_await inventory_.stock(ctx, "tea");
+    if (items.empty() && mode_ == call_mode::unlocked) (void)co_await inventory_.stock(ctx, "tea").result();
     const auto lock = co_await mutex_.lock();
-    if (items.empty() && mode_ == call_mode::locked) (void)co_await inventory_.stock(ctx, "tea");
+    if (items.empty() && mode_ == call_mode::locked) (void)co_await inventory_.stock(ctx, "tea").result();
     co_return co_await catalog_service::quote(ctx, std::move(items));
   }
 
@@ -134,9 +134,9 @@ void reserve_and_reprice(testing::simulation& sim) {
       co_await troupe::sleep(sim.random.below(1000) * 1ms);
       const auto start_time = sim.now();
       if (user == 0)
-        (void)co_await inventory.reserve("", tea);
+        (void)co_await inventory.reserve("", tea).result();
       else
-        (void)co_await catalog.quote(nothing);
+        (void)co_await catalog.quote(nothing).result();
       sim.check(sim.now() - start_time < 200ms, "no call blocks until its deadline");
     }
   });

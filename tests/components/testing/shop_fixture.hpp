@@ -38,8 +38,8 @@ inline unsigned run_shoppers(testing::cluster& cluster, std::size_t user_count, 
     const auto user = "user-" + std::to_string(user_index);
     for (int i = 0; i < purchases_per_user; ++i) {
       co_await troupe::sleep(cluster.random.below(2000) * 1ms);
-      (void)co_await cart.add(user, tea);
-      const auto paid = co_await cart.checkout(user);
+      (void)co_await cart.add(user, tea).result();
+      const auto paid = co_await cart.checkout(user).result();
       if (paid) ++bought;
     }
   });

@@ -28,8 +28,9 @@ void run_shop_with_faults(testing::simulation& sim) {
 std::string failure_of(const scripted_risk::script& handler) {
   return testing::simulate(2,
                            [&](testing::simulation& sim) {
-                             sim.check(sim.host<scripted_risk>(1, handler).assess(1).timeout(20min).wait(),
-                                       "the call succeeds");
+                             sim.check(
+                                 sim.host<scripted_risk>(1, handler).assess(1).timeout(20min).result().wait(),
+                                 "the call succeeds");
                            })
       .run.failure.value_or("");
 }
@@ -85,7 +86,7 @@ TEST_CASE("an invariant fails at the turn that violates it even if a later turn 
     });
     sim.invariant("the door is shut", [&] { return !is_open; });
     sim.wait(5s);
-    (void)risk.assess(1).wait();
+    (void)risk.assess(1).result().wait();
     sim.wait(5s);
   });
   CHECK(found.run.failure.value_or("") == "check failed: the door is shut");
@@ -105,7 +106,7 @@ TEST_CASE("a caller that reaches both sides of a partition loses no calls when t
         sim.host<scripted_risk>(3, [](context& ctx, std::uint64_t) -> task<> { co_await ctx.sleep(3s); });
     sim.partition({0}, {1, 2});
     for (std::size_t i = 0; i < 12; ++i)
-      sim.check(risk.assess(1).to_node(sim[i % 3].self().node).timeout(4s).wait(),
+      sim.check(risk.assess(1).to_node(sim[i % 3].self().node).timeout(4s).result().wait(),
                 "every node responds within the timeout");
   }));
 }
@@ -141,7 +142,7 @@ TEST_CASE("misusing the cluster in a handler or an invariant fails without crash
   const auto found = testing::simulate(1, [](testing::simulation& sim) {
     const auto risk =
         sim.host<scripted_risk>(1, [&](context&, std::uint64_t) -> task<> { co_return sim.kill(0); });
-    sim.check(!risk.assess(1).wait() && sim.is_running(0), "a handler cannot kill a node");
+    sim.check(!risk.assess(1).result().wait() && sim.is_running(0), "a handler cannot kill a node");
     sim.invariant("the node has a name", [&] { return !sim[0].name().empty(); });
     sim.drain(0);
   });
@@ -158,7 +159,7 @@ TEST_CASE("services observe clock skew and slow nodes and packet loss") {
     sim.host<shop::catalog_service>();
     const auto time_calls = [&](const auto& risk_client) {
       const auto start_time = sim.now();
-      for (int i = 0; i < 20; ++i) (void)risk_client.assess(1).timeout(10s).wait();
+      for (int i = 0; i < 20; ++i) (void)risk_client.assess(1).timeout(10s).result().wait();
       return sim.now() - start_time;
     };
     const auto remote_client = sim[1].client<shop::Risk>();

@@ -51,7 +51,7 @@ struct fleet {
   }
 
   static task<> read_all(client<Engine> engine, std::uint32_t count, std::uint32_t millis) {
-    auto tokens = co_await engine.generate(count, millis);
+    auto tokens = co_await engine.generate(count, millis).result();
     while (const auto token = co_await tokens.next()) continue;
   }
 
@@ -61,7 +61,7 @@ struct fleet {
     for (auto& state : replicas) state.streams = 0;
     sim.run(streams, [&](std::size_t index) -> task<> {
       co_await sleep(index * 200ms);
-      (void)co_await with_timeout(10s, read_all(engine, count, millis()));
+      (void)co_await with_timeout(10s, read_all(engine, count, millis())).result();
     });
     return replicas[0].streams / static_cast<double>(streams);
   }
@@ -97,9 +97,10 @@ TEST_CASE("a recovered replica gets streams again while its old ones still hang"
   simulate([](fleet& engines) {
     const auto millis = [] { return 150; };
     engines.run(50, millis);
-    std::vector<decltype(engines.engine.generate(1, 1).wait())> hung;
+    std::vector<decltype(engines.engine.generate(1, 1).result().wait())> hung;
     for (int i = 0; i < 20; ++i)
-      hung.push_back(engines.engine.generate(1, 3'600'000).to_node(engines.sim[0].self().node).wait());
+      hung.push_back(
+          engines.engine.generate(1, 3'600'000).to_node(engines.sim[0].self().node).result().wait());
     CHECK(engines.run(100, millis) < .05);
     engines.run(220, millis);
     CHECK(engines.run(100, millis) > .2);
@@ -117,10 +118,11 @@ TEST_CASE("subscriptions are spread evenly, however much their topics differ" * 
 TEST_CASE("idle subscriptions do not move the calls of other methods") {
   simulate([](fleet& engines) {
     const auto engine = engines.engine;
-    std::vector<decltype(engine.generate(1, 1).wait())> idle;
+    std::vector<decltype(engine.generate(1, 1).result().wait())> idle;
     for (int i = 0; i < 50; ++i)
-      REQUIRE(idle.emplace_back(engine.generate(1, 3'600'000).to_node(engines.sim[0].self().node).wait()));
-    for (int i = 0; i < 300; ++i) REQUIRE(engine.ping().wait());
+      REQUIRE(idle.emplace_back(
+          engine.generate(1, 3'600'000).to_node(engines.sim[0].self().node).result().wait()));
+    for (int i = 0; i < 300; ++i) REQUIRE(engine.ping().result().wait());
     CHECK(engines.replicas[0].pings > 60);
   });
 }

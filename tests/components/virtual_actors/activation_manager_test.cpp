@@ -91,7 +91,7 @@ TEST_CASE("calls in flight share commits, and none has a response before its com
   world.on_commit = [&](const storage::row& row) {
     if (row.service != world.service) return;
     const auto record = virtual_actors::actor_record::parse(row.bytes);
-    committed = detail::decode_trusted<cells::CellState>(record->state.get()).value;
+    committed = detail::decode_trusted<cell::State>(record->state.get()).value;
   };
   std::function<void()> call_again = [&] {
     world.call(world.owner(), 1, increment, [&](const auto&) {
@@ -162,10 +162,12 @@ TEST_CASE("an actor that fails to activate or requests a restart is recreated wi
   CHECK(world.events == std::vector<std::string>{"+2", "+1", "+1", "+1"});
 }
 
-TEST_CASE("a corrupt or mistyped row is not loaded") {
+TEST_CASE("a row that is corrupt or has a newer version is not loaded") {
   manager_fixture world;
   capnp::MallocMessageBuilder other;
-  other.initRoot<stored::Actor>().getState().initAs<cells::zero_copy::LaterCellState>();
+  auto migrated = other.initRoot<stored::Actor>();
+  migrated.getState().initAs<cells::zero_copy::Item>();
+  migrated.setStateVersion(1);
   const std::string foreign(virtual_actors::flat_struct(other.getRoot<stored::Actor>().asReader()).bytes());
   for (const auto& bad_row :
        {storage::row{world.service, "2", 1, "no message at all"}, storage::row{world.service, "3", 1, ""},
@@ -173,7 +175,7 @@ TEST_CASE("a corrupt or mistyped row is not loaded") {
     world.store->save({bad_row}, [](const auto&) {});
   CHECK(world.run(increment, 2).starts_with("test.Cell '2': the stored row is corrupt"));
   CHECK(world.run(increment, 3).starts_with("test.Cell '3': the stored row is corrupt"));
-  CHECK(world.run(increment, 4).starts_with("test.Cell '4': the stored state has a different struct type"));
+  CHECK(world.run(increment, 4).starts_with("test.Cell '4': its data has version 1"));
 }
 
 // --- Deactivation and handoff --------------------------------------------------------------------------

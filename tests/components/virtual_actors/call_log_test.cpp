@@ -20,7 +20,7 @@ struct call_log_fixture : manager_fixture {
             .keep_until = to_micros(now.time_since_epoch() + 1000h + 10min)};
   }
   void record(const call_identity& identity, call_outcome ending = call_outcome::completed) {
-    const cells::LaterCellState results{.note = std::string(result_bytes, 'x')};
+    const cells::Item results{.note = std::string(result_bytes, 'x')};
     const auto write = [&](auto target) { detail::write_pointer(target, results); };
     const logged_call logged{identity, ending, flat_struct::written_by(write)};
     CHECK(run([&](activation& actor) { return record_call(actor.storage(), logged); }) == "");

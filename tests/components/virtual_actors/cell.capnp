@@ -10,14 +10,13 @@ interface Cell $Troupe.service("test.Cell") $Troupe.virtualActor $Troupe.timeout
   swap @1 (key :Int64 $Troupe.affinityKey, value :UInt64) -> (before :UInt64);
   set @2 (key :Int64 $Troupe.affinityKey, value :UInt64) -> () $Troupe.idempotency(idempotent);
   setLater @3 (key :Int64 $Troupe.affinityKey, value :UInt64, millis :UInt32) -> () $Troupe.idempotency(idempotent);
+
+  struct State {
+    value @0 :UInt64;
+  }
 }
 
-struct CellState {
+struct Item {
   value @0 :UInt64;
-}
-
-struct LaterCellState {
-  value @0 :UInt64;
-  limit @1 :UInt64 = 7;
-  note @2 :Text;
+  note @1 :Text;
 }

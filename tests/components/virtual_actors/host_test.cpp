@@ -45,8 +45,7 @@ struct host_fixture {
 /// A cell that reports its thread in place of its node.
 class thread_cell final : public cell {
  public:
-  thread_cell(const actor_key& key, state<State> actor_state)
-      : cell(key, actor_state, std::to_string(std::hash<std::thread::id>()(std::this_thread::get_id()))) {}
+  thread_cell() : cell(std::to_string(std::hash<std::thread::id>()(std::this_thread::get_id()))) {}
 };
 
 /// Crashes the instance that receives a request with the metadata key "crash".
@@ -65,12 +64,12 @@ class crashing_interceptor final : public server_interceptor {
 
 std::size_t count_owners(const client<cells::Cell>& cell_client) {
   std::set<std::string> names;
-  for (int key = 0; key < 50; ++key) names.insert(cell_client.get(key).wait().value().node);
+  for (int key = 0; key < 50; ++key) names.insert(cell_client.get(key).wait().node);
   return names.size();
 }
 
 std::uint64_t value_of(const client<cells::Cell>& cell_client, std::int64_t key) {
-  return cell_client.get(key).wait().value().value;
+  return cell_client.get(key).wait().value;
 }
 
 }  // namespace
@@ -95,7 +94,7 @@ TEST_CASE("a rolling replacement of all nodes fails no call and neither loses no
   auto first_error = std::async(std::launch::async, [&]() -> std::string {
     for (std::uint64_t round = 0; keep_running; ++round)
       for (int key = -20; key < 20; ++key) {
-        const auto reply = cell_client.swap(key, round + 1).wait();
+        const auto reply = cell_client.swap(key, round + 1).result().wait();
         if (!reply) return reply.error().explain();
         if (*reply != round) return "a write was lost or repeated";
       }
@@ -125,21 +124,21 @@ TEST_CASE("after a save conflict a call is retried whatever its idempotency") {
       store->save({row, expected_version}, on_done);
     }));
   };
-  REQUIRE(cell_client.set(1, 10).wait());
+  REQUIRE(cell_client.set(1, 10).result().wait());
   save_as_other_owner();
-  CHECK(cell_client.set(1, 11).wait());
+  CHECK(cell_client.set(1, 11).result().wait());
   save_as_other_owner();
-  CHECK(cell_client.swap(1, 12).wait().value() == 11);
+  CHECK(cell_client.swap(1, 12).wait() == 11);
   CHECK(value_of(cell_client, 1) == 12);
 }
 
 TEST_CASE("a reminder survives a restart of the whole cluster") {
   host_fixture cluster;
-  REQUIRE(cluster.add_node().client<cells::Cell>().setLater(5, 42, 300).wait());
+  REQUIRE(cluster.add_node().client<cells::Cell>().setLater(5, 42, 300).result().wait());
   cluster.nodes.clear();
   const auto admin = cluster.add_node().client<admin::ActorAdmin>();
   CHECK(eventually([&] {
-    const auto reply = admin.inspect("test.Cell", "5").wait();
+    const auto reply = admin.inspect("test.Cell", "5").result().wait();
     return reply && std::string(reply->getJson()).find("42") != std::string::npos;
   }));
 }
@@ -159,15 +158,16 @@ TEST_CASE("the admin service locates an actor without activating it and lists th
   host_fixture cluster;
   const auto cell_client = cluster.add_node().client<cells::Cell>();
   const auto admin = cluster.nodes.back().client<admin::ActorAdmin>();
-  for (const int key : {3, -7, -7}) REQUIRE(cell_client.set(key, 1).wait());
-  const auto used = admin.locate("test.Cell", "-7").wait(), unused = admin.locate("test.Cell", "8").wait();
+  for (const int key : {3, -7, -7}) REQUIRE(cell_client.set(key, 1).result().wait());
+  const auto used = admin.locate("test.Cell", "-7").result().wait(),
+             unused = admin.locate("test.Cell", "8").result().wait();
   CHECK(used.value().getActor().getOwner() == "n1");
   CHECK(used->getActor().getLive());
   CHECK(used->getActor().getVersion() > 0);
   CHECK(!unused.value().getActor().getLive());
-  CHECK(admin.locate("test.Cell", "ann").wait().error().code == code::invalid_argument);
-  CHECK(admin.inspect("test.Cell", "8").wait().error().code == code::not_found);
-  const auto actor_stats = admin.actors("test.Cell", 5).wait();
+  CHECK(admin.locate("test.Cell", "ann").result().wait().error().code == code::invalid_argument);
+  CHECK(admin.inspect("test.Cell", "8").result().wait().error().code == code::not_found);
+  const auto actor_stats = admin.actors("test.Cell", 5).result().wait();
   REQUIRE(actor_stats.value().getBusiest().size() == 2);
   CHECK(actor_stats->getBusiest()[0].getKey() == "-7");
   CHECK(cluster.nodes.back().explain("test.Cell")->policy == "owner");
@@ -180,16 +180,17 @@ TEST_CASE("four instances run actors on four threads and the admin service reach
   const auto cell_client = server.client<cells::Cell>();
   const auto admin = server.client<admin::ActorAdmin>();
   CHECK(count_owners(cell_client) == 4);
-  REQUIRE(cell_client.set(7, 1).wait());
-  const auto all = admin.actors("test.Cell", 100).wait(), top = admin.actors("test.Cell", 1).wait();
+  REQUIRE(cell_client.set(7, 1).result().wait());
+  const auto all = admin.actors("test.Cell", 100).result().wait(),
+             top = admin.actors("test.Cell", 1).result().wait();
   CHECK(all.value().getBusiest().size() == 50);
   REQUIRE(top.value().getBusiest().size() == 1);
   CHECK(top->getBusiest()[0].getKey() == "7");
   for (int number = 0; number < 50; ++number) {
     const auto key = std::to_string(number);
-    const auto before = admin.locate("test.Cell", key).wait();
-    CHECK(admin.deactivateActor("test.Cell", key).wait());
-    const auto after = admin.locate("test.Cell", key).wait();
+    const auto before = admin.locate("test.Cell", key).result().wait();
+    CHECK(admin.deactivateActor("test.Cell", key).result().wait());
+    const auto after = admin.locate("test.Cell", key).result().wait();
     CHECK(before.value().getActor().getLive());
     CHECK(!after.value().getActor().getLive());
   }
@@ -205,12 +206,12 @@ TEST_CASE("all actors keep their state when one of four instances crashes") {
   SUBCASE("the instance only runs actors") { instance = 1; }
   std::int64_t crashing_key = 100;
   while (sharding::shard_of(affinity_of(crashing_key)) % 4 != instance) ++crashing_key;
-  for (int key = 0; key < 20; ++key) REQUIRE(cell_client.set(key, 1).wait());
+  for (int key = 0; key < 20; ++key) REQUIRE(cell_client.set(key, 1).result().wait());
   const auto admin = cluster.nodes.back().client<admin::ActorAdmin>();
-  REQUIRE(cell_client.get(crashing_key).wait());
-  REQUIRE(!cell_client.get(crashing_key).metadata("crash", "yes").wait());
-  for (int key = 0; key < 20; ++key) CHECK(cell_client.swap(key, 2).wait().value() == 1);
-  const auto location = admin.locate("test.Cell", std::to_string(crashing_key)).wait();
+  REQUIRE(cell_client.get(crashing_key).result().wait());
+  REQUIRE(!cell_client.get(crashing_key).metadata("crash", "yes").result().wait());
+  for (int key = 0; key < 20; ++key) CHECK(cell_client.swap(key, 2).wait() == 1);
+  const auto location = admin.locate("test.Cell", std::to_string(crashing_key)).result().wait();
   CHECK(!location.value().getActor().getLive());  // proves that the instance has restarted
 }
 

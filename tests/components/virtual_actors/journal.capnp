@@ -2,20 +2,29 @@
 # Two versions of an actor's state, for state_test.cpp.
 
 using Cxx = import "/capnp/c++.capnp";
+using Troupe = import "/troupe/annotations.capnp";
 $Cxx.namespace("journals");
 
-struct Journal {
-  entries @0 :List(Entry);
+interface Diary $Troupe.service("test.Diary") $Troupe.virtualActor {
+  touch @0 (key :Int64 $Troupe.affinityKey) -> ();
+
+  struct State {
+    entries @0 :List(Entry);
+  }
 }
 
 struct Entry {
   name @0 :Text;
 }
 
-struct LaterJournal {
-  entries @0 :List(LaterEntry);
-  limit @1 :UInt64 = 7;
-  note @2 :Text;
+interface LaterDiary $Troupe.service("test.LaterDiary") $Troupe.virtualActor {
+  touch @0 (key :Int64 $Troupe.affinityKey) -> ();
+
+  struct State {
+    entries @0 :List(LaterEntry);
+    limit @1 :UInt64 = 7;
+    note @2 :Text;
+  }
 }
 
 struct LaterEntry {

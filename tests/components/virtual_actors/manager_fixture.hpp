@@ -25,15 +25,14 @@ struct hook_log {
 
 class recording_cell final : public cell {
  public:
-  recording_cell(const actor_key& key, state<State> actor_state, hook_log* hooks)
-      : cell(key, actor_state, ""), key_(key.text), hooks_(*hooks) {}
+  explicit recording_cell(hook_log* hooks) : hooks_(*hooks) {}
 
   task<> on_activate(context&) override {
     if (hooks_.sets_reminder_on_activate) set_reminder("regular", {1min, 1min});
-    co_return record_event("+" + key_);
+    co_return record_event("+" + std::to_string(key()));
   }
   task<> on_deactivate(context&) override {
-    record_event("-" + key_);
+    record_event("-" + std::to_string(key()));
     if (hooks_.deactivation_delay) co_await hooks_.deactivation_delay();
     if (hooks_.saves_on_deactivate) co_await write(value() + 100);
   }
@@ -49,7 +48,6 @@ class recording_cell final : public cell {
     if (hooks_.failing_events.contains(event)) throw std::runtime_error(event + " fails");
   }
 
-  std::string key_;
   hook_log& hooks_;
 };
 

@@ -43,7 +43,8 @@ class random_schedule {
         world_(node_count,
                {.consistency = plan.mode,
                 .rebalance_window = 1s,
-                .idle_timeout = plan.seed % 5 == 0 ? 100ms : 1h},
+                .idle_timeout = plan.seed % 5 == 0 ? 100ms : 1h,
+                .has_separate_data = true},  // each seed has its own service in a shared store
                actor_class::of<cell>(std::string()), plan.seed) {
     if (plan.store) world_.store = plan.store;
     world_.service += std::to_string(plan.seed);

@@ -14,24 +14,18 @@ namespace state_test {
 using namespace troupe;
 using namespace troupe::test;
 using namespace journals;
+using Journal = Diary::State;
+using LaterJournal = LaterDiary::State;
+
+constexpr std::uint16_t map_slot = 8, log_slot = 9;
 
 /// An actor that appends the payload of each reminder to its state.
 template <class Version>
-class journal_actor final : public cells::CellService {
+class journal_actor final : public client<Version>::Service {
  public:
-  using State = Version;
-  using virtual_actor::set_reminder;
-
-  journal_actor(const actor_key&, state<State> saved) : state_(saved) {}
-
   task<> on_reminder(context&, const reminder& fired) override {
-    auto& entries = state_.edit().entries;
-    entries.push_back(fired.payload_as<typename decltype(State::entries)::value_type>());
-    co_return;
+    co_return this->state_.edit()->entries.push_back({.name = fired.payload});
   }
-
- private:
-  state<State> state_;
 };
 
 std::string names_in(const Journal& journal) {
@@ -41,28 +35,20 @@ std::string names_in(const Journal& journal) {
 }
 
 task<> add(activation& actor, std::string name) {
-  state<Journal>(actor).edit().entries.push_back({.name = name});
+  state<Journal>(actor).edit()->entries.push_back({.name = name});
   co_return;
 }
 
 struct journal_fixture : manager_fixture {
-  journal_fixture() { deploy<Journal>(); }
+  journal_fixture() {
+    service = "test.Diary";
+    interface_id = DiaryService::descriptor().id;
+    deploy<Diary>();
+  }
 
-  /// Restarts the node with another version of the state. Real versions of a struct share their type id, but
-  /// two structs in one program cannot, so this also changes the id in the actor's row.
+  /// Restarts the node with another version of the state.
   template <class Version>
   void deploy() {
-    kill(machines[0]);
-    storage::row row;
-    store->load({service, "1"}, [&](const auto& loaded) { row = loaded.value(); });
-    if (row.version != 0) {
-      auto record = virtual_actors::actor_record::parse(row.bytes).value();
-      record.schema_id = detail::value_traits<Version>::layout.id;
-      row.bytes = record.serialize();
-      const auto expected_version = row.version++;
-      store->save({row, expected_version},
-                  [](const auto& saved) { CHECK(saved.value() == storage::save_result::ok); });
-    }
     actors = actor_class::of<journal_actor<Version>>();
     restart();
   }
@@ -78,9 +64,9 @@ struct journal_fixture : manager_fixture {
     run_ok([&](activation& actor) {
       state<Journal> journal(actor);
       const auto snapshot = journal.snapshot();
-      CHECK(*snapshot == *journal);
+      CHECK(*snapshot == journal.copy());
       CHECK(snapshot.exists() == journal.exists());
-      text = (journal.exists() ? "" : "(none)") + names_in(*journal);
+      text = (journal.exists() ? "" : "(none)") + names_in(journal);
       return do_nothing();
     });
     return text;
@@ -104,58 +90,57 @@ TEST_CASE("an older version keeps the fields of a newer one in the state, its li
   journal_fixture world;
   world.append("a");
 
-  world.deploy<LaterJournal>();
+  world.deploy<LaterDiary>();
   const LaterEntry weighed{.name = "b", .amount = 5, .unit = "kg"};
   world.run_ok([&](activation& actor) {
     state<LaterJournal> journal(actor);
-    CHECK(*journal == LaterJournal{.entries = {{.name = "a"}}, .limit = 7});
-    auto& edited = journal.edit();
+    CHECK(journal.copy() == LaterJournal{.entries = {{.name = "a"}}, .limit = 7});
+    LaterJournal& edited = journal.edit();
     edited.entries.push_back(weighed);
     edited.limit = 9;
     edited.note = "kept";
-    state_map<int, LaterEntry>(journal, "map").put(1, weighed);
+    state_map<int, LaterEntry>(actor, map_slot).put(1, weighed);
     return do_nothing();
   });
 
-  world.deploy<Journal>();
+  world.deploy<Diary>();
   world.append("c");
   world.run_ok([](activation& actor) -> task<> {
     state<Journal> journal(actor);
-    auto& entries = journal.edit().entries;
+    auto& entries = journal.edit()->entries;
     std::swap(entries.at(0), entries.at(1));  // the unknown fields move with their element
-    state_map<int, Entry> map(journal, "map");
-    auto entry = (co_await map.get(1)).value();
+    state_map<int, Entry> map(actor, map_slot);
+    Entry& entry = co_await map.edit(1);
     entry.name = "renamed";
-    map.put(1, entry);
-    state_log<Entry>(journal, "log").append(entry);
+    state_log<Entry>(actor, log_slot).append(entry);
   });
   CHECK(world.names() == "b,a,c,");
 
-  world.deploy<LaterJournal>();
+  world.deploy<LaterDiary>();
   const LaterJournal expected{.entries = {weighed, {.name = "a"}, {.name = "c"}}, .limit = 9, .note = "kept"};
   const LaterEntry renamed{.name = "renamed", .amount = 5, .unit = "kg"};
   world.run_ok([&](activation& actor) -> task<> {
     state<LaterJournal> journal(actor);
-    CHECK(*journal == expected);
-    state_map<int, LaterEntry> map(journal, "map");
-    state_log<LaterEntry> log(journal, "log");
+    CHECK(journal.copy() == expected);
+    state_map<int, LaterEntry> map(actor, map_slot);
+    state_log<LaterEntry> log(actor, log_slot);
     const auto found = co_await map.get(1);
-    const auto logged = co_await log.read(1);
-    CHECK(found.value() == renamed);
+    const auto logged = co_await log.read(1, 1);
+    CHECK(found.copy() == renamed);
     CHECK(logged.at(0).value == renamed);
   });
 }
 
 TEST_CASE("clear also deletes the fields of a newer version") {
   journal_fixture world;
-  world.deploy<LaterJournal>();
+  world.deploy<LaterDiary>();
   world.run_ok(
-      [](activation& actor) { return state<LaterJournal>(actor).edit().note = "old", do_nothing(); });
-  world.deploy<Journal>();
+      [](activation& actor) { return state<LaterJournal>(actor).edit()->note = "old", do_nothing(); });
+  world.deploy<Diary>();
   world.run_ok([](activation& actor) { return state<Journal>(actor).clear(), add(actor, "a"); });
-  world.deploy<LaterJournal>();
+  world.deploy<LaterDiary>();
   world.run_ok([](activation& actor) {
-    CHECK(*state<LaterJournal>(actor) == LaterJournal{.entries = {{.name = "a"}}});
+    CHECK(state<LaterJournal>(actor).copy() == LaterJournal{.entries = {{.name = "a"}}});
     return do_nothing();
   });
 }
@@ -194,11 +179,11 @@ TEST_CASE("a reference to the state stays valid across a commit, and a failure d
   SUBCASE("the turn fails") { fails = true; }
   const auto failure = world.run([&](activation& actor) -> task<> {
     state<Journal> journal(actor);
-    auto& entries = journal.edit().entries;
+    auto& entries = journal.edit()->entries;
     entries.push_back({.name = "early"});
     co_await journal.commit();
     entries.push_back({.name = "late"});
-    CHECK(names_in(*journal) == "early,late,");
+    CHECK(names_in(journal) == "early,late,");
     if (fails) throw std::runtime_error("no");
   });
   CHECK(failure.empty() == !fails);
@@ -211,12 +196,12 @@ TEST_CASE("a write after clear is committed, also through an earlier reference")
   world.append("a");
   world.run_ok([](activation& actor) {
     state<Journal> journal(actor);
-    auto& edited = journal.edit();
+    Journal& edited = journal.edit();
     edited = {};
     journal.clear();
     edited.entries.push_back({.name = "b"});
-    CHECK(fmt::format("{}", edited) == fmt::format("{}", *journal));
-    CHECK(from_message<Journal>(to_message(edited)) == *journal);
+    CHECK(fmt::format("{}", edited) == fmt::format("{}", journal.copy()));
+    CHECK(from_message<Journal>(to_message(edited)) == journal.copy());
     return do_nothing();
   });
   world.check_names("b,");
@@ -255,7 +240,7 @@ TEST_CASE("a snapshot is affected neither by a running turn nor by later ones") 
     state<Journal> journal(actor);
     kept = journal.snapshot();
     co_await add(actor, "c");
-    CHECK(names_in(*journal) == "a,b,c,");
+    CHECK(names_in(journal) == "a,b,c,");
     const auto second = journal.snapshot();
     CHECK(&*second == &**kept);  // each version is decoded once
   });
@@ -264,19 +249,15 @@ TEST_CASE("a snapshot is affected neither by a running turn nor by later ones") 
   CHECK(names_in(*kept.value()) == "a,");
 }
 
-TEST_CASE("a reminder has a typed payload, and fails if its payload is not a struct") {
+TEST_CASE("the payload of a reminder survives a restart") {
   journal_fixture world;
-  world.run_ok([](activation& actor) {
-    auto& object = static_cast<journal_actor<Journal>&>(*actor.object());
-    object.set_reminder("typed", {.delay = 10s}, Entry{.name = "a"});
-    object.set_reminder("text", {.delay = 10s}, "not a struct");
-    return do_nothing();
+  const std::string payload("a\0\xff", 3);
+  world.run_ok([&](activation& actor) {
+    return actor.set_reminder("add", schedule{.delay = 10s}, payload), do_nothing();
   });
   world.restart();
   world.advance(15s);
-  world.check_names("a,");
-  REQUIRE_FALSE(world.logged_errors.empty());
-  CHECK(world.logged_errors.front().starts_with("a timer, reminder or task of '1' threw"));
+  world.check_names(payload + ",");
 }
 
 }  // namespace state_test

@@ -56,6 +56,7 @@ TEST_CASE("two clusters that host different services on one store are reported")
   world.advance(1min);
   CHECK(world.logged_errors.empty());
   world.service = "test.Other";
+  ++world.interface_id;
   SUBCASE("the clusters have the same name") {}
   SUBCASE("the clusters have different names") { world.cluster = "another"; }
   world.start_pair(2);

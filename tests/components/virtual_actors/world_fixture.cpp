@@ -2,6 +2,7 @@
 
 #include "node/ask_actor.hpp"
 #include "virtual_actors/storage/memory.hpp"
+#include "wire/annotations.hpp"
 
 namespace troupe::test {
 
@@ -93,6 +94,7 @@ time_point world_fixture::clock_of(const machine& host) const {
 
 void world_fixture::start(machine& host) {
   ++host.current_epoch.value;
+  host.store_id = 0;
   set_member_state(host, host, member_state::alive);
   host.group = std::make_shared<virtual_actors::instance_group>(instance_count, total_shards);
   host.instances.resize(instance_count);
@@ -110,6 +112,10 @@ void world_fixture::start_instance(machine& host, std::size_t index) {
   host_context.group = host.group;
   host_context.instance = index;
   host_context.max_result_bytes = max_result_bytes;
+  host_context.interface_id = interface_id;
+  host_context.key_type = capnp::schema::Type::INT64;
+  host_context.state_version = wire::state_version(actors.state);
+  host_context.announce_store = [this, &host](std::uint64_t id) { announce_store(host, id); };
   host_context.now = [this, &host] { return clock_of(host); };
   host_context.wall_micros = [this, &host] {
     return to_micros(clock_of(host).time_since_epoch() + 1000h + host.wall_clock_offset);
@@ -162,6 +168,14 @@ void world_fixture::drain(machine& host, std::function<void()> on_drained) {
 void world_fixture::set_member_state(machine& observer, const machine& subject, member_state new_state) {
   observer.view.members[subject.id] = {subject.current_epoch, "n" + std::to_string(subject.id.value),
                                        new_state, 100};
+  observer.view.members[subject.id].store_id = subject.store_id;
+}
+
+void world_fixture::announce_store(machine& host, std::uint64_t id) {
+  host.store_id = id;
+  for (auto& observer : machines)
+    for (auto& [node, member] : observer.view.members)
+      if (node == host.id && member.state == member_state::alive) member.store_id = id;
 }
 
 void world_fixture::advance(duration elapsed) {

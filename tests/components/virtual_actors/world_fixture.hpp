@@ -37,6 +37,7 @@ class world_fixture {
 
     node_id id;
     epoch current_epoch;
+    std::uint64_t store_id = 0;  // as the current process has announced it
     std::shared_ptr<virtual_actors::instance_group> group;
     std::vector<instance> instances;
     sharding::membership_snapshot view;
@@ -87,6 +88,7 @@ class world_fixture {
   std::uint64_t max_result_bytes = virtual_actors::runtime_context{}.max_result_bytes;  // likewise
   actor_class actors;                                                                   // likewise
   std::string service = "test.Cell", cluster = "one";
+  std::uint64_t interface_id = cell::descriptor().id;
   std::shared_ptr<storage::store> store;
   std::function<void(const storage::row&)> on_commit;
   std::vector<std::string> logged_errors;
@@ -104,6 +106,8 @@ class world_fixture {
   time_point clock_of(const machine& host) const;
   /// Returns the instance of `host` that runs the actor `key`, or null if it is down.
   static instance* instance_for(machine& host, std::uint32_t key);
+  /// Updates the views in which `host` is alive.
+  void announce_store(machine& host, std::uint64_t id);
   void run_turns(machine& host, std::size_t index);
 
   actor_options settings_;

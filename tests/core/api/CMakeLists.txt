@@ -9,6 +9,7 @@ troupe_add_test(api
     handlers_test.cpp
     interceptor_test.cpp
     interface_test.cpp
+    connection_pool_test.cpp
     connection_replacement_test.cpp
     misuse_test.cpp
     await_state_test.cpp

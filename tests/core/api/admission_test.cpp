@@ -24,7 +24,7 @@ TEST_CASE("a request that a replica rejects is executed exactly once on another 
   const auto bench = caller.client<lab::Bench>();
   // Wait until the caller is connected to both replicas.
   REQUIRE(eventually([&] {
-    (void)bench.echo("x").wait();
+    (void)bench.echo("x").result().wait();
     return counts_of(small).requests > 0 && counts_of(large).requests > 0;
   }));
   REQUIRE(caller.set_policy("lab.Bench", balancing::policy_kind::round_robin));
@@ -47,7 +47,7 @@ TEST_CASE("a call fails as overloaded without being executed if there is no othe
   std::promise<bool> first;
   nodes.bench.hold().then([&](auto reply) { first.set_value(static_cast<bool>(reply)); });
   REQUIRE(eventually([&] { return nodes.state->executed == 1; }));
-  const auto second = nodes.bench.hold().timeout(1s).wait();
+  const auto second = nodes.bench.hold().timeout(1s).result().wait();
   REQUIRE_FALSE(second);
   CHECK(second.error().explain().find("overloaded") != std::string::npos);
   CHECK(nodes.state->executed == 1);
@@ -60,12 +60,12 @@ TEST_CASE("a request whose deadline passes in the queue is not executed") {
   std::promise<void> unblocked;
   nodes.bench.block(800).then([&](auto) { unblocked.set_value(); });
   REQUIRE(eventually([&] { return nodes.state->running == 1; }));
-  const auto expired_reply = nodes.bench.about("").timeout(50ms).wait();
+  const auto expired_reply = nodes.bench.about("").timeout(50ms).result().wait();
   REQUIRE_FALSE(expired_reply);
   CHECK(expired_reply.error().code == code::deadline_exceeded);
   unblocked.get_future().wait();
   // The service handles requests in order, so once this call returns, the expired request has left the queue.
-  REQUIRE(nodes.bench.put({}).wait());
+  REQUIRE(nodes.bench.put({}).result().wait());
   CHECK(nodes.state->executed == 0);
   CHECK(counts_of(nodes.server).expired == 1);
 }
@@ -76,12 +76,12 @@ TEST_CASE("a nested call inherits the criticality of its request unless its meth
     REQUIRE(reply);
     return reply->criticality;
   };
-  CHECK(criticality_seen(nodes.bench.minor("ask").wait()) == "sheddable");
-  CHECK(criticality_seen(nodes.bench.major("ask").wait()) == "critical");
-  CHECK(criticality_seen(nodes.bench.minor("insist").wait()) == "critical");
-  CHECK(criticality_seen(nodes.server.client<lab::Aide>().about(0).wait()) == "normal");
+  CHECK(criticality_seen(nodes.bench.minor("ask").result().wait()) == "sheddable");
+  CHECK(criticality_seen(nodes.bench.major("ask").result().wait()) == "critical");
+  CHECK(criticality_seen(nodes.bench.minor("insist").result().wait()) == "critical");
+  CHECK(criticality_seen(nodes.server.client<lab::Aide>().about(0).result().wait()) == "normal");
   CHECK(criticality_seen(
-            nodes.server.client<lab::Aide>().about(0).criticality(criticality::sheddable).wait()) ==
+            nodes.server.client<lab::Aide>().about(0).criticality(criticality::sheddable).result().wait()) ==
         "sheddable");
 }
 
@@ -98,11 +98,11 @@ TEST_CASE("a service that fills up sheds sheddable requests first and critical r
     return eventually([&] { return counts_of(nodes.server).in_flight == static_cast<unsigned>(count); });
   };
   REQUIRE(fill_to(7, [&] { return nodes.bench.minor("hold"); }));
-  CHECK(is_rejected(nodes.bench.minor("hold").timeout(2s).wait()));
+  CHECK(is_rejected(nodes.bench.minor("hold").timeout(2s).result().wait()));
   REQUIRE(fill_to(9, [&] { return nodes.bench.hold(); }));
-  CHECK(is_rejected(nodes.bench.hold().timeout(2s).wait()));
+  CHECK(is_rejected(nodes.bench.hold().timeout(2s).result().wait()));
   REQUIRE(fill_to(10, [&] { return nodes.bench.major("hold"); }));
-  CHECK(is_rejected(nodes.bench.major("hold").timeout(2s).wait()));
+  CHECK(is_rejected(nodes.bench.major("hold").timeout(2s).result().wait()));
   CHECK(nodes.state->executed == 10);
   nodes.state->release = true;
   CHECK(eventually([&] { return completed == 10; }));
@@ -143,7 +143,7 @@ TEST_CASE("a request that is cancelled while it is queued is not executed") {
   REQUIRE(eventually([&] { return completed == 5; }));
   nodes.state->release = true;
   REQUIRE(eventually([&] { return completed == 6; }));
-  REQUIRE(nodes.bench.put({}).wait());
+  REQUIRE(nodes.bench.put({}).result().wait());
   CHECK(nodes.state->executed == 0);
 }
 

@@ -47,7 +47,7 @@ class desk_service final : public DeskService {
   troupe::task<> relay(troupe::context& ctx) override { (void)co_await relayUntyped(ctx); }
   troupe::task<> relayAsOther(troupe::context& ctx) override { return relay(ctx); }
   troupe::task<std::string> relayUntyped(troupe::context& ctx) override {
-    co_return (co_await desk_.book(ctx, "failure")).value();
+    co_return (co_await desk_.book(ctx, "failure").result()).value();
   }
 
  private:

@@ -42,7 +42,7 @@ class ring_service final : public ring::RingService {
     co_await ctx.sleep(2ms);
     if (steps_left == 0)
       co_return {.chain = std::string(ctx.call_chain()), .age_micros = ctx.chain_age() / 1us};
-    const auto reply = co_await make_call(steps_left - 1);
+    const auto reply = co_await make_call(steps_left - 1).result();
     co_return reply.value();
   }
 
@@ -63,17 +63,17 @@ struct one_request_ring {
 
 TEST_CASE_FIXTURE(one_request_ring,
                   "a cyclic call is admitted even though its own call chain fills the service") {
-  const auto reply = ring_client.go(1).wait();
+  const auto reply = ring_client.go(1).result().wait();
   REQUIRE(reply);
   CHECK(reply->chain == "ring.Ring");
   CHECK(reply->age_micros >= 4000);  // two handlers each slept for 2 ms
-  const auto queued = ring_client.wait(1).timeout(2s).wait();
+  const auto queued = ring_client.wait(1).timeout(2s).result().wait();
   REQUIRE_FALSE(queued);
   CHECK(queued.error().message.find("overloaded") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(one_request_ring, "a service reports its completed requests by calling service") {
-  REQUIRE(ring_client.go(1).wait());
+  REQUIRE(ring_client.go(1).result().wait());
   const auto hosted = troupe::test::service_metrics_of(server, "ring.Ring");
   std::map<std::string, double> completed_by_caller;
   for (const auto& [caller, counts] : hosted.counters.callers)
@@ -83,8 +83,8 @@ TEST_CASE_FIXTURE(one_request_ring, "a service reports its completed requests by
 
 TEST_CASE_FIXTURE(one_request_ring,
                   "a method that rejects call cycles fails at once with an error that shows the cycle") {
-  CHECK(ring_client.once(0).wait());
-  const auto reply = ring_client.once(1).wait();
+  CHECK(ring_client.once(0).result().wait());
+  const auto reply = ring_client.once(1).result().wait();
   REQUIRE_FALSE(reply);
   CHECK(reply.error().code == code::failed_precondition);
   CHECK(reply.error().message.find("ring.Ring -> ring.Ring") != std::string::npos);
@@ -93,7 +93,7 @@ TEST_CASE_FIXTURE(one_request_ring,
 TEST_CASE("an endless call cycle fails at the maximum chain length") {
   node server{lab::options_of("ring")};
   server.host<ring_service>({}, server.client<ring::Ring>());
-  const auto reply = server.client<ring::Ring>().go(1'000'000).wait();
+  const auto reply = server.client<ring::Ring>().go(1'000'000).result().wait();
   REQUIRE_FALSE(reply);
   CHECK(reply.error().code == code::failed_precondition);
   CHECK(reply.error().message.find("more than 32 services deep, which indicates a cycle") !=
@@ -126,9 +126,9 @@ struct cancellation_fixture {
       while (steps_left == fixture_.blocking_step && !ctx.cancelled() && !fixture_.released)
         co_await uninterruptible(sleep(1ms));
       if (steps_left > 0 && steps_left == fixture_.mutating_step)
-        (void)co_await next_.change(ctx, steps_left - 1);
+        (void)co_await next_.change(ctx, steps_left - 1).result();
       if (steps_left > 0 && steps_left != fixture_.mutating_step)
-        (void)co_await next_.go(ctx, steps_left - 1);
+        (void)co_await next_.go(ctx, steps_left - 1).result();
       fixture_.cancelled += ctx.cancelled();
       ++fixture_.finished;
     }
@@ -180,7 +180,7 @@ TEST_CASE_FIXTURE(cancellation_fixture,
   }
   SUBCASE("a mutating handler makes read-only calls") { start_and_cancel(ring_client.change(2), 3); }
   // Make one more round trip to the service, so that any cancellation sent earlier has arrived.
-  REQUIRE(ring_client.once(0).wait().error().code == code::unimplemented);
+  REQUIRE(ring_client.once(0).result().wait().error().code == code::unimplemented);
   released = true;
   REQUIRE(lab::eventually([&] { return finished == 3; }));
   CHECK(cancelled == 1);

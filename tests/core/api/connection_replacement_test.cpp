@@ -70,8 +70,8 @@ struct streaming_pair {
   streaming_pair(node_options server_options, node_options client_options)
       : server(std::move(server_options)),
         client(host_services(std::move(client_options))),
-        resumable(wait_for_feed().follow(0, 0).wait()),
-        non_resumable(client.client<feed::Feed>().count(0, 0).wait()) {}
+        resumable(wait_for_feed().follow(0, 0).result().wait()),
+        non_resumable(client.client<feed::Feed>().count(0, 0).result().wait()) {}
 
   /// Starts the test services on `server`. Returns the client's `options`, modified so that the client joins
   /// that server.
@@ -152,7 +152,7 @@ TEST_CASE("a stream that is still opening when its connection is replaced leaves
   CHECK(testing::simulate(5, [](testing::simulation& sim) {
     auto& starts = sim.make_fixture<std::vector<std::string>>();
     sim.options.connections.max_connection_age = 300ms;
-    auto stream = sim.host<slow_opening_feed>(1, testing::node_name, &starts).follow(0, 0).wait();
+    auto stream = sim.host<slow_opening_feed>(1, testing::node_name, &starts).follow(0, 0).result().wait();
     sim.check(sim.eventually([&] { return starts.size() > 1; }, 1s), "the stream is resumed");
     check_first_items(sim, stream);
   }));
@@ -179,7 +179,7 @@ TEST_CASE("a connection with open streams is replaced at its maximum age without
   auto options = lab::options_of("client");
   options.connections.max_connection_age = 100ms;
   streaming_pair nodes(lab::options_of("server"), options);
-  auto upload = nodes.client.client<store::Store>().append().wait();
+  auto upload = nodes.client.client<store::Store>().append().result().wait();
   const byte_vector part(50'000);
   std::uint64_t uploaded = 0;
   REQUIRE(eventually([&] {
@@ -189,13 +189,13 @@ TEST_CASE("a connection with open streams is replaced at its maximum age without
     uploaded += part.size();
     return nodes.counts->resumable_starts > 3;
   }));
-  const auto stored = upload.finish().wait();
+  const auto stored = upload.finish().result().wait();
   CHECK(stored.value() == uploaded);
   { const auto dropped = std::move(nodes.non_resumable); }
   CHECK(eventually([&] { return nodes.counts->closed_by_reader == 1; }));
   CHECK(eventually([&] {
     const auto reply =
-        nodes.client.client<admin::Admin>().connections().to_node(nodes.client.self().node).wait();
+        nodes.client.client<admin::Admin>().connections().to_node(nodes.client.self().node).result().wait();
     for (const auto link : reply.value().getConnections())
       if (link.getState() == "draining") return false;
     return true;
@@ -220,8 +220,9 @@ TEST_CASE("a connection is replaced after a certificate renewal and never outliv
   // the old connection closes, or an empty string before that.
   const auto exercise = [](streaming_pair& nodes) {
     nodes.read_resumable();
-    auto upload = nodes.client.client<store::Store>().append().wait();  // non-idempotent, so never retried
-    const auto stored = upload.finish().wait();
+    auto upload =
+        nodes.client.client<store::Store>().append().result().wait();  // non-idempotent, so never retried
+    const auto stored = upload.finish().result().wait();
     REQUIRE_MESSAGE(stored, stored.error().explain());
     return nodes.read_non_resumable();
   };

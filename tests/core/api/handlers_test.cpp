@@ -25,21 +25,21 @@ TEST_CASE("local and remote calls accept strings and structs on every placement"
     const node_pair nodes({.runs_on = runs_on});
     for (const auto* calling_node : {&nodes.caller, &nodes.server}) {
       const auto bench = calling_node->client<lab::Bench>();
-      const auto reply = bench.echo("h\xc3\xa9llo").wait();
+      const auto reply = bench.echo("h\xc3\xa9llo").result().wait();
       REQUIRE(reply);
       CHECK(reply->text == "h\xc3\xa9llo");
       CHECK(reply->node == "server");
-      const auto empty = bench.echo("").wait();
+      const auto empty = bench.echo("").result().wait();
       CHECK(empty->text == "");
     }
     for (const std::uint32_t pieces : {3u, 4u}) {
-      const auto put = nodes.bench.put({.name = "apple", .pieces = pieces}).wait();
+      const auto put = nodes.bench.put({.name = "apple", .pieces = pieces}).result().wait();
       REQUIRE(put);
       CHECK(*put == (pieces == 3 ? 3 : 7));
     }
     // This payload is too large to be copied into the connection's write buffer.
     const std::string large(200'000, 'x');
-    const auto echoed = nodes.bench.echo(large).wait();
+    const auto echoed = nodes.bench.echo(large).result().wait();
     CHECK(echoed->text.size() == large.size());
   }
 }
@@ -47,9 +47,9 @@ TEST_CASE("local and remote calls accept strings and structs on every placement"
 TEST_CASE("a Data parameter accepts any contiguous bytes") {
   const node_pair nodes;
   const byte_vector bytes = {std::byte{0}, std::byte{255}, std::byte{7}};
-  CHECK(nodes.bench.mirror(bytes).wait().value() == bytes);
-  CHECK(nodes.bench.mirror(as_text(bytes)).wait().value() == bytes);
-  CHECK(nodes.bench.mirror({}).wait().value().empty());
+  CHECK(nodes.bench.mirror(bytes).wait() == bytes);
+  CHECK(nodes.bench.mirror(as_text(bytes)).wait() == bytes);
+  CHECK(nodes.bench.mirror({}).wait().empty());
 }
 
 TEST_CASE("calls wait for buffer space if they exceed the connection's capacity") {
@@ -61,8 +61,12 @@ TEST_CASE("calls wait for buffer space if they exceed the connection's capacity"
 
 TEST_CASE("the context gives a handler the caller and its metadata, deadline and trace") {
   const node_pair nodes;
-  const auto reply =
-      nodes.bench.about("tenant").metadata("other", "no").metadata("tenant", "acme").timeout(5s).wait();
+  const auto reply = nodes.bench.about("tenant")
+                         .metadata("other", "no")
+                         .metadata("tenant", "acme")
+                         .timeout(5s)
+                         .result()
+                         .wait();
   REQUIRE(reply);
   const auto& facts = *reply;
   CHECK(facts.caller == "caller");
@@ -71,7 +75,7 @@ TEST_CASE("the context gives a handler the caller and its metadata, deadline and
   CHECK(facts.remaining_micros > 0);
   CHECK(facts.remaining_micros <= 5'000'000);
   CHECK(facts.trace.size() == 55);
-  const auto second_reply = nodes.bench.about("tenant").wait();
+  const auto second_reply = nodes.bench.about("tenant").result().wait();
   REQUIRE(second_reply);
   CHECK(second_reply->metadata == "");
   CHECK(second_reply->call_id != facts.call_id);
@@ -82,7 +86,7 @@ TEST_CASE("the context gives a handler the caller and its metadata, deadline and
 
 TEST_CASE("a nested call inherits the deadline and the trace") {
   const node_pair nodes;
-  const auto reply = nodes.bench.relay("facts").timeout(4s).wait();
+  const auto reply = nodes.bench.relay("facts").timeout(4s).result().wait();
   REQUIRE(reply);
   CHECK(reply->facts.caller == "server");
   CHECK(reply->facts.node == "caller");
@@ -95,7 +99,7 @@ TEST_CASE("a nested call inherits the deadline and the trace") {
 
   // The nested call would take a minute, but fails at the outer call's deadline.
   const auto start_time = std::chrono::steady_clock::now();
-  const auto slow = nodes.bench.relay("slow").timeout(300ms).wait();
+  const auto slow = nodes.bench.relay("slow").timeout(300ms).result().wait();
   REQUIRE_FALSE(slow);
   CHECK(slow.error().code == code::deadline_exceeded);
   CHECK(std::chrono::steady_clock::now() - start_time < 10s);
@@ -105,7 +109,7 @@ TEST_CASE("an exception in a continuation does not restart the service") {
   const node_pair nodes;
   CHECK(failure_of(nodes, "continuation").code == code::out_of_range);
   REQUIRE(eventually([&] { return nodes.state->continuations_run == 1; }));
-  CHECK(nodes.bench.echo("still here").wait());
+  CHECK(nodes.bench.echo("still here").result().wait());
   CHECK(nodes.state->constructed == 1);
   CHECK(counts_of(nodes.server).restarts == 0);
 }
@@ -122,7 +126,7 @@ TEST_CASE("stopping a node from one of its own actors fails instead of deadlocki
     }
   });
   CHECK(stop_code.get_future().get() == code::failed_precondition);
-  CHECK(nodes.bench.echo("").wait());
+  CHECK(nodes.bench.echo("").result().wait());
 }
 
 TEST_CASE("an exception in a handler becomes the caller's error and the service keeps running") {
@@ -147,12 +151,12 @@ TEST_CASE("an exception in a handler becomes the caller's error and the service 
   // Each call was executed once. An error returned by a handler is never retried, even if the method is
   // read-only.
   CHECK(nodes.state->executed == 6);
-  CHECK(nodes.bench.missing().wait().error().code == code::unimplemented);
-  const auto inner = nodes.bench.relay("value").wait();
+  CHECK(nodes.bench.missing().result().wait().error().code == code::unimplemented);
+  const auto inner = nodes.bench.relay("value").result().wait();
   REQUIRE_FALSE(inner);
   CHECK(inner.error().code == code::deadline_exceeded);
   CHECK(nodes.state->constructed == 1);
-  CHECK(nodes.bench.echo("still there").wait());
+  CHECK(nodes.bench.echo("still there").result().wait());
   const auto counts = counts_of(nodes.server);
   CHECK(counts.restarts == 0);
   CHECK(counts.in_flight == 0);
@@ -173,7 +177,7 @@ TEST_CASE("destroying a pending call cancels the call and its handler") {
 
 TEST_CASE("a handler is cancelled if its caller times out or disconnects") {
   const node_pair nodes;
-  const auto reply = nodes.bench.hold().timeout(100ms).wait();
+  const auto reply = nodes.bench.hold().timeout(100ms).result().wait();
   REQUIRE_FALSE(reply);
   CHECK(reply.error().code == code::deadline_exceeded);
   CHECK(reply.error().elapsed >= 100ms);
@@ -189,8 +193,12 @@ TEST_CASE("a handler is cancelled if its caller times out or disconnects") {
 
 TEST_CASE("a handler is cancelled if a caller on the same node times out") {
   const node_pair nodes;
-  const auto reply =
-      nodes.server.client<lab::Bench>().hold().to_node(nodes.server.self().node).timeout(100ms).wait();
+  const auto reply = nodes.server.client<lab::Bench>()
+                         .hold()
+                         .to_node(nodes.server.self().node)
+                         .timeout(100ms)
+                         .result()
+                         .wait();
   REQUIRE_FALSE(reply);
   CHECK(reply.error().code == code::deadline_exceeded);
   CHECK(eventually([&] { return nodes.state->cancelled == 1; }));
@@ -216,21 +224,21 @@ TEST_CASE("a handler that blocks its dedicated thread does not delay other servi
   REQUIRE(eventually([&] { return nodes.state->running == 1; }));
   // The admin service runs on the server's event loop, so it still responds.
   for (int i = 0; i < 20; ++i)
-    REQUIRE(nodes.caller.client<admin::Admin>().node().to_node(nodes.server.self().node).wait());
+    REQUIRE(nodes.caller.client<admin::Admin>().node().to_node(nodes.server.self().node).result().wait());
   CHECK(nodes.state->running == 1);
   CHECK(unblocked.get_future().get());
 }
 
 TEST_CASE("wait() fails on an actor's thread with an error that suggests co_await") {
   const node_pair nodes;
-  const auto reply = nodes.bench.relay("wait").wait();
+  const auto reply = nodes.bench.relay("wait").result().wait();
   REQUIRE(reply);
   CHECK(reply->text.find("lab.Aide.about FAILED_PRECONDITION") == 0);
   CHECK(reply->text.find("co_await") != std::string::npos);
   std::promise<code> result_code;
   nodes.bench.echo("then").then([&](auto first) {
     CHECK(first);
-    const auto second = nodes.bench.echo("wait").wait();
+    const auto second = nodes.bench.echo("wait").result().wait();
     result_code.set_value(second ? code::ok : second.error().code);
   });
   CHECK(result_code.get_future().get() == code::failed_precondition);
@@ -239,16 +247,16 @@ TEST_CASE("wait() fails on an actor's thread with an error that suggests co_awai
 TEST_CASE("a call in a forked child process fails at once") {
   const node_pair nodes;
   const auto child = test::run_forked([&] {
-    const auto reply = nodes.bench.echo("").wait();
+    const auto reply = nodes.bench.echo("").result().wait();
     ::_exit(!reply && reply.error().code == code::failed_precondition ? 0 : 1);
   });
   CHECK(child.status == 0);
-  CHECK(nodes.bench.echo("").wait());
+  CHECK(nodes.bench.echo("").result().wait());
 }
 
 TEST_CASE("continuations run inside and outside of actors and may throw") {
   const node_pair nodes;
-  REQUIRE(nodes.bench.relay("then").wait());
+  REQUIRE(nodes.bench.relay("then").result().wait());
   CHECK(eventually([&] { return nodes.state->continuations_run == 1; }));
   std::promise<void> ran;
   nodes.bench.echo("x").then([&](auto) {
@@ -256,7 +264,7 @@ TEST_CASE("continuations run inside and outside of actors and may throw") {
     throw std::runtime_error("a continuation of the test's");
   });
   ran.get_future().wait();
-  CHECK(nodes.bench.echo("the router lives").wait());
+  CHECK(nodes.bench.echo("the router lives").result().wait());
 }
 
 TEST_CASE("a caller that retries in a tight loop does not starve other calls") {
@@ -278,7 +286,7 @@ TEST_CASE("a caller that retries in a tight loop does not starve other calls") {
   };
   call_again();
   for (int i = 0; i < 100; ++i)
-    CHECK(bench.bulk([](auto params) { params.initData(1u << 18); }).timeout(5s).wait());
+    CHECK(bench.bulk([](auto params) { params.initData(1u << 18); }).timeout(5s).result().wait());
   should_stop = true;
   stopped.get_future().wait();
   CHECK(rejected > 100);
@@ -286,19 +294,20 @@ TEST_CASE("a caller that retries in a tight loop does not starve other calls") {
 
 TEST_CASE("a crashed service is restarted and its pending calls fail with an error") {
   const node_pair nodes;
-  const auto last = nodes.bench.relay("die").wait();
+  const auto last = nodes.bench.relay("die").result().wait();
   REQUIRE_FALSE(last);
   CHECK(last.error().code == code::internal);
   CHECK(last.error().message.find("crashed before it responded") != std::string::npos);
   CHECK(eventually([&] { return nodes.state->destroyed == 1; }));
   // Requests are rejected without being executed until the service restarts 100 ms later.
-  CHECK(eventually([&] { return static_cast<bool>(nodes.bench.echo("again").wait()); }));
+  CHECK(eventually([&] { return static_cast<bool>(nodes.bench.echo("again").result().wait()); }));
   CHECK(nodes.state->constructed == 2);
   CHECK(counts_of(nodes.server).restarts == 1);
   // If the constructor throws, the restart is retried until it succeeds.
   nodes.state->constructions_that_throw = 2;
-  REQUIRE_FALSE(nodes.bench.relay("die").wait());
-  CHECK(eventually([&] { return static_cast<bool>(nodes.bench.echo("and again").timeout(2s).wait()); }));
+  REQUIRE_FALSE(nodes.bench.relay("die").result().wait());
+  CHECK(eventually(
+      [&] { return static_cast<bool>(nodes.bench.echo("and again").timeout(2s).result().wait()); }));
   CHECK(nodes.state->constructed == 3);
   CHECK(counts_of(nodes.server).restarts == 4);
   CHECK(counts_of(nodes.server).in_flight == 0);
@@ -326,7 +335,7 @@ TEST_CASE("hosting a service fails if its constructor throws or its name is alre
   CHECK_THROWS_WITH_AS(lab::host_bench(server, state),
                        doctest::Contains("already hosts a service named lab.Bench"), start_error);
   CHECK_THROWS_AS(lab::host_bench(server, state, {.max_in_flight = 0}), start_error);
-  CHECK(server.client<lab::Bench>().echo("x").wait());
+  CHECK(server.client<lab::Bench>().echo("x").result().wait());
 }
 
 // This test needs virtual time, because requests that wait for a busy processor rightly disable hedging.
@@ -341,11 +350,11 @@ TEST_CASE("a slow call to a hedged method is hedged and the losing attempt is ca
     node& caller = sim[sim.add("caller", 1, [](node&) {}).front()];
     sim.check(caller.set_policy("lab.Bench", balancing::policy_kind::round_robin), "the policy is set");
     const auto bench = caller.client<lab::Bench>();
-    for (int i = 0; i < 300; ++i) sim.check(bench.swift().wait(), "a warm-up call succeeds");
+    for (int i = 0; i < 300; ++i) sim.check(bench.swift().result().wait(), "a warm-up call succeeds");
     state->slow_node = sim.name(1);
     state->cancelled = 0;
     const auto start_time = sim.now();
-    for (int i = 0; i < 3; ++i) sim.check(bench.swift().timeout(20s).wait(), "the call succeeds");
+    for (int i = 0; i < 3; ++i) sim.check(bench.swift().timeout(20s).result().wait(), "the call succeeds");
     sim.check(sim.now() - start_time < 1s, "no call waits for the slow replica");
     sim.check(sim.eventually([&] { return state->cancelled > 0; }), "the slow attempt is cancelled");
   }));
@@ -358,11 +367,11 @@ TEST_CASE("an oversized message fails its call but not the other calls on the co
   std::promise<bool> held_call_succeeded;
   nodes.bench.hold().then([&](auto reply) { held_call_succeeded.set_value(static_cast<bool>(reply)); });
   REQUIRE(eventually([&] { return nodes.state->executed == 1; }));
-  const auto large_response = nodes.bench.bulk(1u << 20, {}).wait();
+  const auto large_response = nodes.bench.bulk(1u << 20, {}).result().wait();
   REQUIRE_FALSE(large_response);
   CHECK(large_response.error().code == code::resource_exhausted);
   CHECK(large_response.error().message.find("over the limit") != std::string::npos);
-  const auto large_request = nodes.server.client<lab::Bench>().bulk(0, byte_vector(1u << 20)).wait();
+  const auto large_request = nodes.server.client<lab::Bench>().bulk(0, byte_vector(1u << 20)).result().wait();
   REQUIRE_FALSE(large_request);
   CHECK(large_request.error().code == code::resource_exhausted);
   CHECK(nodes.state->executed == 2);  // the oversized request was never sent
@@ -378,7 +387,7 @@ TEST_CASE("a request above the server's size limit fails without being sent and 
   nodes.bench.hold().then([&](auto reply) { held_call_succeeded.set_value(static_cast<bool>(reply)); });
   REQUIRE(eventually([&] { return nodes.state->executed == 1; }));
   for (int i = 0; i < 20; ++i) {  // enough to eject the replica if these calls counted as its failures
-    const auto failure = nodes.bench.bulk(0, byte_vector(1u << 20)).wait().error();
+    const auto failure = nodes.bench.bulk(0, byte_vector(1u << 20)).result().wait().error();
     CHECK(failure.code == code::resource_exhausted);
     CHECK(failure.message ==
           "the request size is 1.0 MiB, over the limit of 128 KiB (connections.max_message_size) of "
@@ -386,7 +395,7 @@ TEST_CASE("a request above the server's size limit fails without being sent and 
     CHECK_FALSE(failure.may_have_executed);
     CHECK(failure.attempts.size() == 1);
   }
-  CHECK(nodes.bench.bulk(0, byte_vector(120u << 10)).wait());
+  CHECK(nodes.bench.bulk(0, byte_vector(120u << 10)).result().wait());
   nodes.state->release = true;
   CHECK(held_call_succeeded.get_future().get());
 }
@@ -396,7 +405,7 @@ TEST_CASE("parameters that are nested too deeply are refused and the service kee
   const auto call_with_depth = [&](int depth) {
     lab::Tree root;
     for (auto* tree = &root; depth > 0; --depth) tree = &tree->child.emplace();
-    return nodes.bench.walk(root).wait();
+    return nodes.bench.walk(root).result().wait();
   };
   const auto shallow = call_with_depth(20);
   REQUIRE(shallow);
@@ -410,7 +419,7 @@ TEST_CASE("parameters that are nested too deeply are refused and the service kee
 
 TEST_CASE("a call to a service without replicas fails with an error that names the service") {
   node caller(lab::options_of("alone"));
-  const auto reply = caller.client<lab::Bench>().echo("x").timeout(200ms).wait();
+  const auto reply = caller.client<lab::Bench>().echo("x").timeout(200ms).result().wait();
   REQUIRE_FALSE(reply);
   CHECK(reply.error().explain().find("lab.Bench") != std::string::npos);
   CHECK(reply.error().elapsed < 10s);

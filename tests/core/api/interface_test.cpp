@@ -31,7 +31,7 @@ TEST_CASE("trailing arguments that have a default value may be omitted") {
   node server(lab::options_of("here"));
   server.host<old_till_service>();
   const auto price_line = [&](auto... arguments) {
-    return server.client<grown::Till>().price(arguments...).wait().value();
+    return server.client<grown::Till>().price(arguments...).wait();
   };
   CHECK(price_line("tea") == "1 kg tea");
   CHECK(price_line("tea", 2u) == "2 kg tea");
@@ -44,9 +44,10 @@ TEST_CASE("a call is not routed to a replica that does not implement the method"
   old_replica.host<old_till_service>();
   new_replica.host<new_till_service>();
   const auto till = old_replica.client<grown::Till>();
-  REQUIRE(lab::eventually([&] { return bool(till.refund().to_node(new_replica.self().node).wait()); }));
-  for (int i = 0; i < 20; ++i) CHECK(till.refund().wait().value() == 1);  // the first attempt
-  CHECK(till.refund().to_node(old_replica.self().node).wait().error().code == code::unimplemented);
+  REQUIRE(
+      lab::eventually([&] { return bool(till.refund().to_node(new_replica.self().node).result().wait()); }));
+  for (int i = 0; i < 20; ++i) CHECK(till.refund().wait() == 1);  // the first attempt
+  CHECK(till.refund().to_node(old_replica.self().node).result().wait().error().code == code::unimplemented);
 }
 
 TEST_CASE("every valid combination of annotations compiles and appears in the method's descriptor") {

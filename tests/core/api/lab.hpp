@@ -135,7 +135,7 @@ class bench final : public BenchService {
   troupe::task<RelayResults> relay(troupe::context& ctx, std::string scenario) override {
     RelayResults results;
     if (scenario == "wait") {
-      const auto reply = aide_.about(0).wait();
+      const auto reply = aide_.about(0).result().wait();
       results.text = reply ? "it blocked" : reply.error().explain();
     } else if (scenario == "then") {
       aide_.about(0).then([state = state_](auto reply) {
@@ -146,10 +146,10 @@ class bench final : public BenchService {
       aide_.about(0).then([](auto) { throw troupe::restart_service("a page is missing"); });
       co_await ctx.sleep(1h);
     } else if (scenario == "value") {
-      const auto reply = co_await aide_.about(ctx, 60'000).timeout(30ms);
+      const auto reply = co_await aide_.about(ctx, 60'000).timeout(30ms).result();
       (void)reply.value();
     } else {
-      const auto reply = co_await aide_.about(ctx, scenario == "slow" ? 60'000 : 0);
+      const auto reply = co_await aide_.about(ctx, scenario == "slow" ? 60'000 : 0).result();
       if (!reply) {
         ctx.fail(reply.error());
         co_return {};
@@ -207,8 +207,8 @@ class bench final : public BenchService {
 
  private:
   troupe::task<Facts> run_criticality_scenario(troupe::context& ctx, std::string scenario) {
-    if (scenario == "ask") co_return (co_await aide_.about(ctx, 0)).value();
-    if (scenario == "insist") co_return (co_await aide_.urgent(ctx)).value();
+    if (scenario == "ask") co_return (co_await aide_.about(ctx, 0).result()).value();
+    if (scenario == "insist") co_return (co_await aide_.urgent(ctx).result()).value();
     if (scenario == "hold") {
       co_await hold_until_released(ctx);
     } else {
@@ -300,7 +300,7 @@ class background_caller {
   explicit background_caller(const troupe::node& caller)
       : thread_([this, bench = caller.client<Bench>()] {
           for (int call_count = 0; !stopped_ || call_count < 100; ++call_count)
-            ++(bench.echo("x").timeout(20s).wait() ? counts_.succeeded : counts_.failed);
+            ++(bench.echo("x").timeout(20s).result().wait() ? counts_.succeeded : counts_.failed);
         }) {}
   ~background_caller() { stop(); }
 

@@ -72,7 +72,7 @@ struct misuse_fixture {
 
   auto run(script handler) {
     current = handler;
-    return bench.relay("").wait();
+    return bench.relay("").result().wait();
   }
   void check_fails(const char* message, script handler) {
     const std::string expected(message);
@@ -109,15 +109,15 @@ TEST_CASE_FIXTURE(misuse_fixture,
                   "reading the results of a failed call or the error of a successful one fails the handler") {
   check_fails("lab.Bench.missing failed with UNIMPLEMENTED",
               [](context& ctx, misuse_fixture& test) -> task<> {
-                const auto reply = co_await test.bench.missing(ctx);
+                const auto reply = co_await test.bench.missing(ctx).result();
                 (void)*reply;
               });
   check_fails("read the error of a successful call", [](context& ctx, misuse_fixture& test) -> task<> {
-    const auto reply = co_await test.aide.about(ctx, 0);
+    const auto reply = co_await test.aide.about(ctx, 0).result();
     (void)reply.error();
   });
   check_fails("a response that was moved from", [](context& ctx, misuse_fixture& test) -> task<> {
-    auto reply = co_await test.aide.about(ctx, 0);
+    auto reply = co_await test.aide.about(ctx, 0).result();
     const auto other = std::move(reply);
     (void)reply.value();
   });
@@ -126,8 +126,8 @@ TEST_CASE_FIXTURE(misuse_fixture,
 TEST_CASE_FIXTURE(misuse_fixture, "using a call or task or oneshot twice fails the handler") {
   check_fails("a call was sent twice", [](context& ctx, misuse_fixture& test) -> task<> {
     auto call = test.aide.about(ctx, 0);
-    (void)co_await std::move(call);
-    (void)co_await std::move(call);
+    (void)co_await std::move(call).result();
+    (void)co_await std::move(call).result();
   });
   check_fails("a call was sent twice", [](context& ctx, misuse_fixture& test) -> task<> {
     std::vector copies(2, test.aide.about(ctx, 0));
@@ -135,7 +135,7 @@ TEST_CASE_FIXTURE(misuse_fixture, "using a call or task or oneshot twice fails t
   });
   check_fails("a call was sent twice", [](context& ctx, misuse_fixture& test) -> task<> {
     std::vector copies(2, test.aide.about(ctx, 0));
-    (void)co_await when_quorum(1, std::move(copies));
+    (void)co_await when_quorum(1, std::move(copies)).result();
   });
   check_fails("a task was awaited twice", [](context&, misuse_fixture&) -> task<> {
     auto work = do_nothing();
@@ -157,7 +157,7 @@ TEST_CASE_FIXTURE(misuse_fixture, "invalid use of a task or client or oneshot or
   check_fails("a client was used after", [](context& ctx, misuse_fixture& test) -> task<> {
     auto original = test.aide;
     const auto other = std::move(original);
-    (void)co_await original.about(ctx, 0);
+    (void)co_await original.about(ctx, 0).result();
   });
   check_fails("a oneshot was used outside of a service",
               [](context&, misuse_fixture&) -> task<> { co_await on_thread([] { oneshot<int> done; }); });
@@ -167,34 +167,34 @@ TEST_CASE_FIXTURE(misuse_fixture, "invalid use of a task or client or oneshot or
 TEST_CASE_FIXTURE(misuse_fixture, "misusing a stream fails the handler" * doctest::test_suite("slow")) {
   check_fails("past the end of a stream", [](context& ctx, misuse_fixture& test) -> task<> {
     const auto zero_copy_files = test.server.client<store::zero_copy::Store>();
-    auto lines = co_await zero_copy_files.talk(ctx, "");
+    auto lines = co_await zero_copy_files.talk(ctx, "").result();
     lines.close_send();
     const auto line = co_await lines.next();
     (void)line->size();
   });
   check_fails("after finish() or close_send()", [](context& ctx, misuse_fixture& test) -> task<> {
-    auto lines = co_await test.files.talk(ctx, "");
+    auto lines = co_await test.files.talk(ctx, "").result();
     lines.close_send();
     (void)co_await lines.send("late");
   });
   check_fails("after finish() or close_send()", [](context& ctx, misuse_fixture& test) -> task<> {
-    auto file = co_await test.files.append(ctx);
-    (void)co_await file.finish();
-    (void)co_await file.finish();
+    auto file = co_await test.files.append(ctx).result();
+    (void)co_await file.finish().result();
+    (void)co_await file.finish().result();
   });
   check_fails("a stream was used after it was moved from", [](context& ctx, misuse_fixture& test) -> task<> {
-    auto lines = co_await test.files.talk(ctx, "");
+    auto lines = co_await test.files.talk(ctx, "").result();
     const auto other = std::move(lines);
     (void)co_await lines.next();
   });
   check_fails("two tasks use one stream", [](context& ctx, misuse_fixture& test) -> task<> {
-    auto opened = co_await test.files.talk(ctx, "");
+    auto opened = co_await test.files.talk(ctx, "").result();
     const auto lines = std::make_shared<decltype(opened)>(std::move(opened));
     ctx.spawn(read_one(lines));
     (void)co_await lines->next();
   });
   const auto read_all = [this](const char* greeting) {
-    auto lines = files.talk(greeting).wait();
+    auto lines = files.talk(greeting).result().wait();
     while (lines.next().wait()) continue;
   };
   CHECK_THROWS_WITH_AS(read_all("twice"), doctest::Contains("two tasks use one stream"), call_failed);
@@ -217,20 +217,20 @@ TEST_CASE_FIXTURE(misuse_fixture, "an async_mutex may be unlocked on another thr
 TEST_CASE_FIXTURE(
     misuse_fixture,
     "a stream callback that throws on the event loop runs once and does not affect other calls") {
-  auto lines = files.talk("").wait();
+  auto lines = files.talk("").result().wait();
   REQUIRE(lines.send("line").wait());
   std::move(lines).for_each([](auto) { throw 5; },
                             [this](const call_error* failure) {
                               started += failure != nullptr ? 1 : 100;
                               throw std::runtime_error("from ended");
                             });
-  auto file = files.append().wait();
-  file.finish().then([this](auto) {
+  auto file = files.append().result().wait();
+  file.finish().result().then([this](auto) {
     ++started;
     throw std::runtime_error("from answered");
   });
   CHECK(lab::eventually([&] { return started == 2; }));
-  CHECK(aide.about(0).wait());
+  CHECK(aide.about(0).result().wait());
   CHECK(started == 2);
 }
 
@@ -244,9 +244,9 @@ TEST_CASE("an exception in a client interceptor fails only that call") {
   auto options = lab::options_of("server");
   options.interceptors.client = {std::make_shared<throwing>()};
   const misuse_fixture test(options);
-  CHECK(test.aide.urgent().wait().error().message ==
+  CHECK(test.aide.urgent().result().wait().error().message ==
         "client interceptor 1 of 1 threw an exception: no token");
-  CHECK(test.aide.about(0).wait());
+  CHECK(test.aide.about(0).result().wait());
 }
 
 TEST_CASE("on_thread fails with RESOURCE_EXHAUSTED while its queue is full") {
@@ -272,5 +272,5 @@ TEST_CASE("on_thread fails with RESOURCE_EXHAUSTED while its queue is full") {
   CHECK(lab::eventually([&] { return rejected == 3 && test.started == 2; }));
   test.released = true;
   CHECK(lab::eventually([&] { return succeeded == 5; }));
-  CHECK(test.bench.relay("").wait());
+  CHECK(test.bench.relay("").result().wait());
 }

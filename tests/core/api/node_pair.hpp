@@ -40,7 +40,7 @@ struct node_pair {
 
 /// Calls `lab.Bench.fail` with `scenario` and returns the error.
 inline call_error failure_of(const node_pair& nodes, const char* scenario) {
-  const auto reply = nodes.bench.fail(scenario).wait();
+  const auto reply = nodes.bench.fail(scenario).result().wait();
   REQUIRE_FALSE(reply);
   return reply.error();
 }

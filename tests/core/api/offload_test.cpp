@@ -106,21 +106,21 @@ struct offload_fixture {
 TEST_CASE("offloaded work runs on another thread and returns its result or exception to the handler") {
   offload_fixture fixture;
   for (const auto* scenario : {"thread", "pool"}) {
-    const auto reply = fixture.bench.relay(scenario).wait();
+    const auto reply = fixture.bench.relay(scenario).result().wait();
     REQUIRE_MESSAGE(reply, reply.error().explain());
     CHECK(reply->text == std::string(100, 'w'));
   }
-  CHECK(fixture.bench.relay("void").wait());
-  const auto thrown = fixture.bench.relay("throw").wait();
+  CHECK(fixture.bench.relay("void").result().wait());
+  const auto thrown = fixture.bench.relay("throw").result().wait();
   REQUIRE_FALSE(thrown);
   CHECK(thrown.error().code == code::not_found);
 }
 
 TEST_CASE("a oneshot runs its cancel callback if it is destroyed before it is awaited") {
   offload_fixture fixture;
-  CHECK(fixture.bench.relay("early").wait().error().code == code::aborted);
+  CHECK(fixture.bench.relay("early").result().wait().error().code == code::aborted);
   CHECK(fixture.state->cancelled == 1);
-  CHECK(fixture.bench.relay("void").wait());
+  CHECK(fixture.bench.relay("void").result().wait());
 }
 
 TEST_CASE("a oneshot can be set from any thread and is cancelled when its service stops" *
@@ -175,9 +175,9 @@ TEST_CASE("jobs of several instances that wait for a thread all run") {
 
 TEST_CASE("a spawned task outlives its handler and its exception does not affect the service") {
   offload_fixture fixture;
-  CHECK(fixture.bench.relay("spawn").wait());
+  CHECK(fixture.bench.relay("spawn").result().wait());
   CHECK(lab::eventually([&] { return fixture.state->spawned_finished == 1; }));
-  CHECK(fixture.bench.relay("void").wait());
+  CHECK(fixture.bench.relay("void").result().wait());
 }
 
 TEST_CASE("each instance of a service runs on its own thread") {

@@ -96,7 +96,7 @@ class feed_service final : public feed::FeedService {
       while (const auto number = co_await twenty.next()) total += number->value;
       co_return total;
     }
-    auto numbers = co_await feed_client_.count(ctx, to, 0);
+    auto numbers = co_await feed_client_.count(ctx, to, 0).result();
     std::uint64_t sum = 0;
     while (const auto number = co_await numbers.next()) sum += number->value;
     co_return sum;
@@ -148,7 +148,7 @@ TEST_CASE("a stream delivers its initial results and then its items in order on 
     CAPTURE(to_string(runs_on));
     feed_pair nodes({.runs_on = runs_on});
     for (const auto* reading_node : {&nodes.reader, &nodes.server}) {
-      auto numbers = reading_node->client<feed::Feed>().count(20'000, 10).wait();
+      auto numbers = reading_node->client<feed::Feed>().count(20'000, 10).result().wait();
       REQUIRE(numbers);
       CHECK(*numbers == 1);
       std::uint64_t last = 0;
@@ -164,11 +164,11 @@ TEST_CASE("a stream delivers its initial results and then its items in order on 
 
 TEST_CASE("stream items can be structs or strings or lists of any size") {
   feed_pair nodes;
-  auto words = nodes.feed.words("as they come").wait();
+  auto words = nodes.feed.words("as they come").result().wait();
   std::vector<std::string> received;
   while (const auto word = words.next().wait()) received.push_back(*word);
   CHECK(received == std::vector<std::string>{"as", "they", "come"});
-  auto rows = nodes.feed.rows().wait();
+  auto rows = nodes.feed.rows().result().wait();
   std::size_t count = 0;
   while (const auto row = rows.next().wait()) {
     CHECK((*row)[0] == 7);
@@ -177,7 +177,7 @@ TEST_CASE("stream items can be structs or strings or lists of any size") {
   }
   CHECK(count == 3);
   for (const auto* reading_node : {&nodes.reader, &nodes.server}) {
-    auto large = reading_node->client<feed::Feed>().count(20, 3'000'000).wait();
+    auto large = reading_node->client<feed::Feed>().count(20, 3'000'000).result().wait();
     std::uint64_t last = 0;
     while (const auto number = large.next().wait()) {
       REQUIRE(number->value == ++last);
@@ -202,11 +202,11 @@ TEST_CASE("many handlers can read streams concurrently") {
 
 TEST_CASE("a stalled reader applies backpressure to its own stream only") {
   feed_pair nodes;
-  auto numbers = nodes.feed.count(1'000'000, 1000).wait();
+  auto numbers = nodes.feed.count(1'000'000, 1000).result().wait();
   REQUIRE(numbers);
   REQUIRE(eventually([&] { return nodes.state->sent > 200; }));
   for (int i = 0; i < 50; ++i) {
-    const auto other = nodes.feed.sum(10).wait();
+    const auto other = nodes.feed.sum(10).result().wait();
     REQUIRE(other);
     CHECK(*other == 55);
   }
@@ -224,7 +224,7 @@ TEST_CASE("destroying a stream cancels the handler at its next send") {
   for (const auto* reading_node : {&nodes.reader, &nodes.server}) {
     const auto before = nodes.state->cancelled.load();
     {
-      auto numbers = reading_node->client<feed::Feed>().count(1'000'000'000, 100).wait();
+      auto numbers = reading_node->client<feed::Feed>().count(1'000'000'000, 100).result().wait();
       REQUIRE(numbers.next().wait());
     }
     CHECK(eventually([&] { return nodes.state->cancelled == before + 1; }));
@@ -234,16 +234,16 @@ TEST_CASE("destroying a stream cancels the handler at its next send") {
 TEST_CASE("a failed stream delivers the earlier items before its error") {
   feed_pair nodes;
   const std::vector<std::uint64_t> expected_values{1, 2, 3};
-  auto failed = nodes.feed.odd("fail").wait();
+  auto failed = nodes.feed.odd("fail").result().wait();
   auto received = read_all(failed);
   CHECK(received.values == expected_values);
   CHECK(received.error_code == code::data_loss);
   CHECK(received.error_message == "a page is missing");
-  auto thrown = nodes.feed.odd("throw").wait();
+  auto thrown = nodes.feed.odd("throw").result().wait();
   received = read_all(thrown);
   CHECK(received.values == expected_values);
   CHECK(received.error_code == code::internal);
-  auto cut = nodes.feed.odd("").wait();
+  auto cut = nodes.feed.odd("").result().wait();
   REQUIRE(cut.next().wait());
   lab::cut_connections_to(nodes.server.address());
   received = read_all(cut);
@@ -253,13 +253,13 @@ TEST_CASE("a failed stream delivers the earlier items before its error") {
 
 TEST_CASE("a stream can be empty or rejected or open without any items yet") {
   feed_pair nodes;
-  auto empty_stream = nodes.feed.odd("nothing").wait();
+  auto empty_stream = nodes.feed.odd("nothing").result().wait();
   REQUIRE(empty_stream);
   CHECK_FALSE(empty_stream.next().wait());
-  auto rejected = nodes.feed.odd("refuse").timeout(50ms).wait();
+  auto rejected = nodes.feed.odd("refuse").timeout(50ms).result().wait();
   CHECK_FALSE(rejected);
   CHECK(read_all(rejected).error_code == rejected.error().code);
-  auto idle_stream = nodes.feed.odd("wait").timeout(1s).wait();
+  auto idle_stream = nodes.feed.odd("wait").timeout(1s).result().wait();
   REQUIRE(idle_stream);  // the initial results have arrived
   std::thread([&] {
     std::this_thread::sleep_for(20ms);
@@ -270,7 +270,7 @@ TEST_CASE("a stream can be empty or rejected or open without any items yet") {
 
 TEST_CASE("a graceful shutdown lets open streams finish") {
   feed_pair nodes;
-  auto numbers = nodes.feed.odd("").wait();
+  auto numbers = nodes.feed.odd("").result().wait();
   REQUIRE(numbers.next().wait());
   std::thread stopping([&] { nodes.server.stop(); });
   REQUIRE(numbers.next().wait());
@@ -293,7 +293,7 @@ TEST_CASE("a stream resumes on another replica if its replica stops or its conne
   constexpr std::uint64_t last = 600;
   constexpr std::size_t readers = 8;
   std::vector<stream_response<void, feed::Number>> streams;
-  for (std::size_t i = 0; i < readers; ++i) streams.push_back(nodes.feed.follow(last, 0).wait());
+  for (std::size_t i = 0; i < readers; ++i) streams.push_back(nodes.feed.follow(last, 0).result().wait());
   for (std::uint64_t expected = 1; expected <= last; ++expected) {
     if (expected == 100) replicas[0] = nullptr;  // graceful shutdown
     if (expected == 200) lab::cut_connections_to(nodes.server.address());
@@ -320,7 +320,7 @@ TEST_CASE("open streams are rebalanced to a new replica without losing or repeat
   constexpr std::size_t readers = 24;  // makes it almost certain that a stream moves to the new replica
   std::vector<stream_response<void, feed::Number>> streams;
   for (std::size_t i = 0; i < readers; ++i)
-    streams.push_back(reader.client<feed::Feed>().follow(1'000'000, 0).wait());
+    streams.push_back(reader.client<feed::Feed>().follow(1'000'000, 0).result().wait());
   node second(lab::options_of("second", {lab::address_of(first)}));
   const auto second_state = std::make_shared<feed_state>();
   second.host<feed_service>({}, second_state, reader.client<feed::Feed>());
@@ -331,7 +331,8 @@ TEST_CASE("open streams are rebalanced to a new replica without losing or repeat
       REQUIRE(number->value == expected);
     }
   CHECK(state->follow_calls == readers);
-  const auto reply = reader.client<admin::Admin>().calls("feed.Feed", 1).to_node(reader.self().node).wait();
+  const auto reply =
+      reader.client<admin::Admin>().calls("feed.Feed", 1).to_node(reader.self().node).result().wait();
   REQUIRE(reply);
   REQUIRE(reply->getCalls().size() == 1);
   const auto last = reply->getCalls()[0];
@@ -344,19 +345,19 @@ TEST_CASE("opening a stream fails at max_streams") {
   auto server_options = lab::options_of("server");
   server_options.server.max_streams = 2;
   feed_pair nodes({}, server_options);
-  auto first = nodes.feed.odd("wait").wait();
+  auto first = nodes.feed.odd("wait").result().wait();
   {
-    auto second = nodes.feed.odd("wait").wait();
+    auto second = nodes.feed.odd("wait").result().wait();
     REQUIRE(first);
     REQUIRE(second);
-    const auto third = nodes.feed.odd("wait").wait();
+    const auto third = nodes.feed.odd("wait").result().wait();
     REQUIRE_FALSE(third);
     CHECK(third.error().code == code::resource_exhausted);
     CHECK(third.error().message.find("server.max_streams") != std::string::npos);
   }
   nodes.state->release = true;
   // Unary calls still work.
-  CHECK(eventually([&] { return bool(nodes.feed.sum(3).wait()); }));
+  CHECK(eventually([&] { return bool(nodes.feed.sum(3).result().wait()); }));
 }
 
 TEST_CASE("for_each reads a stream until it ends or fails or the callback throws") {
@@ -381,11 +382,11 @@ TEST_CASE("for_each reads a stream until it ends or fails or the callback throws
     REQUIRE(eventually([&] { return progress->is_done.load(); }));
     return progress;
   };
-  const auto complete = read(nodes.feed.count(10'000, 0).wait(), 0);
+  const auto complete = read(nodes.feed.count(10'000, 0).result().wait(), 0);
   CHECK(complete->sum == 50'005'000);
   CHECK(complete->error_message.empty());
-  CHECK(read(nodes.feed.odd("fail").wait(), 0)->error_message == "a page is missing");
-  const auto thrown = read(nodes.feed.count(1'000'000'000, 0).wait(), 4);
+  CHECK(read(nodes.feed.odd("fail").result().wait(), 0)->error_message == "a page is missing");
+  const auto thrown = read(nodes.feed.count(1'000'000'000, 0).result().wait(), 4);
   CHECK(thrown->sum == 6);
   CHECK(thrown->error_message == "the for_each() callback threw an exception: enough");
   CHECK(eventually([&] { return nodes.state->cancelled == 1; }));
@@ -397,8 +398,8 @@ TEST_CASE("an oversized item fails only its own stream") {
   feed_pair nodes({}, options);
   for (const auto* reading_node : {&nodes.reader, &nodes.server}) {
     const auto feed = reading_node->client<feed::Feed>();
-    auto other = feed.odd("wait").wait();
-    auto numbers = feed.count(3, 3u << 20).wait();
+    auto other = feed.odd("wait").result().wait();
+    auto numbers = feed.count(3, 3u << 20).result().wait();
     const auto received = read_all(numbers);
     CHECK(received.error_code == code::resource_exhausted);
     CHECK(received.error_message.starts_with("the stream item size is 3.0 MiB, over the limit of 2 MiB"));
@@ -410,8 +411,8 @@ TEST_CASE("an oversized item fails only its own stream") {
 
 TEST_CASE("a graceful shutdown waits for streams that cannot move but not for abandoned streams") {
   feed_pair nodes;
-  auto numbers = nodes.feed.follow(100, 0).wait();
-  { const auto dropped = nodes.feed.odd("wait").wait(); }
+  auto numbers = nodes.feed.follow(100, 0).result().wait();
+  { const auto dropped = nodes.feed.odd("wait").result().wait(); }
   std::thread stopping([&] { CHECK(nodes.server.stop() == 0); });
   CHECK(read_all(numbers).values.size() == 100);
   stopping.join();
@@ -420,7 +421,7 @@ TEST_CASE("a graceful shutdown waits for streams that cannot move but not for ab
 
 TEST_CASE("when_all opens several streams concurrently") {
   feed_pair nodes;
-  const auto reply = nodes.feed.sum(0).wait();
+  const auto reply = nodes.feed.sum(0).result().wait();
   REQUIRE(reply);
   CHECK(*reply == 55 + 210);
 }
@@ -459,7 +460,7 @@ TEST_CASE("a resumed stream runs the client interceptors again") {
   reader_options.interceptors.client = {tokens};
   const node reader(reader_options);
   REQUIRE(eventually([&] { return lab::known_replica_count(reader, "feed.Feed") == 1; }));
-  auto numbers = reader.client<feed::Feed>().follow(1'000'000, 0).metadata("tenant", "acme").wait();
+  auto numbers = reader.client<feed::Feed>().follow(1'000'000, 0).metadata("tenant", "acme").result().wait();
   REQUIRE(numbers.next().wait());
   CHECK(tokens->received == 1);
   CHECK(tokens->resumed == 0);
@@ -470,7 +471,7 @@ TEST_CASE("a resumed stream runs the client interceptors again") {
     REQUIRE(eventually([&] { return tokens->received == 2; }));
     CHECK(tokens->resumed > 0);
     // Let the stream reopen first. An earlier cut would cause a retry, which does not run the interceptors.
-    REQUIRE(reader.client<feed::Feed>().count(1, 0).wait());
+    REQUIRE(reader.client<feed::Feed>().count(1, 0).result().wait());
     tokens->token = token_interceptor::revoked;
   }
   SUBCASE("an interceptor's exception fails the stream") {

@@ -106,10 +106,10 @@ TEST_CASE("an upload arrives completely before the response on every placement")
     store_pair nodes({.runs_on = runs_on});
     for (const std::size_t size : {0u, 10u, 5'000u, 300'000u}) {
       const byte_vector part(size, std::byte{7});
-      auto file = nodes.store.put("cat.jpg").wait();
+      auto file = nodes.store.put("cat.jpg").result().wait();
       REQUIRE(file);
       for (int i = 0; i < 100; ++i) REQUIRE(file.send(part).wait());
-      const auto reply = file.finish().wait();
+      const auto reply = file.finish().result().wait();
       REQUIRE(reply);
       CHECK(reply->name == "cat.jpg");
       CHECK(reply->parts == 100);
@@ -121,21 +121,21 @@ TEST_CASE("an upload arrives completely before the response on every placement")
 
 TEST_CASE("a node can upload to its own service") {
   store_pair nodes;
-  auto file = nodes.server.client<store::Store>().put("here").wait();
+  auto file = nodes.server.client<store::Store>().put("here").result().wait();
   REQUIRE(file);
   const byte_vector part(50'000, std::byte{7});
   for (int i = 0; i < 50; ++i) REQUIRE(file.send(part).wait());
-  const auto reply = file.finish().wait();
+  const auto reply = file.finish().result().wait();
   REQUIRE(reply);
   CHECK(reply->bytes == 50 * part.size());
 }
 
 TEST_CASE("a handler can respond without reading its upload") {
   store_pair nodes;
-  auto file = nodes.store.put("never").wait();
+  auto file = nodes.store.put("never").result().wait();
   REQUIRE(file);
   CHECK_FALSE(file.send(to_bytes("abc")).wait());
-  const auto reply = file.finish().wait();
+  const auto reply = file.finish().result().wait();
   REQUIRE(reply);
   CHECK(reply->name == "never");
 }
@@ -144,10 +144,11 @@ TEST_CASE("an upload of any number of structs delivers its response to a callbac
   store_pair nodes;
   for (const std::uint32_t last : {0u, 1u, 20'000u}) {
     CAPTURE(last);
-    auto marks = nodes.store.add().wait();
+    auto marks = nodes.store.add().result().wait();
     for (std::uint32_t value = 1; value <= last; ++value) REQUIRE(marks.send({.value = value}).wait());
     std::promise<std::uint64_t> sum_promise;
-    marks.finish().then([&sum_promise](const auto& sum) { sum_promise.set_value(sum ? *sum : ~0ull); });
+    marks.finish().result().then(
+        [&sum_promise](const auto& sum) { sum_promise.set_value(sum ? *sum : ~0ull); });
     CHECK(sum_promise.get_future().get() == std::uint64_t{last} * (last + 1) / 2);
   }
 }
@@ -156,11 +157,15 @@ TEST_CASE("a response before the end of an upload stops the sender") {
   store_pair nodes;
   const byte_vector part(10'000, std::byte{7});
   for (const std::string name : {"first", "fail", "throw"}) {
-    auto file = nodes.store.put(name).wait();
+    auto file = nodes.store.put(name).result().wait();
     REQUIRE(file);
-    while (file.send(part).wait()) {
+    while (file.send(part).result().wait()) {
     }
-    const auto reply = file.finish().wait();
+    if (name == "first")
+      CHECK_FALSE(file.send(part).wait());
+    else
+      CHECK_THROWS_AS(file.send(part).wait(), call_failed);
+    const auto reply = file.finish().result().wait();
     if (name == "first") {
       REQUIRE(reply);
       CHECK(reply->parts == 1);
@@ -175,23 +180,23 @@ TEST_CASE("a response before the end of an upload stops the sender") {
 TEST_CASE("a slow handler applies backpressure to its own upload only") {
   store_pair nodes;
   const byte_vector part(10'000, std::byte{7});
-  auto file = nodes.store.put("hold").wait();
+  auto file = nodes.store.put("hold").result().wait();
   REQUIRE(file);
   std::atomic<int> sent{0};
   std::thread sender([&] {
     for (int i = 0; i < 200; ++i) sent += file.send(part).wait() ? 1 : 0;
   });
   REQUIRE(eventually([&] { return nodes.state->parts_read == 1 && sent >= 26; }));
-  auto other = nodes.store.put("other").wait();
+  auto other = nodes.store.put("other").result().wait();
   REQUIRE(other);
   for (int i = 0; i < 200; ++i) REQUIRE(other.send(part).wait());
-  const auto other_reply = other.finish().wait();
+  const auto other_reply = other.finish().result().wait();
   REQUIRE(other_reply);
   CHECK(other_reply->parts == 200);
   CHECK(sent < 30);  // the 256 KiB flow-control window holds about 26 items of 10 kB
   nodes.state->release = true;
   sender.join();
-  const auto reply = file.finish().wait();
+  const auto reply = file.finish().result().wait();
   REQUIRE(reply);
   CHECK(reply->parts == 200);
 }
@@ -199,7 +204,7 @@ TEST_CASE("a slow handler applies backpressure to its own upload only") {
 TEST_CASE("destroying an unfinished upload cancels its handler") {
   store_pair nodes;
   {
-    auto file = nodes.store.put("half").wait();
+    auto file = nodes.store.put("half").result().wait();
     REQUIRE(file.send(to_bytes("abc")).wait());
   }
   CHECK(eventually([&] { return nodes.state->cancelled == 1; }));
@@ -208,7 +213,7 @@ TEST_CASE("destroying an unfinished upload cancels its handler") {
 
 TEST_CASE("a bidirectional stream can send and receive in any order") {
   store_pair nodes;
-  auto talk = nodes.store.talk("weather").wait();
+  auto talk = nodes.store.talk("weather").result().wait();
   REQUIRE(talk);
   CHECK(*talk == "weather");
   const auto next = [&talk] { return talk.next().wait(); };
@@ -231,10 +236,10 @@ TEST_CASE("an upload is replayed after a lost connection only if it is buffered 
       for (std::uint64_t i = 0; i < parts; ++i) REQUIRE(file.send(part).wait());
       REQUIRE(eventually([&] { return nodes.state->started == 1; }));
       lab::cut_connections_to(nodes.server.address());
-      (void)file.send(part).wait();
-      return file.finish().wait();
+      (void)file.send(part).result().wait();
+      return file.finish().result().wait();
     };
-    const auto reply = upload_and_disconnect(nodes.store.put("file").wait());
+    const auto reply = upload_and_disconnect(nodes.store.put("file").result().wait());
     if (parts == 3) {
       REQUIRE(reply);
       CHECK(reply->parts == parts + 1);
@@ -244,7 +249,7 @@ TEST_CASE("an upload is replayed after a lost connection only if it is buffered 
       CHECK(reply.error().message.find("cannot be replayed to another replica") != std::string::npos);
     }
     nodes.state->started = 0;
-    const auto non_idempotent_reply = upload_and_disconnect(nodes.store.append().wait());
+    const auto non_idempotent_reply = upload_and_disconnect(nodes.store.append().result().wait());
     REQUIRE_FALSE(non_idempotent_reply);
     CHECK(non_idempotent_reply.error().code == code::unavailable);
     CHECK(nodes.state->started == 1);

@@ -96,7 +96,7 @@ bool with_runner(body_function body, Test test) {
 /// Runs `body` in a handler, and checks that it succeeds.
 bool succeeds(body_function body) {
   return with_runner(body, [](simulation& sim, scenario&, const client<Runner>& stub) {
-    const auto reply = stub.run().wait();
+    const auto reply = stub.run().result().wait();
     sim.check(reply, reply ? "" : reply.error().message);
   });
 }
@@ -144,12 +144,13 @@ const std::map<std::string, body_function> endless_waits = {
      }},
     {"another stream",
      [](context& ctx, scenario& test) -> task<> {
-       auto numbers = co_await test.self->count(ctx);
+       auto numbers = co_await test.self->count(ctx).result();
        while (true) (void)co_await numbers.next();
      }},
     {"when_all", [](context&, scenario&) -> task<> { co_await when_all(wait_forever(), wait_forever()); }},
     {"when_any", [](context&, scenario&) -> task<> { co_await when_any(wait_forever(), wait_forever()); }},
-    {"with_timeout", [](context&, scenario&) -> task<> { (void)co_await with_timeout(1h, wait_forever()); }},
+    {"with_timeout",
+     [](context&, scenario&) -> task<> { (void)co_await with_timeout(1h, wait_forever()).result(); }},
     {"a wait that starts after the cancellation",
      [](context&, scenario&) -> task<> {
        co_await uninterruptible(sleep(300ms));
@@ -161,11 +162,11 @@ TEST_CASE("every wait ends when the call times out or the stream is cancelled") 
   for (const auto& entry : endless_waits) {
     CAPTURE(entry.first);
     CHECK(with_runner(entry.second, [](simulation& sim, scenario& test, const client<Runner>& stub) {
-      sim.check(!stub.run().timeout(100ms).wait(), "the call times out");
+      sim.check(!stub.run().timeout(100ms).result().wait(), "the call times out");
       sim.wait(400ms);
       sim.check(test.running == 0 && test.cancelled == 1, "the timeout ends the wait");
 
-      std::optional stream = stub.runInStream().wait();
+      std::optional stream = stub.runInStream().result().wait();
       sim.wait(1min);
       sim.check(test.running == 1, "an open stream is not interrupted");
       stream.reset();
@@ -196,7 +197,7 @@ TEST_CASE("a wait ends if its client dies or freezes") {
 
 TEST_CASE("reading an upload that is already cancelled throws operation_cancelled") {
   CHECK(with_runner(nullptr, [](simulation& sim, scenario& test, const client<Runner>& stub) {
-    sim.check(stub.consume().wait(), "the upload opens, and is cancelled by its destructor");
+    sim.check(stub.consume().result().wait(), "the upload opens, and is cancelled by its destructor");
     sim.wait(2s);
     sim.check(test.cancelled == 1, "the handler sees the cancellation");
   }));
@@ -212,30 +213,37 @@ TEST_CASE("cancelled timers cost the event loop one wake-up in all") {
 
 TEST_CASE("with_timeout yields the result, the exception or DEADLINE_EXCEEDED") {
   CHECK(succeeds([](context&, scenario& test) -> task<> {
-    const auto early = co_await with_timeout(1s, value_after(10ms, 7));
+    const auto early = co_await with_timeout(1s, value_after(10ms, 7)).result();
     test.sim->check(*early == 7, "the result arrives");
     const auto start = steady_now();
-    const auto late = co_await with_timeout(1s, uninterruptible(wait_forever()));
+    const auto late = co_await with_timeout(1s, uninterruptible(wait_forever())).result();
     test.sim->check(late.error().code == code::deadline_exceeded, "the time expires");
     test.sim->check(steady_now() - start >= 1s && steady_now() - start < 1010ms, "it expires on time");
-    const auto foreign = co_await with_timeout(0s, std::suspend_always());
+    const auto foreign = co_await with_timeout(0s, std::suspend_always()).result();
     test.sim->check(!foreign, "an awaitable that never completes is abandoned");
     std::string caught;
     try {
-      (void)co_await with_timeout(1s, throw_after(10ms, "broken"));
+      (void)co_await with_timeout(1s, throw_after(10ms, "broken")).result();
     } catch (const std::runtime_error& failure) {
       caught = failure.what();
     }
     test.sim->check(caught == "broken", "the exception is rethrown");
+    test.sim->check(co_await with_timeout(1s, value_after(10ms, 7)) == 7, "the plain form yields the value");
+    try {
+      co_await with_timeout(1s, wait_forever());
+      test.sim->check(false, "the plain form throws");
+    } catch (const application_error& failure) {
+      test.sim->check(failure.code() == code::deadline_exceeded, "it throws DEADLINE_EXCEEDED");
+    }
   }));
 }
 
 TEST_CASE("a timeout on a stream loses no item") {
   CHECK(succeeds([](context& ctx, scenario& test) -> task<> {
-    auto numbers = co_await test.self->count(ctx);
+    auto numbers = co_await test.self->count(ctx).result();
     std::string received;
     for (int i = 0; i < 40 && received.size() < 3; ++i) {
-      const auto item = co_await with_timeout(250ms, numbers.next());
+      const auto item = co_await with_timeout(250ms, numbers.next()).result();
       if (item) received += item->value();
     }
     test.sim->check(received == "012", "all items arrive in order");
@@ -244,10 +252,10 @@ TEST_CASE("a timeout on a stream loses no item") {
 
 TEST_CASE("an abandoned call is cancelled only if it is read-only") {
   CHECK(succeeds([](context& ctx, scenario& test) -> task<> {
-    (void)co_await with_timeout(100ms, test.self->read(ctx));
+    (void)co_await with_timeout(100ms, test.self->read(ctx)).result();
     co_await sleep(2s);
     test.sim->check(test.finished_calls == 0, "the read was cancelled");
-    (void)co_await with_timeout(100ms, test.self->write(ctx));
+    (void)co_await with_timeout(100ms, test.self->write(ctx)).result();
     co_await sleep(2s);
     test.sim->check(test.finished_calls == 1, "the write ran to its end");
   }));
@@ -347,7 +355,7 @@ TEST_CASE("an event wakes all of its waiters even if it is reset immediately") {
       co_return;
     };
     co_await when_all(event.wait(), event.wait(), pulse());
-    const auto later = co_await with_timeout(10ms, event.wait());
+    const auto later = co_await with_timeout(10ms, event.wait()).result();
     test.sim->check(!later, "a later wait suspends");
     event.set();
     co_await event.wait();
@@ -364,7 +372,7 @@ TEST_CASE("an event throws instead of waking the handler of another service obje
     const auto stub = sim.host<runner>(2, &shared, testing::client_of<Runner>);
     stub.run().to_node(sim[0].self().node).then([](auto) {});
     sim.wait(1s);
-    const auto reply = stub.run().to_node(sim[1].self().node).wait();
+    const auto reply = stub.run().to_node(sim[1].self().node).result().wait();
     sim.check(!reply && reply.error().message.find("two service objects") != std::string::npos,
               "the second handler fails");
     sim.check(shared.running == 1, "the first handler keeps waiting");

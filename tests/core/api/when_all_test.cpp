@@ -99,7 +99,9 @@ std::string text_of(const response<capnp::AnyPointer>& reply) {
 }
 
 task<> await_all(std::vector<any_call> calls, std::vector<std::string>& results) {
-  for (const auto& reply : co_await when_all(std::move(calls))) results.push_back(text_of(reply));
+  std::vector<outcome_call<capnp::AnyPointer>> outcomes;
+  for (auto& unsent : calls) outcomes.push_back(std::move(unsent).result());
+  for (const auto& reply : co_await when_all(std::move(outcomes))) results.push_back(text_of(reply));
   results.emplace_back("end");
 }
 
@@ -109,7 +111,7 @@ task<> await_both(any_call first_call, any_call second_call, std::vector<std::st
 }
 
 task<> await_quorum(std::size_t quorum, std::vector<any_call> calls, std::vector<std::string>& results) {
-  for (const auto& reply : co_await when_quorum(quorum, std::move(calls)))
+  for (const auto& reply : co_await when_quorum(quorum, std::move(calls)).result())
     results.push_back(reply ? text_of(*reply) : "-");
   results.emplace_back("end");
 }
@@ -246,7 +248,44 @@ TEST_CASE("when_quorum handles immediate responses and a quorum of zero or more 
   auto all = await_quorum(9, actor.make_calls(2), results = {});
   actor.start(all);
   actor.run_turns();
-  CHECK(results == strings{"at once", "at once", "end"});
+  CHECK(results == strings{"-", "-", "end"});
+}
+
+TEST_CASE("a handler cannot ignore the failure of a call, also inside a combinator") {
+  using handler_function = task<> (*)(fake_actor&);
+  for (const auto run : std::initializer_list<handler_function>{
+           [](fake_actor& actor) -> task<> { co_await actor.make_call(); },
+           [](fake_actor& actor) -> task<> { co_await when_all(actor.make_calls(2)); },
+           [](fake_actor& actor) -> task<> { co_await when_any(actor.make_call(), actor.make_call()); },
+           [](fake_actor& actor) -> task<> { co_await when_quorum(2, actor.make_calls(2)); },
+           [](fake_actor& actor) -> task<> { co_await uninterruptible(actor.make_call()); }}) {
+    fake_actor actor;
+    auto handler = run(actor);
+    actor.start(handler);
+    actor.channel->fail(0, "declined");
+    if (actor.channel->held.size() > 1) actor.channel->respond(1, "fine");
+    actor.run_turns();
+    REQUIRE(handler.failure());
+    CHECK_THROWS_AS(std::rethrow_exception(handler.failure()), call_failed);
+  }
+}
+
+TEST_CASE("when_quorum yields the values that make up the quorum, and fails if it has too few calls") {
+  fake_actor actor;
+  strings results;
+  const auto collect = [&](int calls) -> task<> {
+    for (const auto& reply : co_await when_quorum(2, actor.make_calls(calls)))
+      results.push_back(text_of(reply));
+  };
+  auto handler = collect(3), impossible = collect(1);
+  actor.start(handler);
+  actor.channel->fail(1, "away");
+  actor.channel->respond(2, "c");
+  actor.channel->respond(0, "a");
+  actor.run_turns();
+  CHECK(results == strings{"a", "c"});
+  actor.start(impossible);
+  CHECK(impossible.failure());
 }
 
 TEST_CASE("destroying a handler that waits in when_quorum cancels all of its calls") {

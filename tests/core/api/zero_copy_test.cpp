@@ -38,7 +38,8 @@ class zero_copy_bench final : public lab::BenchService {
   /// Reads its parameters after a nested call.
   task<> relay(context& ctx, RelayParams::Reader params, RelayResults::Builder results) override {
     const auto bench = ctx.client<lab::zero_copy::Bench>();
-    const auto reply = co_await bench.echo(ctx, [&](auto nested) { nested.setText(params.getHow()); });
+    const auto reply =
+        co_await bench.echo(ctx, [&](auto nested) { nested.setText(params.getHow()); }).result();
     results.setText(kj::str(params.getHow(), " ", reply.value().getText()));
   }
 
@@ -76,7 +77,7 @@ class zero_copy_feed final : public feed::FeedService {
 
   task<> sum(context& ctx, SumParams::Reader params, SumResults::Builder results) override {
     const auto feeds = ctx.client<feed::zero_copy::Feed>();
-    auto numbers = co_await feeds.count(ctx, params.getTo(), 0);
+    auto numbers = co_await feeds.count(ctx, params.getTo(), 0).result();
     while (const auto number = co_await numbers.next()) results.setSum(results.getSum() + number->getValue());
   }
 };
@@ -133,7 +134,7 @@ TEST_CASE("a zero-copy stub calls a handler with values, with plain arguments or
   const lab::node_pair nodes;
   for (const auto* calling_node : {&nodes.caller, &nodes.server}) {
     const auto bench = calling_node->client<lab::zero_copy::Bench>();
-    const auto reply = bench.echo("hello").wait();
+    const auto reply = bench.echo("hello").result().wait();
     REQUIRE(reply);
     CHECK(reply->getText() == "hello");
     CHECK(reply->getNode() == "server");
@@ -142,7 +143,7 @@ TEST_CASE("a zero-copy stub calls a handler with values, with plain arguments or
       item.setName(calling_node->name());
       item.setPieces(3);
     };
-    const auto put = bench.put(build_params).wait();
+    const auto put = bench.put(build_params).result().wait();
     CHECK(put.value().getPieces() == 3);
   }
 }
@@ -151,17 +152,17 @@ TEST_CASE("a Data parameter of a zero-copy stub accepts both a byte vector and a
   const lab::node_pair nodes;
   const auto bench = nodes.caller.client<lab::zero_copy::Bench>();
   const byte_vector bytes = {std::byte{0}, std::byte{255}, std::byte{7}};
-  const auto first_reply = bench.mirror(bytes).wait();
+  const auto first_reply = bench.mirror(bytes).result().wait();
   const auto mirrored = first_reply.value().getData();
   REQUIRE(mirrored.size() == 3);
   CHECK(mirrored[1] == 255);
-  const auto second_reply = bench.mirror(mirrored).wait();
+  const auto second_reply = bench.mirror(mirrored).result().wait();
   CHECK(second_reply.value().getData() == mirrored);
 }
 
 TEST_CASE("a zero-copy response can be read repeatedly without reaching the traversal limit") {
   const lab::node_pair nodes;
-  const auto reply = nodes.caller.client<lab::zero_copy::Bench>().bulk(1u << 20, {}).wait();
+  const auto reply = nodes.caller.client<lab::zero_copy::Bench>().bulk(1u << 20, {}).result().wait();
   REQUIRE(reply);
   std::size_t bytes_read = 0;
   for (int i = 0; i < 1000; ++i) bytes_read += reply->getData().size();
@@ -170,18 +171,19 @@ TEST_CASE("a zero-copy response can be read repeatedly without reaching the trav
 
 TEST_CASE_FIXTURE(zero_copy_pair, "a stub with values calls a zero-copy handler") {
   const auto value_bench = caller.client<lab::Bench>();
-  CHECK(value_bench.put({.name = "apple", .pieces = 3}).wait().value() == 3);
-  CHECK(value_bench.relay("again").wait().value().text == "again again");
+  CHECK(value_bench.put({.name = "apple", .pieces = 3}).wait() == 3);
+  CHECK(value_bench.relay("again").wait().text == "again again");
 }
 
 TEST_CASE_FIXTURE(zero_copy_pair, "a zero-copy handler can fail after it has written results") {
-  CHECK(bench.fail("").wait().error().describe() == "OUT_OF_RANGE: beyond the shelf");
-  CHECK(bench.fail("results").wait().error().code == code::internal);  // they exceed the maximum size
-  CHECK(bench.echo("still there").wait());
+  CHECK(bench.fail("").result().wait().error().describe() == "OUT_OF_RANGE: beyond the shelf");
+  CHECK(bench.fail("results").result().wait().error().code ==
+        code::internal);  // they exceed the maximum size
+  CHECK(bench.echo("still there").result().wait());
 }
 
 TEST_CASE_FIXTURE(zero_copy_pair, "a zero-copy handler builds a typed error in place") {
-  const auto failure = caller.client<booking::Desk>().book("").wait().error();
+  const auto failure = caller.client<booking::Desk>().book("").result().wait().error();
   CHECK(failure.details.as<booking::Error>() == booking::rush_hour());
 }
 
@@ -192,7 +194,7 @@ TEST_CASE_FIXTURE(zero_copy_pair,
       auto tree = params.initTree();
       for (int i = 0; i < depth; ++i) tree = tree.initChild();
     };
-    return bench.walk(build_params).wait();
+    return bench.walk(build_params).result().wait();
   };
   const auto shallow = call_with_depth(20);
   CHECK(shallow.value().getDepth() == 20);
@@ -204,7 +206,7 @@ TEST_CASE_FIXTURE(zero_copy_pair,
 
 TEST_CASE_FIXTURE(zero_copy_pair, "a zero-copy stream delivers its results and items that stay valid") {
   for (const auto* reading_node : {&caller, &server}) {
-    auto numbers = reading_node->client<feed::zero_copy::Feed>().count(1000, 500).wait();
+    auto numbers = reading_node->client<feed::zero_copy::Feed>().count(1000, 500).result().wait();
     CHECK(numbers.value().getFrom() == 1);
     std::vector<stream_item<feed::zero_copy::Number>> items;
     while (auto number = numbers.next().wait()) items.push_back(std::move(number));
@@ -217,11 +219,11 @@ TEST_CASE_FIXTURE(zero_copy_pair, "a zero-copy stream delivers its results and i
 }
 
 TEST_CASE_FIXTURE(zero_copy_pair, "the items of a zero-copy stream can be strings or lists") {
-  auto words = feeds.words("second").wait();
+  auto words = feeds.words("second").result().wait();
   std::vector<std::string> received;
   while (const auto word = words.next().wait()) received.emplace_back(word->cStr());
   CHECK(received == std::vector<std::string>{"first", "second"});
-  auto rows = feeds.rows().wait();
+  auto rows = feeds.rows().result().wait();
   const auto row = rows.next().wait();
   REQUIRE(row->size() == 3);
   CHECK((*row)[0] == 7);
@@ -229,32 +231,33 @@ TEST_CASE_FIXTURE(zero_copy_pair, "the items of a zero-copy stream can be string
 }
 
 TEST_CASE_FIXTURE(zero_copy_pair, "a handler or for_each reads a zero-copy stream") {
-  const auto reply = feeds.sum(100).wait();
+  const auto reply = feeds.sum(100).result().wait();
   CHECK(reply.value().getSum() == 5050);
   std::uint64_t sum = 0;
   std::promise<bool> succeeded;
-  feeds.count(100, 0).wait().for_each([&](feed::Number::Reader number) { sum += number.getValue(); },
-                                      [&](const call_error* failure) { succeeded.set_value(!failure); });
+  feeds.count(100, 0).result().wait().for_each(
+      [&](feed::Number::Reader number) { sum += number.getValue(); },
+      [&](const call_error* failure) { succeeded.set_value(!failure); });
   CHECK(succeeded.get_future().get());
   CHECK(sum == 5050);
 }
 
 TEST_CASE_FIXTURE(zero_copy_pair, "a zero-copy upload copies Readers or builds its items in place") {
   const std::vector<kj::byte> part(50'000);
-  auto file = files.append().wait();
+  auto file = files.append().result().wait();
   for (int i = 0; i < 20; ++i) REQUIRE(file.send(capnp::Data::Reader(part.data(), part.size())).wait());
-  const auto stored = file.finish().wait();
+  const auto stored = file.finish().result().wait();
   CHECK(stored.value().getBytes() == 20 * part.size());
 
-  auto marks = files.add().wait();
+  auto marks = files.add().result().wait();
   for (std::uint32_t value = 1; value <= 100; ++value)
     REQUIRE(marks.send([value](auto mark) { mark.setValue(value); }).wait());
-  const auto total = marks.finish().wait();
+  const auto total = marks.finish().result().wait();
   CHECK(total.value().getSum() == 5050);
 }
 
 TEST_CASE_FIXTURE(zero_copy_pair, "a zero-copy bidirectional stream sends and receives") {
-  auto talk = files.talk("weather").wait();
+  auto talk = files.talk("weather").result().wait();
   CHECK(talk.value().getTopic() == "weather");
   REQUIRE(talk.send("sun").wait());
   talk.close_send();
@@ -264,12 +267,12 @@ TEST_CASE_FIXTURE(zero_copy_pair, "a zero-copy bidirectional stream sends and re
 }
 
 TEST_CASE_FIXTURE(zero_copy_pair, "a stub with values exchanges streams with a zero-copy handler") {
-  auto numbers = caller.client<feed::Feed>().count(1, 2).wait();
+  auto numbers = caller.client<feed::Feed>().count(1, 2).result().wait();
   CHECK(numbers.value() == 1);
   CHECK(numbers.next().wait() == feed::Number{.value = 1, .bytes = byte_vector(2)});
   CHECK_FALSE(numbers.next().wait());
 
-  auto marks = caller.client<store::Store>().add().wait();
+  auto marks = caller.client<store::Store>().add().result().wait();
   REQUIRE(marks.send({.value = 7}).wait());
-  CHECK(marks.finish().wait().value() == 7);
+  CHECK(marks.finish().wait() == 7);
 }

@@ -40,7 +40,7 @@ void make_calls(troupe::testing::simulation& cluster, std::size_t calls, std::si
   std::size_t succeeded = 0;
   cluster.run(in_flight, [&](std::size_t) -> troupe::task<> {
     for (std::size_t i = 0; i < calls / in_flight; ++i) {
-      const auto reply = co_await stub.echo(body);
+      const auto reply = co_await stub.echo(body).result();
       if (reply && size_of(*reply) == body.size()) ++succeeded;
     }
   });

@@ -180,13 +180,14 @@ TEST_CASE("allow rules decide who may call a method and admin commands require a
     return connect(lab::address_of(server), pki.options("", pki.issue(root, {"lab", kind, name})));
   };
   const auto call_echo = [&](const node& caller) {
-    const auto reply = caller.client<lab::Bench>().echo("x").wait();
+    const auto reply = caller.client<lab::Bench>().echo("x").result().wait();
     return reply ? code::ok : reply.error().code;
   };
   const auto call_admin = [&](const node& caller) {
     const auto reply = caller.client<admin::Admin>()
                            .join([](auto params) { params.initSeeds(0); })
                            .to_node(server.self().node)
+                           .result()
                            .wait();
     return reply ? code::ok : reply.error().code;
   };
@@ -197,17 +198,20 @@ TEST_CASE("allow rules decide who may call a method and admin commands require a
   CHECK(call_echo(ann) == code::ok);
   CHECK(call_echo(other) == code::permission_denied);
   CHECK(bench_state->executed == 2);
-  const auto denied = other.client<lab::Bench>().echo("x").wait();
+  const auto denied = other.client<lab::Bench>().echo("x").result().wait();
   REQUIRE_FALSE(denied);
   CHECK(denied.error().message ==
         "client:other may not call lab.Bench.echo: not listed in the allow rule "
         "'lab.Bench.echo: client:web role:clerk'");
-  CHECK(other.client<lab::Bench>().about("").wait());  // No rule restricts this method.
+  CHECK(other.client<lab::Bench>().about("").result().wait());  // No rule restricts this method.
   CHECK(call_admin(web) == code::permission_denied);
   CHECK(call_admin(ann) == code::ok);
   const auto may_call = [&](const char* caller, const char* method) {
-    const auto reply =
-        web.client<admin::Admin>().mayCall(caller, "lab.Bench", method).to_node(server.self().node).wait();
+    const auto reply = web.client<admin::Admin>()
+                           .mayCall(caller, "lab.Bench", method)
+                           .to_node(server.self().node)
+                           .result()
+                           .wait();
     return reply && reply->getAllowed();
   };
   CHECK(may_call("client:web", "echo"));
@@ -224,7 +228,7 @@ TEST_CASE("a handler sees the origin of the call chain as reported by the interm
   REQUIRE(eventually([&] { return lab::known_replica_count(front, "lab.Aide") == 1; }));
   const auto web =
       connect(lab::address_of(front), pki.options("", pki.issue(root, {"lab", "client", "web"})));
-  const auto reply = web.client<lab::Bench>().relay("").wait();
+  const auto reply = web.client<lab::Bench>().relay("").result().wait();
   REQUIRE_MESSAGE(reply, reply.error().explain());
   CHECK(reply->facts.caller == "n0");
   CHECK(reply->facts.first_caller == "spiffe://lab/client/web");
@@ -241,10 +245,10 @@ TEST_CASE("a client needs no cluster key and is identified by its certificate un
   auto options = pki.options("n0", pki.issue(root, {"lab", "client", "web"}, "", 3s));
   options.cluster_key.clear();
   const auto web = connect(lab::address_of(server), options);
-  const auto reply = web.client<lab::Bench>().about("").wait();
+  const auto reply = web.client<lab::Bench>().about("").result().wait();
   REQUIRE_MESSAGE(reply, reply.error().explain());
   CHECK(reply->caller == "client:web");
-  CHECK(eventually([&] { return !web.client<lab::Bench>().echo("x").wait(); }));
+  CHECK(eventually([&] { return !web.client<lab::Bench>().echo("x").result().wait(); }));
 }
 
 TEST_CASE("a client cannot keep a node from joining by reporting that its name has left") {

@@ -41,7 +41,7 @@ struct three_nodes {
     // Establish all connections before the test starts.
     for (const auto& server : servers)
       REQUIRE(eventually(
-          [&] { return static_cast<bool>(bench->echo("x").to_node(server->self().node).wait()); }));
+          [&] { return static_cast<bool>(bench->echo("x").to_node(server->self().node).result().wait()); }));
     bench_state->executed = 0;
   }
   node& server_named(const std::string& name) { return *servers[name == "one" ? 0 : 1]; }
@@ -98,7 +98,7 @@ TEST_CASE("an observer can call services but is not a member and cannot host any
   options.role = node_role::observer;
   node observer(options);
   REQUIRE(eventually([&] { return lab::known_replica_count(observer, "lab.Bench") == 2; }));
-  CHECK(observer.client<lab::Bench>().echo("x").wait());
+  CHECK(observer.client<lab::Bench>().echo("x").result().wait());
   CHECK(cluster.caller->members().size() == 3);
   CHECK_THROWS_AS(lab::host_bench(observer, cluster.bench_state), start_error);
 }
@@ -162,7 +162,7 @@ TEST_CASE("idempotent calls succeed while connections are lost repeatedly") {
   int failed = 0;
   const auto deadline = std::chrono::steady_clock::now() + 2s;
   while (std::chrono::steady_clock::now() < deadline) {
-    const auto reply = cluster.bench->echo("x").wait();
+    const auto reply = cluster.bench->echo("x").result().wait();
     if (!reply) MESSAGE(reply.error().explain());
     failed += reply ? 0 : 1;
   }
@@ -177,7 +177,8 @@ TEST_CASE("connections are replaced at their maximum age without losing a call")
   for (int i = 0; i < 20; ++i) held.push_back(start_call(cluster.bench->charge(1)));
   REQUIRE(eventually([&] { return cluster.bench_state->executed == 20; }));
   const auto accepted_connections = [&](const node& server) {
-    const auto reply = server.client<admin::Admin>().connections().to_node(server.self().node).wait();
+    const auto reply =
+        server.client<admin::Admin>().connections().to_node(server.self().node).result().wait();
     REQUIRE(reply);
     for (const auto counter : reply->getCounters())
       if (counter.getName() == "connections_accepted") return counter.getValue();
@@ -189,7 +190,7 @@ TEST_CASE("connections are replaced at their maximum age without losing a call")
   // calls keep the old connection open, the caller can replace its connection only once.
   const auto call_until = [&](std::uint64_t replacements) {
     return eventually([&] {
-      failed += cluster.bench->echo("x").wait() ? 0 : 1;
+      failed += cluster.bench->echo("x").result().wait() ? 0 : 1;
       return accepted_connections(*cluster.servers[0]) >= before + replacements;
     });
   };
@@ -208,7 +209,7 @@ TEST_CASE("a draining node finishes its calls in flight while new calls go to an
   auto stopped = std::async(std::launch::async, [&] { return cluster.servers[0]->stop(); });
   int consecutive_at_two = 0;
   REQUIRE(eventually([&] {
-    const auto reply = cluster.bench->echo("x").wait();
+    const auto reply = cluster.bench->echo("x").result().wait();
     REQUIRE_MESSAGE(reply, reply.error().explain());
     consecutive_at_two = reply->node == "two" ? consecutive_at_two + 1 : 0;
     return consecutive_at_two > 50;
@@ -219,7 +220,7 @@ TEST_CASE("a draining node finishes its calls in flight while new calls go to an
   CHECK_MESSAGE(finished.status == code::ok, finished.explanation);
   CHECK(finished.node == "one");
   CHECK(stopped.get() == 0);
-  CHECK(cluster.bench->echo("x").wait());
+  CHECK(cluster.bench->echo("x").result().wait());
   CHECK(eventually([&] { return lab::known_replica_count(*cluster.caller, "lab.Bench") == 1; }));
 }
 
@@ -253,7 +254,8 @@ TEST_CASE("stopping a node fails the calls that outlast the drain timeout") {
   CHECK(finished.status != code::ok);
   CHECK(from_inside.get().status != code::ok);
   CHECK(bench_state->destroyed == 1);
-  CHECK(server.client<lab::Bench>().echo("too late").wait().error().message == "this node has stopped");
+  CHECK(server.client<lab::Bench>().echo("too late").result().wait().error().message ==
+        "this node has stopped");
   // Stopping the caller fails its outstanding calls too.
   auto unroutable = start_call(bench.charge(3));
   (void)caller.stop();
@@ -292,7 +294,7 @@ TEST_CASE("the admin service reports the state of its node") {
   auto& server = *cluster.servers[0];
   const auto id = server.self().node;
   const auto admin = cluster.caller->client<admin::Admin>();
-  const auto self = admin.node().to_node(id).wait();
+  const auto self = admin.node().to_node(id).result().wait();
   REQUIRE(self);
   CHECK(self->getNode().getName() == "one");
   CHECK(self->getNode().getCluster() == "lab");
@@ -300,31 +302,33 @@ TEST_CASE("the admin service reports the state of its node") {
   CHECK(self->getNode().getAddress() == lab::address_of(server));
   CHECK(self->getNode().getPid() == static_cast<std::uint32_t>(::getpid()));
   CHECK(self->getNode().getVersion().size() > 0);
-  const auto members = admin.members().to_node(id).wait();
+  const auto members = admin.members().to_node(id).result().wait();
   REQUIRE(members);
   REQUIRE(members->getMembers().size() == 3);
   for (const auto member : members->getMembers()) CHECK(member.getState() == "alive");
-  const auto services = admin.services().to_node(id).wait();
+  const auto services = admin.services().to_node(id).result().wait();
   REQUIRE(services);
   CHECK(services->getServices().size() == 2);
-  const auto description = admin.describe("lab.Bench").to_node(id).wait();
+  const auto description = admin.describe("lab.Bench").to_node(id).result().wait();
   REQUIRE(description);
   CHECK(description->getInterfaceId() == lab::BenchService::descriptor().id);
   CHECK(description->getNodes().size() > 20);
-  CHECK(admin.describe("lab.Nothing").to_node(id).wait().error().code == code::not_found);
-  const auto explanation =
-      admin.explain("lab.Bench", admin::ANY_METHOD, false, 0).to_node(cluster.caller->self().node).wait();
+  CHECK(admin.describe("lab.Nothing").to_node(id).result().wait().error().code == code::not_found);
+  const auto explanation = admin.explain("lab.Bench", admin::ANY_METHOD, false, 0)
+                               .to_node(cluster.caller->self().node)
+                               .result()
+                               .wait();
   REQUIRE(explanation);
   CHECK(explanation->getExplanation().getCandidates().size() == 2);
   CHECK(explanation->getExplanation().getCandidates()[0].getTerms().size() > 2);
-  CHECK(admin.explain("lab.Nothing", admin::ANY_METHOD, false, 0).to_node(id).wait().error().code ==
+  CHECK(admin.explain("lab.Nothing", admin::ANY_METHOD, false, 0).to_node(id).result().wait().error().code ==
         code::not_found);
-  const auto connections = admin.connections().to_node(id).wait();
+  const auto connections = admin.connections().to_node(id).result().wait();
   REQUIRE(connections);
   CHECK(connections->getConnections().size() >= 1);
   CHECK(connections->getCounters().size() > 20);
-  CHECK(admin.explainCall("nonsense").to_node(id).wait().error().code == code::invalid_argument);
-  const auto history = admin.events(0).to_node(id).wait();
+  CHECK(admin.explainCall("nonsense").to_node(id).result().wait().error().code == code::invalid_argument);
+  const auto history = admin.events(0).to_node(id).result().wait();
   REQUIRE(history);
   REQUIRE(history->getEvents().size() >= 2);
   CHECK(history->getEvents().size() == history->getLast());
@@ -335,7 +339,7 @@ TEST_CASE("the admin service reports the state of its node") {
     if (event.getKind() == "joined") joined.insert(event.getName().cStr());
   }
   CHECK(joined == std::set<std::string>{"two", "caller"});
-  const auto newer_events = admin.events(history->getLast()).to_node(id).wait();
+  const auto newer_events = admin.events(history->getLast()).to_node(id).result().wait();
   REQUIRE(newer_events);
   CHECK(newer_events->getEvents().size() == 0);
 }
@@ -345,7 +349,8 @@ TEST_CASE("the admin service validates and handles requests to set a policy, joi
   auto& server = *cluster.servers[0];
   const auto id = server.self().node;
   const auto admin = cluster.caller->client<admin::Admin>();
-  CHECK(admin.fault("lab.Bench", 0, 0, 0).to_node(id).wait().error().code == code::failed_precondition);
+  CHECK(admin.fault("lab.Bench", 0, 0, 0).to_node(id).result().wait().error().code ==
+        code::failed_precondition);
   const auto set_policy = [&](std::uint64_t base_version, const std::string& name) {
     return admin
         .applyTrafficPolicies([&](auto params) {
@@ -355,21 +360,22 @@ TEST_CASE("the admin service validates and handles requests to set a policy, joi
           change.setText("[service.\"lab.Bench\"]\npolicy = \"" + name + "\"");
         })
         .to_node(id)
+        .result()
         .wait();
   };
   CHECK(set_policy(0, "round_robin"));
   CHECK(set_policy(1, "best").error().code == code::invalid_argument);
   CHECK(set_policy(0, "by_load").error().code == code::aborted);
-  const auto history = admin.trafficPolicies("lab.Bench").to_node(id).wait();
+  const auto history = admin.trafficPolicies("lab.Bench").to_node(id).result().wait();
   REQUIRE(history->getRevisions().size() == 1);
   CHECK(history->getRevisions()[0].getAuthor() == "caller");
   const auto join = [&](const char* seed) {
-    return admin.join([&](auto params) { params.initSeeds(1).set(0, seed); }).to_node(id).wait();
+    return admin.join([&](auto params) { params.initSeeds(1).set(0, seed); }).to_node(id).result().wait();
   };
   CHECK(join("nonsense").error().code == code::invalid_argument);
   std::promise<std::string> shutdown_reason;
   server.on_shutdown_request([&](const std::string& reason) { shutdown_reason.set_value(reason); });
-  CHECK(admin.drain("for the night").to_node(id).wait());
+  CHECK(admin.drain("for the night").to_node(id).result().wait());
   CHECK(shutdown_reason.get_future().get() == "caller requested a drain: for the night");
 }
 
@@ -404,13 +410,13 @@ TEST_CASE("a node uses a custom balancing policy until it is replaced") {
   CHECK_FALSE(cluster.caller->set_policy<lab::Bench>(nullptr));
   CHECK_FALSE(cluster.caller->set_policy<lab::Bench>([] { return nullptr; }));
   for (int i = 0; i < 10; ++i) {
-    const auto reply = bench.echo("x").wait();
+    const auto reply = bench.echo("x").result().wait();
     REQUIRE(reply);
     CHECK(reply->node == "two");  // The custom policy picks the node whose name sorts last.
   }
 
   // A failed call can be looked up by the call ID in its error.
-  const auto failed_call = bench.fail("code").wait();
+  const auto failed_call = bench.fail("code").result().wait();
   REQUIRE_FALSE(failed_call);
   REQUIRE_FALSE(failed_call.error().call_id.empty());
   CHECK(failed_call.error().explain().find("\n  call: " + failed_call.error().call_id) != std::string::npos);
@@ -435,17 +441,17 @@ TEST_CASE("injected faults delay or fail calls until they are cleared") {
   lab::host_bench(server, bench_state);
   const auto admin = server.client<admin::Admin>();
   const auto bench = server.client<lab::Bench>();
-  CHECK(admin.fault("lab.Nothing", 1, 1, 0).wait().error().code == code::not_found);
-  CHECK(admin.fault("lab.Bench", 0, 101, 0).wait().error().code == code::invalid_argument);
-  CHECK(admin.fault("troupe.Admin", 0, 100, 0).wait().error().code == code::invalid_argument);
-  REQUIRE(admin.fault("lab.Bench", 80'000, 0, 0).wait());
+  CHECK(admin.fault("lab.Nothing", 1, 1, 0).result().wait().error().code == code::not_found);
+  CHECK(admin.fault("lab.Bench", 0, 101, 0).result().wait().error().code == code::invalid_argument);
+  CHECK(admin.fault("troupe.Admin", 0, 100, 0).result().wait().error().code == code::invalid_argument);
+  REQUIRE(admin.fault("lab.Bench", 80'000, 0, 0).result().wait());
   const auto start = std::chrono::steady_clock::now();
-  CHECK(bench.echo("x").wait());
+  CHECK(bench.echo("x").result().wait());
   CHECK(std::chrono::steady_clock::now() - start >= 80ms);
-  REQUIRE(admin.fault("lab.Bench", 0, 100, 0).wait());
+  REQUIRE(admin.fault("lab.Bench", 0, 100, 0).result().wait());
   bench_state->executed = 0;
-  CHECK(bench.echo("x").wait().error().code == code::internal);
+  CHECK(bench.echo("x").result().wait().error().code == code::internal);
   CHECK(bench_state->executed == 0);
-  REQUIRE(admin.fault("lab.Bench", 0, 0, 0).wait());
-  CHECK(eventually([&] { return static_cast<bool>(bench.echo("x").wait()); }));
+  REQUIRE(admin.fault("lab.Bench", 0, 0, 0).result().wait());
+  CHECK(eventually([&] { return static_cast<bool>(bench.echo("x").result().wait()); }));
 }

@@ -73,13 +73,13 @@ struct encrypted_cluster {
   }
   bool is_reachable(const node& target) const {
     auto call = nodes[0]->client<admin::Admin>().node().to_node(target.self().node).timeout(100ms);
-    return static_cast<bool>(std::move(call).wait());
+    return static_cast<bool>(std::move(call).result().wait());
   }
   /// Returns the state of key `id` on `target`: "primary", "held", "retired" or "forgotten". Returns an empty
   /// string if the key is unknown or the call fails.
   std::string key_state_at(const node& target, const std::string& id) const {
     auto call = nodes[0]->client<admin::Admin>().keyring().to_node(target.self().node).timeout(100ms);
-    const auto reply = std::move(call).wait();
+    const auto reply = std::move(call).result().wait();
     if (!reply) return "";
     for (const auto key : reply->getKeys())
       if (key.getId() == id.c_str()) return key.getPrimary() ? "primary" : key.getState().cStr();
@@ -103,12 +103,13 @@ struct encrypted_cluster {
               params.setCommand({reinterpret_cast<const kj::byte*>(encrypted.data()), encrypted.size()});
             })
             .to_node(target.self().node)
+            .result()
             .wait();
     return reply ? code::ok : reply.error().code;
   }
   std::uint64_t counter(const node& target, const std::string& name) const {
     const auto connections =
-        nodes[0]->client<admin::Admin>().connections().to_node(target.self().node).wait();
+        nodes[0]->client<admin::Admin>().connections().to_node(target.self().node).result().wait();
     REQUIRE_MESSAGE(connections, connections.error().explain());
     for (const auto entry : connections->getCounters())
       if (entry.getName() == name.c_str()) return entry.getValue();
@@ -158,7 +159,7 @@ TEST_CASE("rotated keys are saved to disk and a node that missed the rotation ca
   // A running client fetches the new key too, which it needs for a new connection.
   CHECK(eventually([&] {
     return static_cast<bool>(
-        observer.client<admin::Admin>().node().to_node(cluster.nodes[2]->self().node).wait());
+        observer.client<admin::Admin>().node().to_node(cluster.nodes[2]->self().node).result().wait());
   }));
 }
 

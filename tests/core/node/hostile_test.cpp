@@ -295,14 +295,15 @@ TEST_CASE("a router probes its replicas for their load and receives responses") 
   node caller(lab::options_of("caller", {lab::address_of(first_replica)}));
   REQUIRE(eventually([&] { return lab::known_replica_count(caller, "lab.Bench") == 2; }));
   const auto counter = [](node& target, const char* name) -> std::uint64_t {
-    const auto reply = target.client<admin::Admin>().connections().to_node(target.self().node).wait();
+    const auto reply =
+        target.client<admin::Admin>().connections().to_node(target.self().node).result().wait();
     REQUIRE(reply);
     for (const auto entry : reply->getCounters())
       if (entry.getName() == name) return entry.getValue();
     return 0;
   };
   CHECK(eventually([&] {
-    REQUIRE(caller.client<lab::Bench>().echo("x").wait());
+    REQUIRE(caller.client<lab::Bench>().echo("x").result().wait());
     return counter(caller, "probe_responses") >= 5;
   }));
   // Both counters keep growing, so the smaller one must be read first.
@@ -437,7 +438,7 @@ TEST_CASE("calls fail over from a replica that is unresponsive after the handsha
   const auto deadline = std::chrono::steady_clock::now() + 3s;
   while (std::chrono::steady_clock::now() < deadline) {
     const auto start = std::chrono::steady_clock::now();
-    failed += bench.echo("x").wait() ? 0 : 1;
+    failed += bench.echo("x").result().wait() ? 0 : 1;
     max_latency = std::max<duration>(max_latency, std::chrono::steady_clock::now() - start);
   }
   CHECK(failed == 0);

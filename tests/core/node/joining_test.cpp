@@ -66,7 +66,7 @@ TEST_CASE("a node of another cluster is rejected and does not become a member") 
   node other(foreign);
   const auto admin = local_node.client<admin::Admin>();
   CHECK(eventually([&] {
-    const auto connections = admin.connections().to_node(local_node.self().node).wait();
+    const auto connections = admin.connections().to_node(local_node.self().node).result().wait();
     if (!connections) return false;
     for (const auto counter : connections->getCounters())
       if (counter.getName() == "handshakes_rejected" && counter.getValue() > 0) return true;
@@ -83,7 +83,7 @@ TEST_CASE("a node cannot join under the name of a running node and does not dist
   lab::host_bench(*first, first_state);
   first->on_shutdown_request([](const std::string& reason) { FAIL_CHECK(reason); });
   const auto bench = seed.client<lab::Bench>();
-  REQUIRE(eventually([&] { return static_cast<bool>(bench.echo("x").wait()); }));
+  REQUIRE(eventually([&] { return static_cast<bool>(bench.echo("x").result().wait()); }));
   {
     std::promise<std::string> shutdown_reason;
     node second(lab::options_of("twin", {lab::address_of(seed)}));
@@ -97,7 +97,7 @@ TEST_CASE("a node cannot join under the name of a running node and does not dist
     CHECK_THROWS_WITH_AS(node::join(lab::address_of(seed), lab::options_of("twin")),
                          doctest::Contains("is already running in cluster lab"), start_error);
   }
-  CHECK(bench.echo("x").wait());
+  CHECK(bench.echo("x").result().wait());
   CHECK(seed.members().size() == 2);
 
   first.reset();
@@ -105,7 +105,7 @@ TEST_CASE("a node cannot join under the name of a running node and does not dist
   node replacement(lab::options_of("twin", {lab::address_of(seed)}));
   lab::host_bench(replacement, replacement_state);
   replacement.mark_ready();
-  CHECK(eventually([&] { return bench.echo("x").wait() && replacement_state->executed > 0; }));
+  CHECK(eventually([&] { return bench.echo("x").result().wait() && replacement_state->executed > 0; }));
   CHECK(lab::known_replica_count(seed, "lab.Bench") == 1);
   CHECK(seed.members().size() == 2);
 }
@@ -117,7 +117,7 @@ TEST_CASE("an observer needs only an address and adopts the cluster name") {
   seed.mark_ready();
   const auto caller = connect(lab::address_of(seed), {.log = {.level = "off"}});
   CHECK(caller.cluster() == "lab");
-  CHECK(caller.client<lab::Bench>().echo("x").wait());
+  CHECK(caller.client<lab::Bench>().echo("x").result().wait());
   CHECK(seed.members().size() == 1);
   CHECK_THROWS_WITH_AS(connect(lab::address_of(seed), {.cluster = "shop", .log = {.level = "off"}}),
                        doctest::Contains("belongs to cluster 'lab', but the caller belongs to 'shop'"),

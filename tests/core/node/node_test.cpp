@@ -37,7 +37,7 @@ TEST_CASE("a node can be stopped from a thread other than the one that created i
   troupe::node server(lab::options_of("server"));
   lab::host_bench(server, std::make_shared<lab::bench_state>());
   std::thread([&] { server.stop(); }).join();
-  CHECK(!server.client<lab::Bench>().echo("x").wait());
+  CHECK(!server.client<lab::Bench>().echo("x").result().wait());
 }
 
 TEST_CASE("concurrent calls to stop all wait until the node has stopped") {

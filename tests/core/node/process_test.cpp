@@ -113,7 +113,7 @@ TEST_CASE("a forked child that uses and destroys its parent's node does not harm
   std::optional<node> server(lab::options_of("parent"));
   lab::host_bench(*server, std::make_shared<lab::bench_state>());
   const auto bench = server->client<lab::Bench>();
-  REQUIRE(bench.echo("").wait());
+  REQUIRE(bench.echo("").result().wait());
   const auto child = test::run_forked([&] {
     ::alarm(10);
     server->mark_ready();
@@ -123,7 +123,7 @@ TEST_CASE("a forked child that uses and destroys its parent's node does not harm
     ::_exit(is_rejected ? 0 : 1);
   });
   CHECK(child.status == 0);
-  CHECK(bench.echo("").wait());
+  CHECK(bench.echo("").result().wait());
 }
 
 TEST_CASE("a forked child that returns from a handler exits without responding") {
@@ -131,7 +131,7 @@ TEST_CASE("a forked child that returns from a handler exits without responding")
   server.host<forking_service>({.runs_on = placement::event_loop});
   const node caller(lab::options_of("caller", {lab::address_of(server)}));
   REQUIRE(lab::eventually([&] { return lab::known_replica_count(caller, "lab.Aide") == 1; }));
-  const auto reply = caller.client<lab::Aide>().urgent().wait();
+  const auto reply = caller.client<lab::Aide>().urgent().result().wait();
   CHECK(reply.value().node == "parent");
 }
 
@@ -144,5 +144,5 @@ TEST_CASE("hosting a service fails without harming the node if its thread cannot
                          doctest::Contains("cannot start the service thread"), start_error);
   }
   lab::host_bench(server, bench_state, {.runs_on = placement::thread});
-  CHECK(server.client<lab::Bench>().echo("").wait());
+  CHECK(server.client<lab::Bench>().echo("").result().wait());
 }

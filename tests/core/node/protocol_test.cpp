@@ -23,7 +23,7 @@ using wire::feature_set;
 namespace {
 
 std::uint64_t counter(node& target, const std::string& name) {
-  const auto reply = target.client<admin::Admin>().connections().to_node(target.self().node).wait();
+  const auto reply = target.client<admin::Admin>().connections().to_node(target.self().node).result().wait();
   REQUIRE(reply);
   std::uint64_t sum = 0;
   for (const auto entry : reply->getCounters())
@@ -46,11 +46,11 @@ TEST_CASE("nodes exchange calls, chunked messages and load queries without a pro
   };
 
   const auto bench = caller.client<lab::Bench>();
-  for (int i = 0; i < 50; ++i) CHECK(bench.echo("x").wait());
-  const auto large_reply = bench.bulk(300'000, byte_vector(200'000)).wait();
+  for (int i = 0; i < 50; ++i) CHECK(bench.echo("x").result().wait());
+  const auto large_reply = bench.bulk(300'000, byte_vector(200'000)).result().wait();
   REQUIRE_MESSAGE(large_reply, large_reply.error().explain());
   CHECK(large_reply->size() == 300'000);
-  CHECK(eventually([&] { return bench.echo("x").wait() && replica_counter("load_queries") > 0; }));
+  CHECK(eventually([&] { return bench.echo("x").result().wait() && replica_counter("load_queries") > 0; }));
   CHECK(replica_counter("bad_frames") == 0);
   CHECK(counter(caller, "malformed_responses") == 0);
 }
@@ -67,7 +67,7 @@ TEST_CASE("a caller uses redirects, load queries and sync pings whichever featur
   };
   const auto bench = caller.client<lab::Bench>();
   CHECK(eventually(
-      [&] { return bench.echo("x").wait() && has_received_all(full) && has_received_all(plain); }));
+      [&] { return bench.echo("x").result().wait() && has_received_all(full) && has_received_all(plain); }));
 }
 
 TEST_CASE("a server responds to a sync ping") {

@@ -197,12 +197,13 @@ struct server_fixture {
     REQUIRE(is_serving());
   }
   bool is_serving() const {
-    const auto reply = caller->client<lab::Bench>().echo("friend").wait();
+    const auto reply = caller->client<lab::Bench>().echo("friend").result().wait();
     if (!reply) MESSAGE(reply.error().explain());
     return static_cast<bool>(reply);
   }
   std::uint64_t counter(const char* name) const {
-    const auto reply = server->client<admin::Admin>().connections().to_node(server->self().node).wait();
+    const auto reply =
+        server->client<admin::Admin>().connections().to_node(server->self().node).result().wait();
     REQUIRE(reply);
     for (const auto entry : reply->getCounters())
       if (entry.getName() == name) return entry.getValue();
@@ -210,7 +211,8 @@ struct server_fixture {
     return 0;
   }
   std::uint64_t max_queued_bytes() const {
-    const auto reply = server->client<admin::Admin>().connections().to_node(server->self().node).wait();
+    const auto reply =
+        server->client<admin::Admin>().connections().to_node(server->self().node).result().wait();
     REQUIRE(reply);
     std::uint64_t max_bytes = 0;
     for (const auto connection : reply->getConnections())

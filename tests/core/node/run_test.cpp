@@ -108,7 +108,7 @@ TEST_CASE("a crash report names the signal, the method and the call, and has a s
     const auto child = run_in_child(lab::options_of("one"), [&](node& server) {
       server.host<crasher>({});
       server.mark_ready();
-      (void)server.client<lab::Bench>().echo(point).timeout(1min).wait();
+      (void)server.client<lab::Bench>().echo(point).timeout(1min).result().wait();
     });
     const auto& report = child.stderr_text;
     INFO(point, ": ", report);

@@ -193,10 +193,10 @@ TEST_CASE("a rolling restart moves the nodes and then the clients from the clust
         node_opts.trust.tls = tls_mode::keys;
       },
       key_client);
-  CHECK(key_client.client<lab::Bench>().echo("x").wait());
+  CHECK(key_client.client<lab::Bench>().echo("x").result().wait());
   const auto certificate_client = connect(nodes.address(), certificate_options);
   nodes.rolling_restart([](node_options& node_opts) { node_opts.trust.tls = tls_mode::strict; },
                         certificate_client);
-  CHECK(certificate_client.client<lab::Bench>().echo("x").wait());
+  CHECK(certificate_client.client<lab::Bench>().echo("x").result().wait());
   CHECK_THROWS_AS(connect(nodes.address(), key_options), start_error);
 }

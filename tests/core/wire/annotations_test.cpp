@@ -60,16 +60,18 @@ std::map<std::string, std::uint64_t> declared_annotations() {
 
 TEST_CASE("the known annotations match those declared in idl/troupe/annotations.capnp") {
   auto declared = declared_annotations();
-  const auto others = {service_annotation,        policy_annotation,   virtual_annotation,
-                       affinity_annotation,       allow_annotation,    position_annotation,
-                       resume_annotation,         optional_annotation, wrapper_annotation,
-                       zero_copy_only_annotation, secret_annotation,   expose_annotation,
-                       interleave_annotation,     cost_annotation};
+  const auto others = {
+      service_annotation,    policy_annotation,         virtual_annotation, affinity_annotation,
+      allow_annotation,      position_annotation,       resume_annotation,  optional_annotation,
+      wrapper_annotation,    zero_copy_only_annotation, secret_annotation,  expose_annotation,
+      interleave_annotation, cost_annotation,           version_annotation, retention_annotation};
   for (const auto& annotation : others) CHECK(declared[std::string(annotation.name)] == annotation.id);
   for (const auto& trait : rpc::declared_traits())
     CHECK(declared[std::string(trait.name)] == trait.annotation);
   CHECK(declared.size() == others.size() + rpc::declared_traits().size());
   CHECK(capnp::typeId<annotations::Stream<>>() == stream_id);
+  CHECK(capnp::typeId<annotations::StateMap<>>() == state_map_id);
+  CHECK(capnp::typeId<annotations::StateLog<>>() == state_log_id);
   CHECK(capnp::typeId<annotations::Error<>>() == error_id);
   CHECK(static_cast<int>(annotations::Idempotency::READ_ONLY) ==
         static_cast<int>(rpc::idempotency::read_only));

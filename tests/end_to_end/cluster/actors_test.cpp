@@ -1,4 +1,7 @@
 // Tests virtual actors in a cluster of real processes, through the `troupe` command.
+#include <fstream>
+#include <regex>
+
 #include <doctest/doctest.h>
 
 #include "cli_fixture.hpp"
@@ -70,6 +73,40 @@ TEST_CASE("an operator deletes an actor, and restores it from a backup that was 
   cli.run_ok("actor store restore 12:00.backup bank.db --overwrite");
   cli.run_ok(up_command);
   CHECK(cli.run_ok("actor inspect bank.Account ann").as_json().at("balance").get<std::string>() == "500");
+}
+
+TEST_CASE("idl check compares a schema with the store of a running cluster, and a service can be dropped") {
+  const cli_fixture cli;
+  const auto example = required_env("TROUPE_SOURCE_DIR") + "/examples/bank";
+  cli.run_ok("up --no-gateway " + example);
+  cli.run_ok(R"(call bank.Account/open '{"account": "ann", "cents": 500}')");
+  CHECK(contains(cli.run(R"(call bank.Account.open '{"cents": 500}')").err, "the actor key is empty"));
+  CHECK(contains(cli.run_ok("idl check --running " + example + "/bank.capnp").out, "no changes found"));
+  for (const auto& [from, to] : {std::pair{"balance @0 :Int64", "balance @0 :Float64"},
+                                 {"bank.Account", "bank.Wallet"},
+                                 {"Account", "Wallet"}}) {
+    std::ifstream file(example + "/bank.capnp");
+    cli.directory().write(
+        "bank.capnp",
+        std::regex_replace(std::string(std::istreambuf_iterator<char>(file), {}), std::regex(from), to));
+    const auto check = cli.run("idl check --running bank.capnp");
+    CHECK(check.exit_code == 1);
+    CHECK(contains(check.out, "stored data"));
+  }
+  CHECK(contains(cli.run_ok("actor store dump bank.db").out, R"("balance":"500")"));
+  CHECK(contains(cli.run("actor store drop bank.db bank.Account --yes").err, "running nodes"));
+  cli.run_ok("down");
+  const auto id_of = [&](const std::string& store) {
+    return cli.run_ok("actor store check -o json " + store).as_json().at("id").get<std::string>();
+  };
+  const auto original_id = id_of("bank.db");
+  cli.run_ok("actor store copy bank.db copy.db");
+  cli.run_ok("actor store restore copy.db bank.db --overwrite");
+  CHECK(id_of("copy.db") != original_id);
+  CHECK(id_of("bank.db") == original_id);
+  CHECK(cli.run("actor store drop bank.db bank.Acount --yes").exit_code == 3);
+  cli.run_ok("actor store drop bank.db bank.Account --yes");
+  CHECK(cli.run_ok("actor store dump bank.db").out == "");
 }
 
 TEST_CASE("a store is copied and restored between SQLite and PostgreSQL" * doctest::test_suite("postgres")) {

@@ -60,7 +60,7 @@ void check_charges(example& shop, std::size_t expected) {
   std::size_t charges = 0;
   const auto payment = shop.node().client<shop::Payment>();
   for (const auto replica : shop.members("payment")) {
-    const auto report = require_ok(payment.report().to_node(replica).wait());
+    const auto report = require_ok(payment.report().to_node(replica).result().wait());
     CHECK(report->executed_twice == 0);
     for (const auto& charge : report->charges) {
       ++charges;
@@ -76,10 +76,10 @@ void check_charges(example& shop, std::size_t expected) {
 TEST_CASE("the hello example responds after one of its two replicas is killed") {
   example hello("hello");
   const auto greeter = hello.node().client<hello::Greeter>();
-  const auto reply = require_ok(greeter.greet("ann").wait());
+  const auto reply = require_ok(greeter.greet("ann").result().wait());
   CHECK(reply->greeting == "Hello, ann!");
   hello.kill(reply->from);
-  const auto second_reply = require_ok(greeter.greet("bob").wait());
+  const auto second_reply = require_ok(greeter.greet("bob").result().wait());
   CHECK(second_reply->greeting == "Hello, bob!");
   CHECK(second_reply->from != reply->from);
 }
@@ -105,51 +105,51 @@ TEST_CASE("the shop example loses a cart with its replica but never charges an o
   example shop("shop");
   const auto cart = shop.node().client<shop::Cart>();
   const auto add = [&](const std::string& user, const char* item, std::uint32_t count) {
-    return *require_ok(cart.add(user, {.name = item, .count = count}).wait());
+    return *require_ok(cart.add(user, {.name = item, .count = count}).result().wait());
   };
   // The router only picks replicas that it is connected to, so connect to all of them first.
   for (const auto replica : shop.members("cart"))
-    (void)require_ok(cart.get("nobody").to_node(replica).wait());
+    (void)require_ok(cart.get("nobody").to_node(replica).result().wait());
 
   CHECK(add("ann", "tea", 3) == 3);
   CHECK(add("ann", "cup", 1) == 4);
   CHECK(add("ann", "tea", 2) == 3);
-  const auto contents = require_ok(cart.get("ann").wait());
+  const auto contents = require_ok(cart.get("ann").result().wait());
   REQUIRE(contents->items.size() == 2);
   CHECK(contents->items[0].name == "cup");
-  const auto paid = require_ok(cart.checkout("ann").wait());
+  const auto paid = require_ok(cart.checkout("ann").result().wait());
   CHECK(paid->total_cents == 1200 + 2 * 450);
   const auto item_count = [&](const char* user) {
-    const auto current = require_ok(cart.get(user).wait());
+    const auto current = require_ok(cart.get(user).result().wait());
     return current->items.size();
   };
   CHECK(item_count("ann") == 0);
 
   SUBCASE("a failed checkout reports the reason and leaves the cart unchanged") {
-    const auto empty = cart.checkout("zoe").wait();
+    const auto empty = cart.checkout("zoe").result().wait();
     REQUIRE_FALSE(empty);
     CHECK(empty.error().code == troupe::code::failed_precondition);
     (void)add("zoe", "yacht", 1);
-    const auto unknown_item = cart.checkout("zoe").wait();
+    const auto unknown_item = cart.checkout("zoe").result().wait();
     REQUIRE_FALSE(unknown_item);
     CHECK(unknown_item.error().code == troupe::code::not_found);
     CHECK(item_count("zoe") == 1);
     (void)add("max", "kettle", 100);
-    const auto risky = cart.checkout("max").wait();
+    const auto risky = cart.checkout("max").result().wait();
     REQUIRE_FALSE(risky);
     CHECK(risky.error().message == "payment failed: the amount exceeds the limit for one order");
     CHECK(item_count("max") == 1);
   }
 
   (void)add("bob", "kettle", 1);
-  const auto before = require_ok(cart.get("bob").wait());
+  const auto before = require_ok(cart.get("bob").result().wait());
   const std::string victim = before->served_by;
   shop.kill(victim);
-  const auto after = require_ok(cart.get("bob").wait());
+  const auto after = require_ok(cart.get("bob").result().wait());
   CHECK(after->served_by != victim);
   CHECK(after->items.size() == 0);  // The cart was only in the killed replica's memory.
   (void)add("bob", "kettle", 1);
-  const auto kettle = require_ok(cart.checkout("bob").wait());
+  const auto kettle = require_ok(cart.checkout("bob").result().wait());
   CHECK(kettle->total_cents == 5900);
 
   check_charges(shop, 2);
@@ -163,7 +163,7 @@ TEST_CASE(
   {
     example search("search", {"--corpus", "/usr/share/common-licenses", "--journal", journal.string()});
     const auto front = search.node().client<search::Front>();
-    const auto before = require_ok(front.query("warranty liability", 10).wait());
+    const auto before = require_ok(front.query("warranty liability", 10).result().wait());
     REQUIRE(before->hits.size() > 3);
     CHECK(before->answered == 3);
     CHECK_FALSE(before->partial);
@@ -171,26 +171,26 @@ TEST_CASE(
     for (const auto& hit : before->hits) CHECK(hit.snippet.size() > 0);
     for (std::size_t i = 1; i < before->hits.size(); ++i)
       CHECK(before->hits[i - 1].score >= before->hits[i].score);
-    const auto empty_query = front.query("?!", 10).wait();
+    const auto empty_query = front.query("?!", 10).result().wait();
     REQUIRE_FALSE(empty_query);
     CHECK(empty_query.error().code == troupe::code::invalid_argument);
 
     const auto best = paths_of(before->hits).front();
-    const auto recorded = require_ok(front.recordClick(best).wait());
+    const auto recorded = require_ok(front.recordClick(best).result().wait());
     CHECK(*recorded == 1);
     for (const auto* victim : {"shard0-1", "shard1-2", "shard2-1"}) search.kill(victim);
     for (int i = 0; i < 10; ++i) {
-      const auto after = require_ok(front.query("warranty liability", 10).wait());
+      const auto after = require_ok(front.query("warranty liability", 10).result().wait());
       CHECK(paths_of(after->hits) == paths_of(before->hits));
       CHECK_FALSE(after->partial);
     }
-    (void)require_ok(front.recordClick(best).wait());
-    const auto report = require_ok(front.clickReport().wait());
+    (void)require_ok(front.recordClick(best).result().wait());
+    const auto report = require_ok(front.clickReport().result().wait());
     CHECK(report->clicks == 2);
     CHECK(report->executed_twice == 0);
 
     search.kill("shard1-1");
-    const auto partial = require_ok(front.query("warranty liability", 10).wait());
+    const auto partial = require_ok(front.query("warranty liability", 10).result().wait());
     CHECK(partial->partial);
     CHECK(partial->answered == 2);
     CHECK(partial->hits.size() > 0);
@@ -200,7 +200,7 @@ TEST_CASE(
 
 TEST_CASE("the feed example resumes a stream on another replica when its replica is killed") {
   example feed_example("feed");
-  auto ticks = feed_example.node().client<feed::Ticker>().watch("ACME", 0).wait();
+  auto ticks = feed_example.node().client<feed::Ticker>().watch("ACME", 0).result().wait();
   REQUIRE(ticks);
   std::uint64_t last_number = 0;
   std::set<std::string> sources;

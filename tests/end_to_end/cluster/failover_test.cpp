@@ -108,6 +108,7 @@ TEST_CASE("on SIGTERM a replica finishes its in-flight requests and exits with c
                                .client<troupe::admin::Admin>()
                                .fault("hello.Greeter", 100'000, 0, 0)
                                .to_node(*id)
+                               .result()
                                .wait();
   REQUIRE_MESSAGE(fault_reply, (fault_reply ? "" : fault_reply.error().explain()));
   REQUIRE(greeters.hello().cluster().kill("greeter-2", SIGTERM));

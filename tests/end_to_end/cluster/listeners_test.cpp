@@ -94,7 +94,7 @@ class exposed_node {
       options.connections.unix_sockets = use_unix_socket;
       options.log.level = "off";
       const troupe::node caller(options);
-      CHECK(caller.client<hello::Greeter>().greet("ann").timeout(20s).wait());
+      CHECK(caller.client<hello::Greeter>().greet("ann").timeout(20s).result().wait());
     }
   }
 

@@ -159,11 +159,14 @@ bool is_broken(const encoded_call& caller, const encoded_call& replica, const no
   const auto& method = *caller.method;
   if (!method.result_item_type) {
     const auto reply =
-        with_script(reflection::dynamic_client(observer).start(method, caller.params), replica.intent).wait();
+        with_script(reflection::dynamic_client(observer).start(method, caller.params), replica.intent)
+            .result()
+            .wait();
     return !reply || !reads_as(*reply, method.results, caller.intent.response);
   }
   auto reply =
       with_script(reflection::dynamic_client(observer).start_stream(method, caller.params), replica.intent)
+          .result()
           .wait();
   if (!reply) return true;
   const auto item = reply.next().wait();
@@ -178,8 +181,8 @@ struct call_behavior {
     const auto call = [&] {
       return reflection::dynamic_client(observer).start(*caller.method, caller.params).metadata("lose", "it");
     };
-    retries = call().timeout(20s).wait().error().code == code::aborted;
-    timeout = call().wait().error().timeout;
+    retries = call().timeout(20s).result().wait().error().code == code::aborted;
+    timeout = call().result().wait().error().timeout;
   }
   std::optional<std::uint64_t> key;
   bool retries = false;
@@ -305,7 +308,7 @@ class background_calls {
     const auto call = [this, dynamic = reflection::dynamic_client(observer)] {
       return dynamic.start(*call_.method, call_.params).timeout(20s);
     };
-    REQUIRE(eventually([&] { return bool(call().wait()); }));  // Wait until a replica is known.
+    REQUIRE(eventually([&] { return bool(call().result().wait()); }));  // Wait until a replica is known.
     load_.emplace(load::steady_rate(200), [call](auto, auto done) { call().then(done); });
   }
   ~background_calls() {

@@ -18,4 +18,5 @@ done
 troupe call demo.Greeter.greet '{"name": "ann"}' | grep "Hello, ann!"
 build/greet "$(troupe ps | awk '$1 == "greeter-1" { print $4 }')" ann | grep "Hello, ann!"
 troupe chaos chaos.toml
+[[ ! -e build/greeter_test ]]  # only ctest builds it
 ctest --test-dir build --output-on-failure

@@ -23,8 +23,8 @@ interface Shelf $Troupe.service("library.Shelf") $Troupe.timeout("5s") $Troupe.i
 interface Book $Troupe.service("library.Book") $Troupe.virtualActor $Troupe.timeout("15s") {
   borrow @0 (title :Text $Troupe.affinityKey, reader :Text) -> ();
   # Saves the reader, and sets a reminder named after the reader.
-}
 
-struct BookState {
-  reader @0 :Text;
+  struct State {
+    reader @0 :Text;
+  }
 }

@@ -15,7 +15,7 @@ class desk final : public library::DeskService {
  public:
   troupe::task<> find(troupe::context& ctx, std::string title) override {
     if (!title.empty()) ctx.log().warn("looking for {}", title);
-    const auto reply = co_await ctx.client<library::Shelf>().look(ctx, title);
+    const auto reply = co_await ctx.client<library::Shelf>().look(ctx, title).result();
     if (!reply) ctx.fail(reply.error().code, reply.error().message);
   }
   troupe::task<> wait(troupe::context& ctx) override { co_await ctx.sleep(300ms); }
@@ -31,18 +31,11 @@ class shelf final : public library::ShelfService {
 
 class book final : public library::BookService {
  public:
-  using State = library::BookState;
-
-  book(const troupe::actor_key&, troupe::state<State> state) : state_(state) {}
-
-  troupe::task<> borrow(troupe::context&, std::string, std::string reader) override {
-    state_.edit().reader = reader;
+  troupe::task<> borrow(troupe::context&, std::string reader) override {
+    state_.edit()->reader = reader;
     set_reminder(reader, {.delay = 1h});
     co_return;
   }
-
- private:
-  troupe::state<State> state_;
 };
 
 }  // namespace

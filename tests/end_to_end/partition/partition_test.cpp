@@ -84,7 +84,8 @@ class networked_cluster {
   /// Returns the node name of each "died" event that `observer` has recorded.
   std::vector<std::string> deaths_seen_by(std::size_t observer) const {
     const auto& node = *nodes_[observer];
-    const auto reply = node.client<troupe::admin::Admin>().events(0).to_node(node.self().node).wait();
+    const auto reply =
+        node.client<troupe::admin::Admin>().events(0).to_node(node.self().node).result().wait();
     REQUIRE_MESSAGE(reply, (reply ? "" : reply.error().explain()));
     std::vector<std::string> names;
     for (const auto event : reply->getEvents())

@@ -113,6 +113,26 @@ TEST_CASE("each schema gets four files, even if it declares no service") {
   CHECK(scratch.written_files() == expected);
 }
 
+TEST_CASE("a schema can keep Cap'n Proto's class names without an annotation") {
+  const output_directory scratch;
+  ::setenv("TROUPE_ZERO_COPY_ONLY", "d5b1e7a2f0c34981,", 1);
+  CHECK(compile_text(scratch, R"($Cxx.namespace("shop"); struct Item {})").errors == "");
+  ::unsetenv("TROUPE_ZERO_COPY_ONLY");
+  const auto classes = read_file(scratch.out() / "cart.capnp.h");
+  CHECK(classes.find("namespace shop") != std::string::npos);
+  CHECK(classes.find("zero_copy") == std::string::npos);
+  CHECK(read_file(scratch.out() / "cart.troupe.hpp").find("Item") == std::string::npos);
+}
+
+TEST_CASE("a log can retain its items for days") {
+  const output_directory scratch;
+  CHECK(compile_text(scratch, R"(interface Cart $Troupe.service("c") $Troupe.virtualActor {
+    get @0 (key :Text $Troupe.affinityKey);
+    struct State { log @0 :Troupe.StateLog(Text) $Troupe.retention(maxAge = "30d"); } })")
+            .errors == "");
+  CHECK(read_file(scratch.out() / "cart.troupe.hpp").find("duration(2592000000000000)") != std::string::npos);
+}
+
 TEST_CASE("an invalid schema is rejected with one line per error and no files are written") {
   std::vector<fs::path> schemas;
   for (const auto& entry : fs::directory_iterator(data_dir / "rejected"))

@@ -12,3 +12,9 @@ troupe_add_test(command_libraries
     local_cluster_test.cpp
   LINKS troupe_test_schemas local_cluster troupe_traffic troupe_static_troupe nlohmann_json::nlohmann_json
   SECONDS 120)
+
+if(TARGET idl_check)
+  troupe_add_test(stored_schema
+    SOURCES stored_schema_test.cpp LINKS idl_check troupe_static_testing troupe_static_virtual_actors LABEL slow SECONDS 600)
+  troupe_add_idl(troupe_test_stored_schema vault.capnp)
+endif()

@@ -3,9 +3,11 @@
 troupe_add_tool(capnpc-troupe
   SOURCES
     actor_method.cpp
+    actor_state.cpp
     capabilities.cpp
     capnp_classes.cpp
     emit.cpp
+    emit_actor.cpp
     emit_client.cpp
     emit_service.cpp
     emit_values.cpp

@@ -1,4 +1,4 @@
-# troupe_add_idl(<target> <file.capnp or file.proto>... [IMPORT_DIRS <dir>...]
+# troupe_add_idl(<target> <file.capnp or file.proto>... [IMPORT_DIRS <dir>...] [ZERO_COPY_ONLY]
 #                [EXPOSE] [IDEMPOTENT <pattern>...] [TIMEOUT <duration>])
 #
 # Compiles Cap'n Proto schemas into <target>. For cart.capnp, it generates cart.troupe.hpp with the value types, service
@@ -18,6 +18,9 @@
 #   add_executable(cart cart.cpp)
 #   troupe_add_idl(cart cart.capnp)
 #   target_link_libraries(cart PRIVATE troupe::troupe)
+#
+# ZERO_COPY_ONLY treats the given schemas as if they had $Troupe.zeroCopyOnly, so that their Cap'n Proto classes keep
+# their names. Use it for schemas that you cannot edit, before any call whose schemas import them.
 #
 # A .proto file is first imported into the build directory, together with all files that it imports. EXPOSE, IDEMPOTENT
 # and TIMEOUT are the options of `troupe idl import`. If an import directory has a schema that this command has written,
@@ -152,6 +155,21 @@ function(_troupe_idl_plugin result)
   set(${result} "${plugin}" PARENT_SCOPE)
 endfunction()
 
+# Makes all later commands treat <schema> as zero-copy-only, also where another schema imports it.
+function(_troupe_idl_mark_zero_copy schema)
+  file(STRINGS "${schema}" line REGEX "^[ \t]*@0x" LIMIT_COUNT 1)
+  if(NOT line MATCHES "@0x([0-9a-fA-F]+)")
+    message(FATAL_ERROR "troupe_add_idl: ZERO_COPY_ONLY needs a .capnp file with an ID, but got ${schema}")
+  endif()
+  string(TOLOWER "${CMAKE_MATCH_1}" id)
+  get_property(ids GLOBAL PROPERTY TROUPE_IDL_ZERO_COPY_IDS)
+  get_property(used GLOBAL PROPERTY TROUPE_IDL_USED)
+  if(schema IN_LIST used AND NOT ids MATCHES "${id}")
+    message(FATAL_ERROR "troupe_add_idl: an earlier call uses ${schema} without ZERO_COPY_ONLY; move this call first")
+  endif()
+  set_property(GLOBAL APPEND_STRING PROPERTY TROUPE_IDL_ZERO_COPY_IDS "${id},")
+endfunction()
+
 # The next three functions are parts of troupe_add_idl, and read its variables.
 
 # Adds the command that generates the code of the schema <name> in the directory <prefix>. It depends on the further
@@ -169,10 +187,12 @@ function(_troupe_idl_compile name prefix import_dirs)
   cmake_path(GET CAPNPC_CXX_EXECUTABLE PARENT_PATH plugin_directory)  # capnpc-troupe runs it
   cmake_path(APPEND prefix "${name}" OUTPUT_VARIABLE schema)
   _troupe_idl_plugin(plugin)
+  get_property(zero_copy_ids GLOBAL PROPERTY TROUPE_IDL_ZERO_COPY_IDS)
+  set_property(GLOBAL APPEND PROPERTY TROUPE_IDL_USED ${ARGN})
   add_custom_command(
     OUTPUT ${outputs}
     COMMAND "${CMAKE_COMMAND}" -E env --unset=PWD  # make leaves PWD stale, which makes capnp print a warning.
-      --modify "PATH=path_list_prepend:${plugin_directory}"
+      --modify "PATH=path_list_prepend:${plugin_directory}" "TROUPE_ZERO_COPY_ONLY=${zero_copy_ids}"
       "${CAPNP_EXECUTABLE}" compile "-o${plugin}:${out}"
       "--src-prefix=${prefix}" ${import_dirs} "${schema}"
     DEPENDS ${ARGN} troupe::capnpc-troupe
@@ -290,7 +310,7 @@ function(_troupe_idl_add_protos protos)
 endfunction()
 
 function(troupe_add_idl target)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "EXPOSE" "TIMEOUT" "IMPORT_DIRS;IDEMPOTENT")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "EXPOSE;ZERO_COPY_ONLY" "TIMEOUT" "IMPORT_DIRS;IDEMPOTENT")
   set(schemas ${arg_UNPARSED_ARGUMENTS})
   if(NOT TARGET ${target})
     message(FATAL_ERROR "troupe_add_idl: target ${target} does not exist; define it before calling troupe_add_idl")
@@ -341,6 +361,9 @@ function(troupe_add_idl target)
     cmake_path(ABSOLUTE_PATH schema NORMALIZE)
     if(NOT EXISTS "${schema}")
       message(FATAL_ERROR "troupe_add_idl(${target}): schema ${schema} does not exist")
+    endif()
+    if(arg_ZERO_COPY_ONLY)
+      _troupe_idl_mark_zero_copy("${schema}")
     endif()
     if(schema MATCHES "\\.proto$")
       list(APPEND protos "${schema}")

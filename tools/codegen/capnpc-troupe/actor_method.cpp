@@ -24,4 +24,11 @@ std::vector<std::string> check_actor_method(const service_interface& service, co
   return problems;
 }
 
+void read_actor_key(const wire::marked_field& key, const value_names& names, method& entry,
+                    service_interface& service) {
+  service.key_type = names.type_of(key.path.back().getType());
+  if (key.path.size() == 1 && entry.param_values.is_inline)
+    entry.key_parameter = value_identifier(key.path.back().getProto());
+}
+
 }  // namespace troupe::capnpc

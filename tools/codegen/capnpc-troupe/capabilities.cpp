@@ -24,6 +24,9 @@ std::optional<std::string> capability_search::search_type(schema::Type::Reader t
     case schema::Type::INTERFACE:
       if (type.getInterface().getTypeId() == wire::stream_id)
         return label + " is a stream, which is allowed only directly in a method's parameters or results";
+      if (const auto id = type.getInterface().getTypeId();
+          id == wire::state_map_id || id == wire::state_log_id)
+        return label + " is a collection, which cannot leave its actor";
       return label + " has the interface type " + names_->path(type.getInterface().getTypeId());
     case schema::Type::LIST:
       return search_type(type.getList().getElementType(), "an element of " + label);

@@ -4,6 +4,7 @@
 #include <cctype>
 #include <string_view>
 
+#include "emit_actor.hpp"
 #include "emit_client.hpp"
 #include "emit_service.hpp"
 #include "emit_values.hpp"
@@ -110,12 +111,15 @@ std::string emit_header(const schema_file& file) {
 )";
   text += in_namespace(file, for_interfaces(file, emit_service_class));
   text += "#pragma GCC diagnostic pop\n\n";
-  return finalize(text + in_namespace("troupe", for_interfaces(file, emit_client_class)));
+  return finalize(text + in_namespace("troupe", for_interfaces(file, emit_client_class) +
+                                                    for_interfaces(file, emit_actor_ref)));
 }
 
 std::string emit_source(const schema_file& file) {
   std::string text = preamble(file) + "#include \"" + base_name(header_path(file)) + "\"\n\n";
-  text += in_namespace(file, for_interfaces(file, emit_service_source));
+  text += in_namespace(file, emit_value_members(file.values));
+  text += in_namespace("troupe::detail", emit_value_codecs(file.values, file.cpp_namespace));
+  text += in_namespace(file, for_interfaces(file, emit_service_source) + emit_actor_source(file));
   return finalize(text + in_namespace("troupe", for_interfaces(file, emit_client_source)));
 }
 

@@ -22,6 +22,7 @@ class client<$interface$> : public ::troupe::client_base {
 )",
                             variables_for(service));
   std::string makers = "\n private:\n";
+  if (service.is_virtual()) makers += "  template <class, class>\n  friend class actor_ref;\n";
   for (std::size_t i = 0; i < service.methods.size(); ++i) {
     const auto variables = value_variables(service, i);
     text += expand(R"(

@@ -1,6 +1,7 @@
 #include "emit_service.hpp"
 
 #include "base/rpc/annotation_table.hpp"
+#include "emit_actor.hpp"
 #include "literals.hpp"
 #include "templates.hpp"
 
@@ -29,7 +30,7 @@ std::string emit_wrapped_result(const method& spec, const std::string& indent) {
 
 // Emits the default zero-copy handler, which calls the handler with values.
 std::string emit_value_adapter(const method& spec, std::vector<substitution> variables) {
-  const auto& params = spec.param_values;
+  const auto params = params_without_key(spec);
   std::string arguments = params.is_inline ? "" : ", std::move(params)";
   for (const auto& field : params.fields) arguments += ", std::move(params." + field.name + ")";
   if (!params.item.empty()) arguments += ", ::troupe::source<" + params.item + ">(ctx)";
@@ -60,22 +61,27 @@ std::string emit_value_adapter(const method& spec, std::vector<substitution> var
 // handlers. If the check does not compile, the method is private or hidden in `T`, so `T` has declared it.
 std::string emit_unimplemented_by(const service_interface& service) {
   if (service.methods.empty()) return "";
-  const auto inherits = [](const std::string& signature) {
-    return "          ::troupe::detail::inherited_from<$class$, " + signature +
-           "$const$>::check(&Served_::$method$);\n";
-  };
-  std::string check = inherits(
-      "::troupe::task<>(::troupe::context&, $title$Params::Reader, $title$Results::Builder$streams$)");
+  std::vector<std::string> signatures{
+      "::troupe::task<>(::troupe::context&, $title$Params::Reader, $title$Results::Builder$streams$)"};
   if (!service.value_type.empty())
-    check += inherits("::troupe::task<$handler_result$>(::troupe::context&$handler_types$)");
-  std::string text = R"(
-  template <class Served_>
-  static constexpr auto unimplemented_by() {
-    return std::array{
-)";
-  for (std::size_t i = 0; i < service.methods.size(); ++i)
-    text += expand("        requires {\n" + check + "        },\n", value_variables(service, i));
-  return text + "    };\n  }\n";
+    signatures.emplace_back("::troupe::task<$handler_result$>(::troupe::context&$handler_types$)");
+  std::string is_inherited, has_signature;
+  for (const auto& signature : signatures) {
+    const auto checker = "::troupe::detail::inherited_from<$class$, " + signature + "$const$>::";
+    is_inherited += "          " + checker + "check(&Served_::$method$);\n";
+    has_signature += " ||\n        requires { " + checker + "check_type(&Served_::$method$); }";
+  }
+  std::string assertions, flags;
+  for (std::size_t i = 0; i < service.methods.size(); ++i) {
+    const auto variables = value_variables(service, i);
+    assertions += expand(
+        "    static_assert(!requires { &Served_::$method$; }" + has_signature +
+            ",\n        \"$method$() has the wrong signature; add `override` to see the right one\");\n",
+        variables);
+    flags += expand("        requires {\n" + is_inherited + "        },\n", variables);
+  }
+  return "\n  template <class Served_>\n  static constexpr auto unimplemented_by() {\n" + assertions +
+         "    return std::array{\n" + flags + "    };\n  }\n";
 }
 
 std::string emit_affinity(const service_interface& service, std::size_t index) {
@@ -255,10 +261,9 @@ class $class$ : public ::troupe::$kind$ {
   ::troupe::task<> dispatch(::troupe::context& ctx, std::uint64_t interface_id, std::uint16_t ordinal,
                             ::capnp::AnyPointer::Reader params,
                             ::capnp::AnyPointer::Builder results) final;
-};
-
 )",
-                variables_for(service));
+                variables_for(service)) +
+         emit_actor_members(service) + "};\n\n";
 }
 
 std::string emit_service_source(const service_interface& service) {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "templates.hpp"
+
 namespace troupe::capnpc {
 
 namespace {
@@ -29,8 +31,8 @@ bool may_be_incomplete(const value_field& field) { return field.is_recursive && 
 
 // Clang needs the types of the members where a comparison is defaulted, so it must follow all definitions.
 bool has_late_equality(const value_type& type) {
-  return type.kind != category::named_union && type.parameters.empty() &&
-         std::ranges::any_of(type.fields, may_be_incomplete);
+  return type.kind != category::named_union && type.kind != category::large_union &&
+         type.parameters.empty() && std::ranges::any_of(type.fields, may_be_incomplete);
 }
 
 // Each member has an initializer, to keep -Wmissing-field-initializers quiet.
@@ -48,7 +50,24 @@ std::string emit_data_members(const value_type& type) {
   return text + "  bool operator==(const " + type.name + "&) const = default;\n";
 }
 
+std::string emit_large_union(const value_type& type) {
+  return expand(R"(struct $name$ : $base$ {
+  using variant::variant;
+  $name$();
+  $name$(const $name$&);
+  $name$($name$&&) noexcept;
+  $name$& operator=(const $name$&);
+  $name$& operator=($name$&&) noexcept;
+  ~$name$();
+  bool operator==(const $name$&) const;
+};
+
+)",
+                {{"name", type.name}, {"base", type.fields.front().type}});
+}
+
 std::string emit_struct(const value_type& type) {
+  if (type.kind == category::large_union) return emit_large_union(type);
   const bool is_union = type.kind == category::named_union;
   std::string text = template_line(type.parameters) + "struct " + type.name;
   text += is_union ? " : " + type.fields.front().type + " {\n" : " {\n";
@@ -58,7 +77,7 @@ std::string emit_struct(const value_type& type) {
   }
   for (const auto& constant : type.constants) text += "  static " + emit_constant(constant);
   if (is_union)
-    text += "  using " + type.fields.front().type + "::variant;\n";
+    text += "  using Base_ = " + type.fields.front().type + ";\n  using Base_::Base_;\n";
   else if (type.kind != category::scope)
     text += emit_data_members(type);
   return text + "};\n\n";
@@ -91,6 +110,9 @@ std::string emit_traits(const value_type& type, const std::string& scope) {
     text += "  static constexpr struct_layout layout{.id = " + hex(type.id) +
             ", .data_words = " + std::to_string(type.data_words) +
             ", .pointers = " + std::to_string(type.pointers) + "};\n";
+  if (type.has_compiled_codec)
+    text += "  static void read(::capnp::AnyStruct::Reader, " + scope + type.name + "&, decode_budget&);\n" +
+            "  static void write(::capnp::AnyStruct::Builder, const " + scope + type.name + "&);\n";
   if (type.is_uncommitted) text += "  static constexpr bool is_uncommitted = true;\n";
   if (type.kind != category::enumeration) return text + emit_visit(type) + "};\n\n";
   if (!type.numbers.empty()) {
@@ -137,7 +159,44 @@ std::string emit_value_types(const value_file& file) {
 std::string emit_value_traits(const value_file& file, const std::string& space) {
   std::string text;
   for (const auto& type : file.types)
-    if (type.kind != category::scope) text += emit_traits(type, space.empty() ? "::" : "::" + space + "::");
+    if (type.kind != category::scope && type.kind != category::large_union)
+      text += emit_traits(type, space.empty() ? "::" : "::" + space + "::");
+  return text;
+}
+
+std::string emit_value_members(const value_file& file) {
+  std::string text;
+  for (const auto& type : file.types)
+    if (type.kind == category::large_union)
+      text += expand(R"($name$::$name$() {}
+$name$::$name$(const $name$&) = default;
+$name$::$name$($name$&&) noexcept = default;
+$name$& $name$::operator=(const $name$&) = default;
+$name$& $name$::operator=($name$&&) noexcept = default;
+$name$::~$name$() = default;
+bool $name$::operator==(const $name$& other) const {
+  return static_cast<const variant&>(*this) == static_cast<const variant&>(other);
+}
+
+)",
+                     {{"name", type.name}});
+  return text;
+}
+
+std::string emit_value_codecs(const value_file& file, const std::string& space) {
+  std::string text;
+  for (const auto& type : file.types)
+    if (type.has_compiled_codec)
+      text += expand(
+          R"(void value_traits<$type$>::read(::capnp::AnyStruct::Reader source, $type$& value, decode_budget& budget) {
+  read_fields(source, value, budget);
+}
+void value_traits<$type$>::write(::capnp::AnyStruct::Builder target, const $type$& value) {
+  write_fields(target, value);
+}
+
+)",
+          {{"type", (space.empty() ? "::" : "::" + space + "::") + type.name}});
   return text;
 }
 

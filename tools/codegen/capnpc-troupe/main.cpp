@@ -7,9 +7,13 @@
 // cart.capnp.c++. As with any plugin, `-o./capnpc-troupe:DIR` and `--src-prefix` select the output directory.
 // In CMake, use `troupe_add_idl(TARGET cart.capnp)` instead.
 //
+// The environment variable TROUPE_ZERO_COPY_ONLY can list the ids of files, in lowercase hexadecimal, that
+// are treated as if they had `$Troupe.zeroCopyOnly`.
+//
 // The compiler sends the parsed schema to standard input. If the schema is not valid for Troupe, the plugin
 // prints one line per error to standard error, writes no files, and exits with status 1.
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <string>
@@ -18,6 +22,8 @@
 #include <capnp/serialize.h>
 #include <kj/exception.h>
 #include <unistd.h>
+
+#include <troupe/ids.hpp>
 
 #include "capnp_classes.hpp"
 #include "emit.hpp"
@@ -38,11 +44,25 @@ bool write_file(const std::string& path, const std::string& text) {
   return static_cast<bool>(out);
 }
 
+/// Adds `$Troupe.zeroCopyOnly` to the files whose ids occur in `ids`.
+void mark_zero_copy_only(capnp::schema::CodeGeneratorRequest::Builder request, std::string_view ids) {
+  for (auto node : request.getNodes()) {
+    if (!node.isFile() || ids.find(troupe::to_hex(node.getId())) == std::string_view::npos) continue;
+    const auto declared = node.disownAnnotations();
+    auto all = node.initAnnotations(declared.getReader().size() + 1);
+    all[0].setId(troupe::wire::zero_copy_only_annotation.id);
+    for (capnp::uint i = 1; i < all.size(); ++i) all.setWithCaveats(i, declared.getReader()[i - 1]);
+  }
+}
+
 int generate(int input) {
   capnp::ReaderOptions options;
   options.traversalLimitInWords = 1ULL << 30;  // The input is trusted, so allow large schemas.
   capnp::StreamFdMessageReader message(input, options);
-  const auto request = message.getRoot<capnp::schema::CodeGeneratorRequest>();
+  capnp::MallocMessageBuilder edited;
+  edited.setRoot(message.getRoot<capnp::schema::CodeGeneratorRequest>());
+  const auto request = edited.getRoot<capnp::schema::CodeGeneratorRequest>();
+  if (const auto* const ids = std::getenv("TROUPE_ZERO_COPY_ONLY")) mark_zero_copy_only(request, ids);
   const auto model = capnpc::read_model(request);
   for (const auto& diagnostic : model.errors) std::fprintf(stderr, "%s\n", diagnostic.c_str());
   if (!model.errors.empty()) return 1;

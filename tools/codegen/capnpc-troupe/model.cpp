@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "actor_method.hpp"
+#include "actor_state.hpp"
 #include "balancing/policy_kind.hpp"
 #include "base/name_validation.hpp"
 #include "base/rpc/annotation_table.hpp"
@@ -157,7 +158,7 @@ class schema_reader {
     check_class_name(service, decl);
     for (const auto ancestor : interface_ids) read_methods(ancestor, service);
     check_method_names(service, decl);
-    if (has(node.getAnnotations(), wire::virtual_annotation.id)) check_virtual(node, service, decl);
+    if (has(node.getAnnotations(), wire::virtual_annotation.id)) read_virtual(node, service, decl);
     out.interfaces.push_back(std::move(service));
   }
 
@@ -186,7 +187,7 @@ class schema_reader {
     return std::string(wire::declared_policy(node.getAnnotations()));
   }
 
-  void check_virtual(schema::Node::Reader node, const service_interface& service, const declaration& decl) {
+  void read_virtual(schema::Node::Reader node, service_interface& service, const declaration& decl) {
     const auto reject = [&](const std::string& location, const std::string& reason) {
       report(decl.file, location, "$Troupe.virtualActor: " + reason);
     };
@@ -196,6 +197,9 @@ class schema_reader {
     for (const auto& entry : service.methods)
       for (const auto& problem : check_actor_method(service, entry))
         reject(decl.path + "." + entry.name, problem);
+    if (const auto state = wire::state_id_of(node); state != 0 && names_.node(state).isStruct())
+      service.state = read_actor_state(loader_.get(state).asStruct(), value_names_,
+                                       std::bind_front(&schema_reader::report_member, this));
   }
 
   // Reports an error if the generated class has the same name as another type in the file's namespace.
@@ -299,6 +303,9 @@ class schema_reader {
     });
     read_overloads(names_.node(proto.getParamStructType()), parsed);
     read_marked_params(proto, decl, parsed);
+    if (const auto keys = keys_.find(loader_.get(proto.getParamStructType()).asStruct());
+        service.is_virtual() && !keys.empty())
+      read_actor_key(keys.front(), value_names_, parsed, service);
     const auto declared = wire::read_traits(owner.getAnnotations(), proto.getAnnotations());
     for (const auto& problem : declared.method_errors) report(decl.file, decl.path, problem);
     parsed.traits = declared.traits;

@@ -63,12 +63,26 @@ struct method {
   std::string cost;
   double typical_cost = 1;
   std::string key_type;  // The C++ argument type of the affinity key.
+  /// For a virtual actor, the key's name in `param_values`. Empty if the key is a field of a struct.
+  std::string key_parameter;
   /// For a resumable stream, the capitalized names of the `$Troupe.resumeAfter` parameter and of the items'
   /// `$Troupe.position` field, such as "After" for `setAfter`. Both are empty for other methods.
   std::string resume_after;
   std::string position;
   std::string allow;   // The allowed principals, such as "operator:*"; empty if none are declared.
   std::string layout;  // See `wire::layout_of`.
+};
+
+/// What a virtual actor stores.
+struct actor_state {
+  struct member {
+    std::string name, type;
+    std::string arguments;  // Those of its constructor after the first. Each starts with a comma.
+  };
+
+  std::string type;  // Empty if the interface declares no `State`.
+  std::vector<member> members;
+  std::uint32_t version = 0;
 };
 
 /// An interface that is annotated with `$Troupe.service`.
@@ -82,6 +96,9 @@ struct service_interface {
   std::string policy;      // The load-balancing policy, or empty if none is declared.
   /// The interface's own methods, followed by inherited ones in depth-first order, without duplicates.
   std::vector<method> methods;
+  // Only virtual actors use the remaining members.
+  std::string key_type;  // As a value type.
+  actor_state state;
 
   bool is_virtual() const { return policy == rpc::owner_policy; }
 };

@@ -38,7 +38,7 @@ std::string handler_parameters(const method& spec, bool has_names) {
     const bool is_new = used.insert(name).second;  // a result may have the name of a parameter
     text += ", " + type + (!has_names ? "" : " " + (is_new ? parameter_name(name) : "result_" + name));
   };
-  const auto& params = spec.param_values;
+  const auto params = params_without_key(spec);
   if (!params.is_inline) add(params.type, "params");
   for (const auto& field : params.fields) add(field.type, field.name);
   if (!params.item.empty()) add("::troupe::source<" + params.item + ">", params.stream_name);
@@ -52,7 +52,14 @@ std::string stub_parameter_type(const value_field& field) {
   return field.visit_as == "scalar" ? field.type : "const " + field.type + "&";
 }
 
-// Returns a stub's parameters after the context. Each starts with a comma.
+}  // namespace
+
+value_list params_without_key(const method& spec) {
+  auto params = spec.param_values;
+  std::erase_if(params.fields, [&](const auto& field) { return field.name == spec.key_parameter; });
+  return params;
+}
+
 std::string stub_parameters(const value_list& params, bool has_defaults) {
   if (!params.is_inline) return ", const " + params.type + "& params";
   std::string text;
@@ -64,8 +71,6 @@ std::string stub_parameters(const value_list& params, bool has_defaults) {
   }
   return text;
 }
-
-}  // namespace
 
 std::string expand(std::string_view text, const std::vector<substitution>& variables) {
   std::string output;

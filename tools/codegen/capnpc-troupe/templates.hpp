@@ -30,5 +30,9 @@ std::string handler_result_type(const method& spec);
 std::string sink_type(const method& spec);
 /// Returns the C++ name of a parameter, which must differ from that of the context.
 std::string parameter_name(const std::string& name);
+/// Returns the parameters of the handler with values. A virtual actor's handler does not get the key.
+value_list params_without_key(const method& spec);
+/// Returns a stub's parameters after the context. Each starts with a comma.
+std::string stub_parameters(const value_list& params, bool has_defaults);
 
 }  // namespace troupe::capnpc

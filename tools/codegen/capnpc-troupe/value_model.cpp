@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actor_state.hpp"
 #include "literals.hpp"
 #include "standard_forms.hpp"
 #include "types.hpp"
@@ -74,6 +75,7 @@ void value_reader::check_declarations(std::uint64_t id) {
   if (!nodes_.node(id).isStruct()) return;
   const auto type = loader_.getUnbound(id).asStruct();
   check_standard_forms(type, names_, report_);
+  if (!is_actor_state(id, nodes_)) check_not_state(type, report_);
   for (const auto field : type.getFields())
     if (field.getProto().isGroup()) check_declarations(field.getProto().getGroup().getTypeId());
 }
@@ -153,6 +155,8 @@ void value_reader::add_struct(std::uint64_t id) {
     added.aliases.push_back({"Reader", zero_copy + "::Reader"});
     added.aliases.push_back({"Builder", zero_copy + "::Builder"});
   }
+  added.has_compiled_codec = added.parameters.empty() && type.getProto().getScopeId() != 0;
+  for (const auto& collection : wire::collections_of(type)) note_use(collection.value);
   read_fields(id, id, added);
   file_.types.push_back(std::move(added));
 }
@@ -232,6 +236,11 @@ value_field value_reader::read_union(std::uint64_t id, std::uint64_t owner, valu
     choice.is_recursive = choice.is_recursive || graph_.reaches(field.getType(), owner, edges::all);
   }
   choice.type += "::troupe::unknown_member>";
+  // The time to compile a variant's copy, move or destruction grows with the square of its size.
+  constexpr capnp::uint max_inline_members = 16;
+  if (type.getUnionFields().size() <= max_inline_members || !target.parameters.empty()) return choice;
+  file_.types.push_back({.kind = category::large_union, .name = target.name + "_Union_", .fields = {choice}});
+  choice.type = names_.qualified(id) + "_Union_";
   return choice;
 }
 

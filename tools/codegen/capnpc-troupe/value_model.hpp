@@ -45,6 +45,7 @@ struct value_type {
     group,         // A group, or the wrapper of a union member.
     union_member,  // The wrapper of a union member that is not a group. It has at most the field `value`.
     named_union,   // Derives from the type of its only field, which is a `std::variant`.
+    large_union,   // Likewise, but the source file defines its special member functions.
     scope,         // An interface, which holds only aliases.
   };
 
@@ -60,7 +61,8 @@ struct value_type {
   std::uint64_t id = 0;                    // This and the following members are set for a `structure`.
   std::uint16_t data_words = 0;
   std::uint16_t pointers = 0;
-  bool is_uncommitted = false;  // See `$Proto.uncommitted`.
+  bool is_uncommitted = false;      // See `$Proto.uncommitted`.
+  bool has_compiled_codec = false;  // See `detail::has_compiled_codec`.
 };
 
 /// The value types of one schema file.

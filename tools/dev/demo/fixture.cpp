@@ -131,8 +131,12 @@ std::vector<std::string> fixture::members() const {
 }
 
 std::string fixture::member_state(const std::string& node) const {
-  const auto reply =
-      observer_.client<admin::Admin>().members().to_node(fronts().front()).timeout(admin_call_timeout).wait();
+  const auto reply = observer_.client<admin::Admin>()
+                         .members()
+                         .to_node(fronts().front())
+                         .timeout(admin_call_timeout)
+                         .result()
+                         .wait();
   if (!reply) return "unknown";
   for (const auto member : reply->getMembers())
     if (node == member.getName().cStr()) return member.getState().cStr();
@@ -146,6 +150,7 @@ replica_view fixture::view_from_fronts(const std::string& service, const std::st
                            .explain(service, admin::ANY_METHOD, false, 0)
                            .to_node(front)
                            .timeout(admin_call_timeout)
+                           .result()
                            .wait();
     if (!reply) continue;
     for (const auto candidate : reply->getExplanation().getCandidates()) {
@@ -161,8 +166,12 @@ replica_view fixture::view_from_fronts(const std::string& service, const std::st
 std::uint64_t fixture::bytes_sent_to(const std::string& node) const {
   std::uint64_t sum = 0;
   for (const auto front : fronts()) {
-    const auto reply =
-        observer_.client<admin::Admin>().connections().to_node(front).timeout(admin_call_timeout).wait();
+    const auto reply = observer_.client<admin::Admin>()
+                           .connections()
+                           .to_node(front)
+                           .timeout(admin_call_timeout)
+                           .result()
+                           .wait();
     if (!reply) continue;
     for (const auto connection : reply->getConnections())
       if (node == connection.getNode().cStr() && std::string_view("out") == connection.getDirection().cStr())
@@ -179,7 +188,7 @@ std::map<std::string, std::uint64_t> fixture::request_counts() const {
       shards.emplace_back(member.name, member.id.node);
   for (const auto& [name, id] : shards) {
     const auto reply =
-        observer_.client<admin::Admin>().status().to_node(id).timeout(admin_call_timeout).wait();
+        observer_.client<admin::Admin>().status().to_node(id).timeout(admin_call_timeout).result().wait();
     if (!reply) continue;
     const auto status = read_status(*reply, time_point{});
     if (!status) continue;
@@ -195,7 +204,8 @@ result<void> fixture::inject_delay(const std::string& node, const std::string& s
   if (!id) return error{code::not_found, node + " is not a member of the cluster"};
   const auto micros =
       static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(delay).count());
-  const auto reply = observer_.client<admin::Admin>().fault(service, micros, 0, 0).to_node(*id).wait();
+  const auto reply =
+      observer_.client<admin::Admin>().fault(service, micros, 0, 0).to_node(*id).result().wait();
   if (!reply) return error{reply.error().code, reply.error().message};
   return {};
 }
@@ -204,7 +214,7 @@ result<std::uint64_t> fixture::stop_and_count_duplicates() {
   clicks_->stop();
   queries_->finish(std::chrono::seconds(5));
   clicks_->finish(std::chrono::seconds(5));
-  const auto reply = observer_.client<search::Front>().clickReport().wait();
+  const auto reply = observer_.client<search::Front>().clickReport().result().wait();
   if (!reply) return error{reply.error().code, reply.error().explain()};
   return reply->executed_twice;
 }

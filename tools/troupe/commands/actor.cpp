@@ -37,7 +37,7 @@ json read_pages(const connection& cluster, const actor_command_options& options,
   json elements = json::array();
   std::string cursor;
   do {
-    const auto reply = response_or_throw(make_call(wire::data_of(cursor)).to_node(replica).wait());
+    const auto reply = response_or_throw(make_call(wire::data_of(cursor)).to_node(replica).result().wait());
     auto page = to_json(*reply);
     for (auto& element : page.at(field)) {
       if (elements.size() == options.limit && options.limit != 0) {
@@ -100,7 +100,8 @@ void call_actor_owner(const common_options& common, const actor_command_options&
   const auto owner = wire::text_of(location->getActor().getOwner());
   const auto name = options.service + " '" + options.key + "'";
   if (owner.empty()) throw command_error(exit_failed, name + " has no owner yet; try again in a few seconds");
-  (void)response_or_throw(make_call(cluster.actor_admin()).to_node(cluster.require_node(owner)).wait());
+  (void)response_or_throw(
+      make_call(cluster.actor_admin()).to_node(cluster.require_node(owner)).result().wait());
   print_outcome(common, name + ": " + outcome,
                 json::object({{"service", options.service}, {"key", options.key}, {"owner", owner}}));
 }

@@ -25,7 +25,7 @@ void locate_actor(const common_options& common, const actor_args& args) {
   bool is_from_owner = false;
   for (const auto& replica : replicas)
     if (replica.name == wire::view_of(reply->getActor().getOwner()))
-      if (auto owner_reply = query(replica).timeout(admin_call_timeout).wait())
+      if (auto owner_reply = query(replica).timeout(admin_call_timeout).result().wait())
         reply = std::move(owner_reply), is_from_owner = true;
   const auto location = reply->getActor();
   if (common.format == format::json) return print_json(to_json(location));

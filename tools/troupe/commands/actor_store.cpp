@@ -56,6 +56,20 @@ void add_copy_commands(command_line& cli) {
   }
 }
 
+void add_drop_command(command_line& cli) {
+  const auto location = std::make_shared<std::string>(), service = std::make_shared<std::string>();
+  auto* drop = cli.add_command(
+      "drop", "Delete all actors of a service that no longer runs, and their schema",
+      "  troupe actor store drop bank.db bank.Account --yes\n",
+      [&common = cli.common, run = cli.separate.drop_service, location, service] {
+        here_or_in(store_program, run, common)(*location, *service);
+        print_outcome(common, "dropped " + *service, nlohmann::ordered_json::object({{"dropped", *service}}));
+      });
+  drop->add_option("STORE", *location, store_argument_help)->required();
+  drop->add_option("SERVICE", *service, "name of a virtual actor service")->required();
+  drop->add_flag("--yes")->description("confirm that the data cannot be recovered")->required();
+}
+
 }  // namespace
 
 void add_actor_store_command(command_line& cli) {
@@ -75,13 +89,13 @@ void add_actor_store_command(command_line& cli) {
                               }),
         store_cli.add_command(
             "dump", "Print each actor, reminder, message and item as a line of JSON",
-            "  troupe actor store dump bank.db | jq -r 'select(.key == \"ann\").state // empty' |\n"
-            "    base64 -d | capnp convert flat:json bank.capnp AccountState\n",
+            "  troupe actor store dump bank.db | jq 'select(.key == \"ann\").state // empty'\n",
             [&common = cli.common, run = cli.separate.dump_store, location] {
               here_or_in(store_program, run, common)(*location);
             })})
     command->add_option("STORE", *location, store_argument_help)->required();
   add_copy_commands(store_cli);
+  add_drop_command(store_cli);
 }
 
 }  // namespace troupe::command

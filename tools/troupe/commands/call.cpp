@@ -89,7 +89,7 @@ void send_stdin_items(const reflection::method_view& method, Stream& stream) {
     if (const auto filled = reflection::fill_item(line, *method.param_item_type, item, read_file_contents);
         !filled)
       throw command_error(exit_usage, filled.error().message);
-    if (!stream.send(item.asReader()).wait()) return;
+    if (!stream.send(item.asReader()).result().wait()) return;
   }
 }
 
@@ -115,17 +115,17 @@ void print_stream(const reflection::method_view& method, Stream& items) {
 void call_streaming_method(const reflection::dynamic_client& client, const reflection::method_view& method,
                            capnp::DynamicStruct::Reader params, const auto& configure) {
   if (!method.param_item_type) {
-    auto items = configure(client.start_stream(method, params)).wait();
+    auto items = configure(client.start_stream(method, params)).result().wait();
     return print_stream(method, items);
   }
   if (!method.result_item_type) {
-    auto request_stream = configure(client.start_upload(method, params)).wait();
+    auto request_stream = configure(client.start_upload(method, params)).result().wait();
     if (!request_stream) throw failed_call_error(exit_failed, request_stream.error(), method);
     send_stdin_items(method, request_stream);
-    std::puts(format_results(method, request_stream.finish().wait()).c_str());
+    std::puts(format_results(method, request_stream.finish().result().wait()).c_str());
     return;
   }
-  auto stream = configure(client.start_bidi(method, params)).wait();
+  auto stream = configure(client.start_bidi(method, params)).result().wait();
   auto sender = std::async(std::launch::async, [&] {
     if (!stream) return;
     try {
@@ -141,7 +141,7 @@ void call_streaming_method(const reflection::dynamic_client& client, const refle
 }
 
 void run_call(const common_options& common, const call_options& options) {
-  const auto dot = options.method.rfind('.');
+  const auto dot = options.method.find_last_of("./");
   if (dot == std::string::npos || dot == 0 || dot + 1 == options.method.size())
     throw command_error(exit_usage,
                         "'" + options.method +
@@ -188,8 +188,9 @@ void run_call(const common_options& common, const call_options& options) {
         fan_out(replicas, [&](const auto& replica) { return make_call().to_node(replica.id.node); });
     return print_replica_responses(common, replicas, responses, method);
   }
-  const auto reply = options.node.empty() ? make_call().wait()
-                                          : make_call().to_node(cluster.require_node(options.node)).wait();
+  const auto reply = options.node.empty()
+                         ? make_call().result().wait()
+                         : make_call().to_node(cluster.require_node(options.node)).result().wait();
   std::puts(format_results(method, reply).c_str());
 }
 

@@ -53,7 +53,7 @@ void warn_if_replicas_differ(const connection& cluster, const std::string& servi
 }
 
 void check_authorization(const common_options& common, const can_i_options& options) {
-  const auto dot = options.method.rfind('.');
+  const auto dot = options.method.find_last_of("./");
   if (dot == std::string::npos || dot == 0)
     throw command_error(exit_usage,
                         "'" + options.method +
@@ -73,6 +73,7 @@ void check_authorization(const common_options& common, const can_i_options& opti
                            .mayCall(principal_name, service, options.method.substr(dot + 1))
                            .to_node(replica.id.node)
                            .timeout(admin_call_timeout)
+                           .result()
                            .wait();
     if (!reply) {
       last_error = reply.error();

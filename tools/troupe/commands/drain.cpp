@@ -24,7 +24,7 @@ struct drain_options {
 void start_drain(const common_options& common, const drain_options& options) {
   connection cluster(common);
   (void)response_or_throw(
-      cluster.admin().drain(options.reason).to_node(cluster.require_node(options.node)).wait());
+      cluster.admin().drain(options.reason).to_node(cluster.require_node(options.node)).result().wait());
   print_outcome(common, options.node + " is draining and will then exit",
                 json::object({{"node", options.node}, {"draining", true}}));
 }
@@ -39,11 +39,12 @@ void drain_and_wait(const common_options& common, const drain_options& options) 
     return member.id.node == id || member.state != membership::state::alive;
   });
   const auto start_time = std::chrono::steady_clock::now();
-  (void)response_or_throw(cluster.admin().drain(options.reason).to_node(id).wait());
+  (void)response_or_throw(cluster.admin().drain(options.reason).to_node(id).result().wait());
   // Poll the other members, and drop each from `pending` once it has seen the node leave.
   const auto all_acknowledged = [&] {
     std::erase_if(pending, [&](const auto& member) {
-      const auto reply = cluster.admin().members().to_node(member.id.node).timeout(admin_call_timeout).wait();
+      const auto reply =
+          cluster.admin().members().to_node(member.id.node).timeout(admin_call_timeout).result().wait();
       if (!reply) return false;
       for (const auto peer : reply->getMembers())
         if (peer.getId() == id.value) return peer.getState() == "left";

@@ -38,6 +38,7 @@ void inject_network_fault(const common_options& common, const fault_options& opt
                                            .networkFault(options.from, to_micros(options.delay),
                                                          static_cast<std::uint8_t>(options.drop_percent))
                                            .to_node(cluster.require_node(options.node))
+                                           .result()
                                            .wait());
   std::vector<std::string> sources, effects;
   for (const auto name : reply->getMembers()) sources.emplace_back(name.cStr());
@@ -65,6 +66,7 @@ void inject_fault(const common_options& common, const fault_options& options) {
                                      static_cast<std::uint8_t>(options.fail_percent),
                                      static_cast<std::uint8_t>(options.reject_percent))
                               .to_node(cluster.require_node(options.node))
+                              .result()
                               .wait());
   std::vector<std::string> effects;
   if (micros > 0) effects.push_back(format_duration(options.delay) + " delay");

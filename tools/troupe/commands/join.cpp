@@ -34,6 +34,7 @@ void run_join(const common_options& common, const std::string& address, const st
   (void)response_or_throw(cluster.admin()
                               .join([&](auto params) { params.initSeeds(1).set(0, address.c_str()); })
                               .to_node(joining_node.id.node)
+                              .result()
                               .wait());
   const auto is_seed_address = [&](capnp::Text::Reader candidate) {
     return std::any_of(seed_addresses.begin(), seed_addresses.end(), [&](const auto& seed_address) {
@@ -43,7 +44,7 @@ void run_join(const common_options& common, const std::string& address, const st
   std::size_t alive = 0;
   const auto has_joined = [&] {
     const auto reply =
-        cluster.admin().members().to_node(joining_node.id.node).timeout(admin_call_timeout).wait();
+        cluster.admin().members().to_node(joining_node.id.node).timeout(admin_call_timeout).result().wait();
     if (!reply) return false;
     alive = count_alive(*reply);
     for (const auto member : reply->getMembers())

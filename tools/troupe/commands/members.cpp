@@ -84,7 +84,7 @@ void fetch_readiness_reasons(const connection& cluster, admin::Admin::MembersRes
     if (member.getUnreadyServices().size() == 0 || member.getState().asReader() != "alive") continue;
     if (std::chrono::steady_clock::now() >= deadline) return;
     const auto own_view =
-        cluster.admin().members().to_node(node_id{member.getId()}).timeout(reason_fetch_time).wait();
+        cluster.admin().members().to_node(node_id{member.getId()}).timeout(reason_fetch_time).result().wait();
     if (!own_view) continue;
     for (const auto entry : own_view->getMembers())
       if (entry.getId() == member.getId()) member.setUnreadyServices(entry.getUnreadyServices());
@@ -94,7 +94,7 @@ void fetch_readiness_reasons(const connection& cluster, admin::Admin::MembersRes
 void list_members(const common_options& common, const std::string& node_name) {
   connection cluster(common);
   const auto source = cluster.select_member(node_name);
-  const auto reply = response_or_throw(cluster.admin().members().to_node(source.id.node).wait());
+  const auto reply = response_or_throw(cluster.admin().members().to_node(source.id.node).result().wait());
   cluster.warn_if_insecure();
   capnp::MallocMessageBuilder message;
   message.setRoot(*reply);
@@ -141,15 +141,19 @@ void watch_members(const common_options& common, const std::string& node_name, d
   connection cluster(common);
   auto source = cluster.select_member(node_name);
   if (common.format == format::table) {
-    const auto reply = response_or_throw(cluster.admin().members().to_node(source.id.node).wait());
+    const auto reply = response_or_throw(cluster.admin().members().to_node(source.id.node).result().wait());
     print_members(*reply);
     std::puts("");
   }
   const until_interrupted interrupt_guard(watch_time);
   std::uint64_t last_event = 0;
   for (;;) {
-    const auto reply =
-        cluster.admin().events(last_event).to_node(source.id.node).timeout(admin_call_timeout).wait();
+    const auto reply = cluster.admin()
+                           .events(last_event)
+                           .to_node(source.id.node)
+                           .timeout(admin_call_timeout)
+                           .result()
+                           .wait();
     if (reply) {
       for (const auto event : reply->getEvents()) print_event(common, source.name, event);
       std::fflush(stdout);
@@ -164,8 +168,12 @@ void watch_members(const common_options& common, const std::string& node_name, d
       std::fprintf(stderr, "troupe: %s is not responding; switching to %s\n", source.name.c_str(),
                    fallback->name.c_str());
       source = *fallback;
-      const auto latest =
-          cluster.admin().events(UINT64_MAX).to_node(source.id.node).timeout(admin_call_timeout).wait();
+      const auto latest = cluster.admin()
+                              .events(UINT64_MAX)
+                              .to_node(source.id.node)
+                              .timeout(admin_call_timeout)
+                              .result()
+                              .wait();
       last_event = latest ? latest->getLast() : 0;
     }
     if (!interrupt_guard.should_continue()) return;

@@ -1,6 +1,7 @@
 #include "changes.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <string>
 #include <utility>
@@ -10,10 +11,11 @@
 
 #include "base/rpc/annotation_table.hpp"
 #include "protobuf_changes.hpp"
-#include "type_changes.hpp"
+#include "reflection/type_changes.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/layout.hpp"
+#include "wire/schema_nodes.hpp"
 
 namespace troupe::idl_check {
 
@@ -133,7 +135,7 @@ class service_changes {
 
   void compare_service() {
     const auto& name = before_.service();
-    if (name != after_.service())
+    if (name != after_.service() && before_.policy() != rpc::owner_policy)
       changes_.push_back(
           {breaks::wire, all_callers, name,
            "renamed to " + after_.service() +
@@ -213,6 +215,23 @@ class service_changes {
   std::vector<change>& changes_;
 };
 
+/// Compares the data of the virtual actors. Returns the structs of `before` that no actor stores.
+std::vector<capnp::StructSchema> compare_actors(const release& before, const release& after,
+                                                std::vector<change>& changes) {
+  auto others = before.structs;
+  for (const auto& [name, data] : before.actors) {
+    if (const auto found = after.actors.find(name); found != after.actors.end())
+      std::ranges::move(reflection::stored_changes(name, data.schema, found->second.schema),
+                        std::back_inserter(changes));
+    else
+      changes.push_back(orphaned_actors(name));
+    if (!data.schema.root) continue;
+    for (const auto stored : reflection::schema_nodes(*data.schema.root))
+      std::erase_if(others, [&](auto type) { return type.getProto().getId() == stored.getProto().getId(); });
+  }
+  return others;
+}
+
 /// Removes the `protobuf` changes at the locations of `wire` changes, which break all kinds of callers.
 void remove_implied_changes(std::vector<change>& changes) {
   std::set<std::string> broken;
@@ -243,6 +262,31 @@ std::vector<change> merge_duplicates(const std::vector<change>& changes) {
 
 }  // namespace
 
+change orphaned_actors(const std::string& service) {
+  return {breaks::wire, static_cast<party>(old_callers | stored_data), service,
+          "renamed or removed, but " + reflection::describe_orphaned_actors(service)};
+}
+
+std::vector<change> changes_to_store(const std::string& name, const reflection::schema_history& history,
+                                     const release& after) {
+  if (const auto found = after.actors.find(name); found != after.actors.end()) {
+    auto changes = history.changes_to(name, found->second.schema);
+    if (changes.empty() &&
+        wire::state_version(found->second.schema.root) < wire::state_version(history.releases.back().root))
+      changes.push_back(
+          {breaks::behaviour, all_callers, name,
+           "rolled back to a lower $Troupe.version: calls fail for the actors that the newer one has saved"});
+    return changes;
+  }
+  for (const auto type : after.structs) {
+    const auto& root = history.releases.back().root;
+    // A topic's message, or the state of a service that is hosted under another name.
+    if (root && root->getProto().getId() == type.getProto().getId())
+      return history.changes_to(name, {type, history.releases.back().key_type});
+  }
+  return {};
+}
+
 result<std::vector<change>> changes_between(const release& before, const release& after) {
   std::vector<change> changes;
   const auto compared = wire::catch_kj_errors("cannot compare the schemas", [&] {
@@ -257,7 +301,7 @@ result<std::vector<change>> changes_between(const release& before, const release
     for (const auto& new_service : after.services)
       if (find_counterpart(new_service, after, before) == nullptr)
         changes.push_back({breaks::nothing, no_party, new_service.service(), "added"});
-    types.compare_unused_structs(before.structs, after.structs);
+    types.compare_unused_structs(compare_actors(before, after, changes), after.structs);
   });
   if (!compared) return compared.error();
   remove_implied_changes(changes);

@@ -9,7 +9,7 @@
 
 #include <troupe/result.hpp>
 
-#include "change.hpp"
+#include "reflection/schema_change.hpp"
 #include "release.hpp"
 
 namespace troupe::idl_check {
@@ -17,5 +17,11 @@ namespace troupe::idl_check {
 /// Compares two releases of a schema and returns each change once, most severe first. Fails with
 /// `invalid_argument` if a schema is malformed.
 result<std::vector<change>> changes_between(const release& before, const release& after);
+
+/// Returns the changes that `after` makes to the data that a store keeps under `name`.
+std::vector<change> changes_to_store(const std::string& name, const reflection::schema_history& history,
+                                     const release& after);
+/// Returns the change that leaves the stored actors of `service` without a host.
+change orphaned_actors(const std::string& service);
 
 }  // namespace troupe::idl_check

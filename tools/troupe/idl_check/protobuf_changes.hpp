@@ -11,8 +11,8 @@
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/result.hpp>
 
-#include "change.hpp"
 #include "gateway/protobuf/proto_file.hpp"
+#include "reflection/schema_change.hpp"
 
 namespace troupe::idl_check {
 

@@ -11,18 +11,35 @@ namespace troupe::idl_check {
 
 namespace {
 
-result<void> collect_nested(capnp::ParsedSchema scope, const idl::schema_parser& parser, release& output) {
+void collect_actor(const reflection::interface_view& service, capnp::ParsedSchema interface,
+                   std::uint64_t file_id, release& output) {
+  if (service.policy() != rpc::owner_policy || service.methods().empty() ||
+      service.methods().front().affinity.empty())
+    return;
+  std::optional<capnp::StructSchema> state;
+  for (const auto nested : interface.getAllNested())
+    if (nested.getProto().getId() == wire::state_id_of(interface.getProto()) && nested.getProto().isStruct())
+      state = nested.asStruct();
+  output.actors[service.service()] = {
+      reflection::stored_schema::of_actors(service.methods().front().affinity.back().getType(), state),
+      interface.getProto().getId(), file_id};
+}
+
+result<void> collect_nested(capnp::ParsedSchema scope, const idl::schema_parser& parser, release& output,
+                            std::uint64_t file_id = 0) {
+  if (scope.getProto().isFile()) file_id = scope.getProto().getId();
   for (const auto nested : scope.getAllNested()) {
     const auto proto = nested.getProto();
     if (proto.isStruct()) output.structs.push_back(nested.asStruct());
     if (const auto name = wire::text_annotation(proto.getAnnotations(), wire::service_annotation.id)) {
       auto loaded = reflection::interface_view::load(std::string(*name), nested.asInterface());
       if (!loaded) return error{code::invalid_argument, loaded.error().message};
+      collect_actor(*loaded, nested, file_id, output);
       output.services.push_back(std::move(*loaded));
       for (const auto used : reflection::schema_nodes(nested.asInterface()))
         KJ_IF_MAYBE (info, parser.source_info(used)) output.source_info[used.getProto().getId()] = *info;
     }
-    if (auto collected = collect_nested(nested, parser, output); !collected) return collected;
+    if (auto collected = collect_nested(nested, parser, output, file_id); !collected) return collected;
   }
   return {};
 }

@@ -17,14 +17,23 @@
 #include <troupe/result.hpp>
 
 #include "import_proto/schema_parser.hpp"
+#include "reflection/stored_schema.hpp"
 
 namespace troupe::idl_check {
+
+/// What a virtual actor service stores.
+struct actor_data {
+  reflection::stored_schema schema;
+  std::uint64_t interface_id, file_id;
+};
 
 struct release {
   std::vector<reflection::interface_view> services;
   /// All structs that the schema files declare, including those that no method uses. Empty if the schemas
   /// were fetched from a running node instead of being parsed from files.
   std::vector<capnp::StructSchema> structs;
+  /// By the name of the service. Like `structs`, it is empty for a running node.
+  std::map<std::string, actor_data> actors;
   /// The doc comments of the services and of the types that they use, by id.
   std::map<std::uint64_t, capnp::schema::Node::SourceInfo::Reader> source_info;
   std::vector<std::shared_ptr<idl::schema_parser>>

@@ -30,7 +30,8 @@ bool has_started(admin::Member::Reader member) {
 result<std::set<std::string>> query_ready_nodes(const node& observer, node_id target,
                                                 const std::vector<node_status>& nodes) {
   std::set<std::string> ready;
-  const auto reply = observer.client<admin::Admin>().members().to_node(target).timeout(query_timeout).wait();
+  const auto reply =
+      observer.client<admin::Admin>().members().to_node(target).timeout(query_timeout).result().wait();
   if (!reply && reply.error().code == code::permission_denied)
     return error{reply.error().code, reply.error().message};
   if (!reply) return ready;

@@ -49,7 +49,7 @@ task<> serve_health_service(http::client_request& request, call_protocol& protoc
     if (!reported) protocol.start_stream();
     if (std::exchange(reported, status) != status) protocol.write(std::move(answer));
     if (was_draining) throw request_failure(error{code::unavailable, "this gateway is shutting down"});
-    (void)co_await with_timeout(health_watch_interval, health.draining().wait());
+    (void)co_await with_timeout(health_watch_interval, health.draining().wait()).result();
   }
 }
 

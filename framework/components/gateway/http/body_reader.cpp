@@ -70,7 +70,8 @@ time_point body_reader::next_deadline() const { return runtime::now() + config_.
 task<bool> body_reader::wait_for_input(time_point deadline) {
   while (peek().empty()) {
     if (request_.exchange().is_body_complete()) co_return false;
-    const auto arrived = co_await with_timeout(deadline - runtime::now(), request_.body_arrived.wait());
+    const auto arrived =
+        co_await with_timeout(deadline - runtime::now(), request_.body_arrived.wait()).result();
     if (!arrived)
       throw request_failure(408, {code::deadline_exceeded, "the request body did not arrive within " +
                                                                format_duration(config_.body_timeout)});

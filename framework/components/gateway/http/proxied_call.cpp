@@ -217,7 +217,7 @@ task<> proxied_call::run_upload(decoded_ptr params) {
           .limit_memory(admit));
   params = nullptr;
   auto stream = co_await opening;
-  auto outcome = co_await when_any(stream.receive_response(), forward_early_headers(stream),
+  auto outcome = co_await when_any(stream.receive_response().result(), forward_early_headers(stream),
                                    forward_request_items(stream));
   response_memory->resize(0);
   request_.renew_memory();
@@ -269,7 +269,7 @@ task<> proxied_call::forward_request_items(Stream& stream) {
     const auto bytes = (keeps_all ? sent_bytes : 0) + item->bytes();
     succeed_or_fail(http::reserve(memory, bytes, stream_cancelled));
     sent_bytes += item->bytes();
-    is_open = co_await stream.send(item->root());
+    is_open = static_cast<bool>(co_await stream.send(item->root()).result());
     if (!keeps_all) memory.resize(0);
   }
   stream.close_send();

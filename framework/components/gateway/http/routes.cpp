@@ -191,7 +191,7 @@ task<> call_routes::serve_unauthenticated(http::client_request& request, call_pr
   if (config_.access_log) request.outcome().principal = caller.principal;
   auto serving = serve_call(request, protocol, path, caller, service);
   if (method->param_item_type || method->result_item_type) co_return co_await std::move(serving);
-  const auto in_time = co_await with_timeout(config_.unauthenticated_timeout, std::move(serving));
+  const auto in_time = co_await with_timeout(config_.unauthenticated_timeout, std::move(serving)).result();
   if (!in_time)
     protocol.fail(error{code::deadline_exceeded, "a call without credentials must end within " +
                                                      format_duration(config_.unauthenticated_timeout) +

@@ -62,7 +62,8 @@ task<> jwt_authenticator::run() {
     record_load(install_keys(text));
     load.finished.set();
     co_await sleep(min_key_load_interval);
-    (void)co_await with_timeout(reload_delay() - min_key_load_interval, next_load().requested.wait());
+    (void)co_await with_timeout(reload_delay() - min_key_load_interval, next_load().requested.wait())
+        .result();
   }
 }
 

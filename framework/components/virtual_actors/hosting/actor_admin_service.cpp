@@ -91,6 +91,31 @@ task<Page> read_page(const actor_registry& registry, capnp::Text::Reader service
   co_return std::move(*page);
 }
 
+/// Like `locate_actor`, but also throws if the actor has no data.
+task<actor_location> locate_saved(const actor_registry& registry, capnp::Text::Reader service,
+                                  capnp::Text::Reader key) {
+  auto location = co_await locate_actor(registry, service, key);
+  if (location.damage) throw framework_error(location.damage->code, location.damage->message);
+  if (!location.state_schema || location.record->is_deleted())
+    throw application_error(code::not_found,
+                            wire::text_of(service) + " '" + wire::text_of(key) + "' has no saved state");
+  co_return location;
+}
+
+/// Returns a member of a JSON object with the first items of a map, or the last of a log.
+task<std::string> preview_collection(const actor_registry& registry, capnp::Text::Reader service,
+                                     item_query query) {
+  constexpr std::uint32_t max_items = 20;
+  query.limit = max_items + 1;
+  if (!query.collection.key) query.order = storage::entry_order::by_name_descending;
+  const auto page = co_await read_page(registry, service, list_items, query);
+  auto text = "  \"" + wire::text_of(query.collection.field.getProto().getName()) + R"(": {"isComplete": )" +
+              (page.cursor.empty() ? "true" : "false") + R"(, "items": [)";
+  for (std::size_t i = 0; i < page.items.size() && i < max_items; ++i)
+    text += (i == 0 ? "\n    " : ",\n    ") + page.items[i];
+  co_return text + "]}";
+}
+
 /// Runs `action` on the actor that `params` name.
 template <class Params>
 task<result<void>> command_actor(const actor_registry& registry, context& ctx, Params params,
@@ -178,20 +203,54 @@ task<> actor_admin_service::locate(context&, LocateParams::Reader params, Locate
 task<> actor_admin_service::inspect(context& ctx, InspectParams::Reader params,
                                     InspectResults::Builder results) {
   audit(ctx, "inspect");
-  const auto location = co_await locate_actor(registry_, params.getService(), params.getKey());
-  if (location.damage) co_return ctx.fail(*location.damage);
-  if (!location.state_schema || !location.record->state)
-    co_return ctx.fail(code::not_found, wire::text_of(params.getService()) + " '" +
-                                            wire::text_of(params.getKey()) + "' has no saved state");
+  const auto location = co_await locate_saved(registry_, params.getService(), params.getKey());
   // The state can be megabytes in size, so convert it on the thread pool instead of the event loop.
-  const auto json = co_await on_pool(
+  auto json = co_await on_pool(
       [](const actor_location& actor) {
         return reflection::to_json_text(
             actor.record->state.get().getAs<capnp::DynamicStruct>(*actor.state_schema));
       },
       location);
   if (!json) co_return ctx.fail(json.error());
+  for (const auto& collection : wire::collections_of(*location.state_schema)) {
+    const item_query query{wire::text_of(params.getKey()), collection};
+    const auto member = co_await preview_collection(registry_, params.getService(), query);
+    json->erase(json->find_last_not_of(" \n", json->rfind('}') - 1) + 1);  // reopens the object
+    *json += (json->size() > 1 ? ",\n" : "\n") + member + "\n}";
+  }
   results.setJson(*json);
+}
+
+task<> actor_admin_service::listItems(context& ctx, ListItemsParams::Reader params,
+                                      ListItemsResults::Builder results) {
+  audit(ctx, "listItems");
+  const auto location = co_await locate_saved(registry_, params.getService(), params.getKey());
+  std::string known;
+  for (const auto& collection : wire::collections_of(*location.state_schema)) {
+    known += " " + wire::text_of(collection.field.getProto().getName());
+    if (collection.field.getProto().getName() != params.getCollection()) continue;
+    const item_query query{wire::text_of(params.getKey()), collection,
+                           std::string(wire::bytes_of(params.getCursor()))};
+    const auto page = co_await read_page(registry_, params.getService(), list_items, query);
+    auto list = results.initItems(static_cast<capnp::uint>(page.items.size()));
+    for (capnp::uint i = 0; i < list.size(); ++i) list.set(i, page.items[i]);
+    co_return results.setCursor(wire::data_of(page.cursor));
+  }
+  ctx.fail(code::not_found, "unknown collection '" + wire::text_of(params.getCollection()) +
+                                "'; the actor has" + (known.empty() ? " none" : ":" + known));
+}
+
+task<> actor_admin_service::storedSchemas(context& ctx, StoredSchemasParams::Reader params,
+                                          StoredSchemasResults::Builder results) {
+  const std::function query = [](activation_manager& manager) { return load_schemas(manager.runtime()); };
+  const auto rows =
+      co_await query_instance(registry_, params.getService(), instance_group::coordinator_instance, query);
+  if (!rows) co_return ctx.fail(rows.error());
+  auto list = results.initSchemas(static_cast<capnp::uint>(rows->size()));
+  for (capnp::uint i = 0; i < list.size(); ++i) {
+    list[i].setName((*rows)[i].key);
+    list[i].setHistory(wire::data_of((*rows)[i].bytes));
+  }
 }
 
 task<> actor_admin_service::listActors(context& ctx, ListActorsParams::Reader params,

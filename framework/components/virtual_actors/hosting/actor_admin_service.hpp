@@ -18,6 +18,9 @@ class actor_admin_service final : public admin::ActorAdminService {
   task<> actors(context& ctx, ActorsParams::Reader params, ActorsResults::Builder results) override;
   task<> locate(context& ctx, LocateParams::Reader params, LocateResults::Builder results) override;
   task<> inspect(context& ctx, InspectParams::Reader params, InspectResults::Builder results) override;
+  task<> listItems(context& ctx, ListItemsParams::Reader params, ListItemsResults::Builder results) override;
+  task<> storedSchemas(context& ctx, StoredSchemasParams::Reader params,
+                       StoredSchemasResults::Builder results) override;
   task<> listActors(context& ctx, ListActorsParams::Reader params,
                     ListActorsResults::Builder results) override;
   task<> listPending(context& ctx, ListPendingParams::Reader params,

@@ -10,7 +10,9 @@
 #include "actors/rate_limited_logger.hpp"
 #include "base/admin_services.hpp"
 #include "base/os/resource_limits.hpp"
+#include "virtual_actors/activation_stats.hpp"
 #include "virtual_actors/hosting/actor_admin_service.hpp"
+#include "wire/annotations.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::virtual_actors {
@@ -26,6 +28,7 @@ sharding::membership_snapshot make_snapshot(const std::string& service,
     for (const auto& entry : source.registration.services) {
       if (entry.name != service) continue;
       member.methods = entry.methods;
+      member.store_id = entry.store_id;
       member.readiness = entry.readiness;
       if (source.mode == membership::mode::ready) member.weight = entry.weight;
     }
@@ -64,7 +67,8 @@ runtime_context make_runtime_context(node_impl& node, const std::string& service
           .log_incident = [log = node.shared->log,
                            service](const std::string& message) { log->error("{}: {}", service, message); },
           .set_unready_reason =
-              [&node, service](const std::string& reason) { node.set_store_problem(service, reason); }};
+              [&node, service](const std::string& reason) { node.set_store_problem(service, reason); },
+          .announce_store = std::bind_front(&node_impl::set_store_id, &node, service)};
 }
 
 }  // namespace
@@ -89,6 +93,9 @@ result<void> actor_registry::host(const interface_descriptor& interface, const s
   if (auto hosted = host_admin_service(); !hosted) return hosted;
   auto actor_context = make_runtime_context(node_, name);
   actor_context.send_wakeups = std::bind_front(&actor_registry::send_wakeups, this);
+  actor_context.interface_id = interface.id;
+  actor_context.key_type = key_type(interface);
+  actor_context.state_version = wire::state_version(actors.state);
   actor_context.actors = std::move(actors);
   actor_context.last_attempts = last_attempts_;
   actor_context.store = std::move(store);

@@ -34,9 +34,10 @@ void detail::host_actors(node& host, const interface_descriptor& interface, cons
   });
 }
 
-void host_topics(node& host, const std::shared_ptr<storage::store>& store, const topic_options& options,
-                 const service_config& config) {
-  auto topic_class = virtual_actors::make_topic_class(options);
+void detail::host_topics(node& host, const std::shared_ptr<storage::store>& store,
+                         const topic_options& options, const service_config& config,
+                         std::vector<capnp::StructSchema> message_types) {
+  auto topic_class = virtual_actors::make_topic_class(options, std::move(message_types));
   if (!topic_class) throw start_error(topic_class.error());
   detail::host_actors(host, virtual_actors::topic_interface(), config, store, std::move(*topic_class));
 }

@@ -23,12 +23,9 @@ struct job_definition {
 
 class job_actor final : public job::JobService {
  public:
-  using State = job::JobState;
-
-  job_actor(const actor_key& key, state<State> saved, std::shared_ptr<const job_definition> definition)
-      : state_(saved), job_(std::move(definition)) {
+  explicit job_actor(std::shared_ptr<const job_definition> definition) : job_(std::move(definition)) {
     // Without this check, a `status` call with another key would start a second copy of the job.
-    if (key.text != job_->name)
+    if (key() != job_->name)
       throw framework_error(code::not_found, "the only key of this job is '" + job_->name + "'");
   }
 
@@ -37,12 +34,12 @@ class job_actor final : public job::JobService {
     if (state_->period_micros == period) co_return;
     cancel_reminder(reminder_name);  // `on_activate` cannot replace an existing reminder
     set_reminder(reminder_name, job_->timing);
-    state_.edit().period_micros = period;
+    state_.edit()->period_micros = period;
   }
 
   task<> on_reminder(context& ctx, const reminder&) override {
     // This commit fails if another owner has saved in the meantime, so no two runs get the same token.
-    ++state_.edit().fencing_token;
+    ++state_.edit()->fencing_token;
     co_await state_.commit();
     try {
       co_await job_->work(ctx, state_->fencing_token);
@@ -50,15 +47,14 @@ class job_actor final : public job::JobService {
       // A job has no object to rebuild, and a new activation would repeat the run without a backoff.
       throw std::runtime_error(restart.what());
     }
-    state_.edit().last_success_micros = runtime::wall_micros();
+    state_.edit()->last_success_micros = runtime::wall_micros();
   }
 
-  task<job::JobState> status(context&, std::string) override { co_return *state_; }
+  task<State> status(context&) override { co_return state_.copy(); }
 
  private:
   static constexpr std::string_view reminder_name = "run";
 
-  state<State> state_;
   std::shared_ptr<const job_definition> job_;
 };
 
@@ -77,6 +73,7 @@ void host_singleton_job(node& host, const std::string& name, const std::shared_p
   // A job that keeps failing must recover without an operator, so it never becomes a dead letter.
   config.actors.max_attempts = 0;
   config.actors.max_backoff = 1min;
+  config.actors.has_separate_data = true;  // all jobs have one interface
   auto actors = actor_class::of<job_actor>(
       std::make_shared<const job_definition>(job_definition{name, timing, std::move(work)}));
   actors.resident_key = actor_key{name};

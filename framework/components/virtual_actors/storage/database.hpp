@@ -21,7 +21,7 @@
 namespace troupe::storage {
 
 /// The version of the tables that this release reads and writes.
-inline constexpr std::int64_t schema_version = 2;
+inline constexpr std::int64_t schema_version = 3;
 /// Fails with `failed_precondition` unless `version` is `schema_version`. `store_name` is used in the error
 /// message.
 result<void> check_schema(std::int64_t version, const std::string& store_name);
@@ -72,6 +72,7 @@ class database {
   /// transaction back, destroy the connection.
   virtual result<void> begin(transaction_kind kind) = 0;
   virtual result<void> delete_all() = 0;
+  virtual result<void> delete_service(const std::string& service) = 0;
   virtual result<void> commit() = 0;
 };
 

@@ -1,5 +1,6 @@
 #include "virtual_actors/storage/memory.hpp"
 
+#include <iterator>
 #include <map>
 #include <mutex>
 #include <tuple>
@@ -82,6 +83,10 @@ class memory_store final : public store {
         const auto& found = *position->second;
         if (found.service != range.service || found.key != range.key || !page.add(found)) break;
       }
+    } else if (query.order == entry_order::count_by_name) {
+      auto [position, end] = locate(range);
+      const auto count = query.limit - std::ranges::advance(position, query.limit, end);
+      if (count > 0) page.set_count(static_cast<std::uint64_t>(count), std::prev(position)->second.name);
     } else {
       for (auto [first, end] = locate(range); first != end;)
         if (!page.add((query.order == entry_order::by_name ? first++ : --end)->second)) break;

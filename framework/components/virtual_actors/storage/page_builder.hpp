@@ -22,6 +22,11 @@ class page_builder {
     return !page_.is_full;
   }
 
+  /// Makes this the page of a query with `entry_order::count_by_name`.
+  void set_count(std::uint64_t count, std::string last_name) {
+    if (count > 0) page_ = {{{.name = std::move(last_name)}}, count >= limit_, 0, count};
+  }
+
   /// Returns the total size of the entries' `bytes`.
   std::size_t bytes() const { return bytes_; }
 

@@ -69,6 +69,7 @@ void write(idl::Registration::Builder builder, const membership::registration& s
     services[i].setInterfaceId(service.interface_id);
     services[i].setWeight(service.weight);
     services[i].setSchemaDigest(service.schema_digest);
+    services[i].setStoreId(service.store_id);
     if (!service.access_rules.empty()) services[i].setAccessRules(to_text_reader(service.access_rules));
     if (!service.config.empty()) services[i].setConfig(to_text_reader(service.config));
     services[i].setStuck(service.stuck);
@@ -127,6 +128,7 @@ result<membership::registration> read_registration(idl::Registration::Reader rea
     if (!name) return name.error();
     parsed.services.push_back({std::move(*name), service.getInterfaceId(), service.getWeight()});
     parsed.services.back().schema_digest = service.getSchemaDigest();
+    parsed.services.back().store_id = service.getStoreId();
     parsed.services.back().access_rules = text_of(service.getAccessRules());
     parsed.services.back().config = text_of(service.getConfig());
     parsed.services.back().stuck = service.getStuck();

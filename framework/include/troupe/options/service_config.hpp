@@ -82,6 +82,12 @@ struct actor_options {
   /// The limit on the delay between those attempts, which starts at 1 s and grows by a factor of 4. From 1 s
   /// to 24 h.
   duration max_backoff = 24h;
+  /// The id that the store must have, as `troupe actor store check` prints it. If it is empty, the store must
+  /// only be that of the other running replicas.
+  std::string store_id{};
+  /// Allows the service to start without actors although the store has actors of the same interface under
+  /// another name. Otherwise, that counts as a rename that would lose them.
+  bool has_separate_data = false;
 };
 
 /// The hosting options of one service.

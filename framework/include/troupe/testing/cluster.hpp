@@ -5,7 +5,7 @@
 //   const auto cart = shop.host<cart_service>(3);
 //   shop.partition({0}, {1, 2});
 //   shop.kill(1);
-//   CHECK(cart.get("ann").wait());
+//   CHECK(cart.get("ann").wait().empty());
 //
 // Nodes are indexed from 0, in the order in which they were added. The test makes its calls through a
 // separate client node, which is not a member and is never partitioned. `simulation` offers the same
@@ -127,6 +127,11 @@ class cluster {
   template <class Interface>
   troupe::client<Interface> client() {
     return client_node().client<Interface>();
+  }
+  /// Like `client`, for the virtual actor `key`.
+  template <class Interface>
+  actor_ref<Interface> actor(typename actor_ref<Interface>::Key key) {
+    return {client<Interface>(), std::move(key)};
   }
   /// Returns the number of nodes that have been added, including stopped ones.
   std::size_t size() const { return slots_.size(); }

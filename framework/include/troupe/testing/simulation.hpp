@@ -10,7 +10,7 @@
 //     shop.start_faults();
 //     shop.run(4, [&](std::size_t user) -> troupe::task<> { ... });
 //     shop.stop_faults();
-//     shop.check(cart.get("ann").wait(), "the cart service recovers");
+//     shop.check(cart.get("ann").result().wait(), "the cart service recovers");
 //   }));
 //
 // See framework/docs/guides/testing.md.

@@ -37,8 +37,8 @@ inline bool is_allowed(const std::string& principal, const std::string& method) 
   if (method == "wakeActors") return has_prefix("node:");
   if (method == "forAnonymous" || method == "unrestricted") return true;
   static const std::set<std::string> public_admin_methods = {
-      "node",   "members", "services", "describe", "explain",         "connections",
-      "events", "mayCall", "watch",    "status",   "trafficPolicies", "serviceOptions"};
+      "node",    "members", "services", "describe",        "explain",        "connections",  "events",
+      "mayCall", "watch",   "status",   "trafficPolicies", "serviceOptions", "storedSchemas"};
   return public_admin_methods.contains(method) || has_prefix("operator:");
 }
 
@@ -77,9 +77,8 @@ class vault final : public guard::VaultService {
 
 class box final : public guard::BoxService {
  public:
-  explicit box(const actor_key&) {}
-  task<guard::Caller> unrestricted(context& ctx, std::string) override { return describe_caller(ctx); }
-  task<guard::Caller> restricted(context& ctx, std::string) override { return describe_caller(ctx); }
+  task<guard::Caller> unrestricted(context& ctx) override { return describe_caller(ctx); }
+  task<guard::Caller> restricted(context& ctx) override { return describe_caller(ctx); }
 };
 
 /// Calls `visit` for each method of the two test services, except `restart`.
@@ -130,13 +129,13 @@ struct cluster {
     host_virtual<box>(server, open_store("memory"));
     server.mark_ready();
     REQUIRE(lab::eventually(
-        [&] { return static_cast<bool>(server.client<guard::Box>().unrestricted("").wait()); }));
+        [&] { return static_cast<bool>(server.client<guard::Box>().unrestricted(0).result().wait()); }));
   }
   std::unique_ptr<node> join(const std::string& name) const {
     auto member = std::make_unique<node>(options_of(name, lab::address_of(server)));
     member->mark_ready();
     REQUIRE(lab::eventually(
-        [&] { return static_cast<bool>(member->client<guard::Box>().unrestricted("").wait()); }));
+        [&] { return static_cast<bool>(member->client<guard::Box>().unrestricted(0).result().wait()); }));
     return member;
   }
   bool has_logged(const std::string& text) const {

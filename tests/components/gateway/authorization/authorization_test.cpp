@@ -88,7 +88,7 @@ TEST_CASE("a local call is authorized as the node itself") {
   cluster nodes;
   nodes.host_services();
   const auto check = [](auto call, const char* method) {
-    const auto reply = std::move(call).wait();
+    const auto reply = std::move(call).result().wait();
     CHECK_MESSAGE((reply ? code::ok : reply.error().code) == expected_code("node:server", method), method);
   };
   const auto local = nodes.server.client<guard::Vault>();
@@ -99,8 +99,8 @@ TEST_CASE("a local call is authorized as the node itself") {
   check(local.byOption(), "byOption");
   check(local.forAnonymous(), "forAnonymous");
   check(local.stream(), "stream");
-  check(nodes.server.client<guard::Box>().unrestricted(""), "unrestricted");
-  check(nodes.server.client<guard::Box>().restricted(""), "restricted");
+  check(nodes.server.client<guard::Box>().unrestricted(0), "unrestricted");
+  check(nodes.server.client<guard::Box>().restricted(0), "restricted");
   check(nodes.server.client<admin::Admin>().members(), "members");
   check(nodes.server.client<admin::Admin>().drain("test"), "drain");
 }
@@ -116,11 +116,11 @@ TEST_CASE("a denied call is reported as not executed, and a more lenient replica
   const auto caller = nodes.join("peer");
   const auto stub = caller->client<guard::Vault>();
   REQUIRE(lab::eventually([&] {
-    const auto reply = stub.byRole().to_node(lenient.self().node).wait();
+    const auto reply = stub.byRole().to_node(lenient.self().node).result().wait();
     return !reply && reply.error().message.find("of another replica") != std::string::npos;
   }));
   CHECK(lab::eventually([&] {
-    const auto reply = stub.byRole().wait();
+    const auto reply = stub.byRole().result().wait();
     REQUIRE_FALSE(reply);
     CHECK(reply.error().code == code::permission_denied);
     CHECK_FALSE(reply.error().may_have_executed);
@@ -245,11 +245,11 @@ TEST_CASE("requests that arrive while a service starts or restarts are authorize
     nodes.gate->is_open = true;
     started.get();
     REQUIRE(lab::eventually(
-        [&] { return static_cast<bool>(nodes.server.client<guard::Vault>().byOption().wait()); }));
+        [&] { return static_cast<bool>(nodes.server.client<guard::Vault>().byOption().result().wait()); }));
     check_all(true);
   };
   check_during_construction([&] { nodes.server.host<vault>({}, nodes.gate); });
-  check_during_construction([&] { (void)nodes.server.client<guard::Vault>().restart().wait(); });
+  check_during_construction([&] { (void)nodes.server.client<guard::Vault>().restart().result().wait(); });
 }
 
 TEST_CASE("forged method addresses and identity claims do not change what a client may call") {
@@ -325,10 +325,11 @@ TEST_CASE(
   REQUIRE(lab::eventually([&] { return nodes.has_logged("node rogue advertises guard.Vault"); }));
   REQUIRE(lab::eventually([&] {
     return static_cast<bool>(
-        caller.client<guard::Vault>().byInterface().to_node(nodes.server.self().node).wait());
+        caller.client<guard::Vault>().byInterface().to_node(nodes.server.self().node).result().wait());
   }));
   CHECK(lab::known_replica_count(caller, "guard.Vault") == 1);
-  CHECK_FALSE(caller.client<guard::Vault>().byInterface().to_node(rogue->self().node).timeout(200ms).wait());
+  CHECK_FALSE(
+      caller.client<guard::Vault>().byInterface().to_node(rogue->self().node).timeout(200ms).result().wait());
   CHECK_THROWS_WITH(caller.host<vault>({}, nodes.gate),
                     doctest::Contains("node:peer may not serve guard.Vault"));
   options.trust.certificate.clear();

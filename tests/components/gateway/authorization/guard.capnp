@@ -27,6 +27,8 @@ interface Vault extends(Base) $Troupe.service("guard.Vault") $Troupe.timeout("20
 }
 
 interface Box $Troupe.service("guard.Box") $Troupe.virtualActor $Troupe.timeout("20s") {
-  unrestricted @0 (key :Text $Troupe.affinityKey) -> Caller;
-  restricted @1 (key :Text $Troupe.affinityKey) -> Caller $Troupe.allow("client:clerk node:peer");
+  # The key is a number, so that a request without parameters is valid.
+
+  unrestricted @0 (key :UInt32 $Troupe.affinityKey) -> Caller;
+  restricted @1 (key :UInt32 $Troupe.affinityKey) -> Caller $Troupe.allow("client:clerk node:peer");
 }

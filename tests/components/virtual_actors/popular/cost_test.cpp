@@ -13,12 +13,13 @@ namespace {
 
 namespace storage = troupe::storage;
 
-/// Counts what actors read and write. It leaves out Troupe's own rows and the periodic scans.
+/// Counts what actors read and write. Of Troupe's own rows, it counts only the reads of the catalog.
 class counting_store final : public storage::store {
  public:
   explicit counting_store(std::shared_ptr<storage::store> inner) : inner_(std::move(inner)) {}
 
   void load(storage::row query, storage::callback<storage::row> on_done) override {
+    catalog_reads += query.service == "troupe/id" || query.service == "troupe/schema";
     inner_->load(std::move(query), [this, on_done](troupe::result<storage::row> row) {
       if (is_actor(*row)) bytes_read += row->bytes.size();
       on_done(std::move(row));
@@ -42,13 +43,15 @@ class counting_store final : public storage::store {
     });
   }
   void scan(storage::scan_range range, storage::callback<std::vector<storage::row>> on_done) override {
+    catalog_reads += range.service == "troupe/schema";
     inner_->scan(std::move(range), std::move(on_done));
   }
   void scan_due(storage::due_query query, storage::callback<storage::entry_page> on_done) override {
     inner_->scan_due(std::move(query), std::move(on_done));
   }
 
-  std::uint64_t bytes_read = 0, bytes_written = 0, rows_written = 0, reads = 0, commits = 0;
+  std::uint64_t bytes_read = 0, bytes_written = 0, rows_written = 0, reads = 0, commits = 0,
+                catalog_reads = 0;
 
  private:
   static bool is_actor(const storage::row& row) { return row.service.find('/') == std::string::npos; }
@@ -76,7 +79,7 @@ void check_flat(simulation& sim, counting_store& store, const auto& operation) {
   const auto run_until = [&](std::uint64_t end, std::size_t in_flight) {
     sim.run(in_flight, [&](std::size_t) -> task<> {
       while (next < end) {
-        const auto reply = co_await operation(next++);
+        const auto reply = co_await operation(next++).result();
         sim.check(reply, reply ? "" : reply.error().explain());
       }
     });
@@ -113,10 +116,8 @@ void check_step_is_flat(const puppet_script::mapped_type& step) {
 
 TEST_CASE("the cost of an operation does not grow with the items of a map" * doctest::test_suite("slow")) {
   check_step_is_flat([](puppet& self, context&, std::uint64_t number) -> task<> {
-    const auto found = co_await self.items.get(number);
-    auto item = found.value_or(Tally());
-    ++item.count;
-    self.items.put(number, item);
+    const auto item = co_await self.items_.edit(number);
+    ++item->count;
   });
 }
 
@@ -170,14 +171,13 @@ TEST_CASE(
     const puppet_cluster cluster(sim, 1);
     cluster.script["fill"] = [](puppet& self, context&, std::uint64_t) -> task<> {
       for (std::uint64_t i = 1; i <= 10'000; ++i) {
-        self.items.put(i, {});
-        if (i % 1000 == 0) co_await self.state.commit();
+        self.items_.put(i, {});
+        if (i % 1000 == 0) co_await self.state_.commit();
       }
     };
     cluster.script["list"] = [&sim](puppet& self, context&, std::uint64_t expected) -> task<> {
-      if (expected != 0) self.items.erase(0, expected);
-      const troupe::state_map<std::uint64_t, Tally>::range lowest{.limit = 1};
-      const auto page = co_await self.items.list(lowest);
+      if (expected != 0) self.items_.erase(0, expected);
+      const auto page = co_await self.items_.list(1);
       sim.check(expected == 0 ? page.empty() : page.at(0).key == expected, "the lowest key is listed");
     };
     cluster.script["delete"] = [](puppet& self, context&, std::uint64_t) -> task<> {
@@ -202,6 +202,40 @@ TEST_CASE("a simple actor writes one row for a turn and reads no entry, and an i
     for (int i = 0; i < 50; ++i) cluster.run("simple", "");
     sim.wait(10min);
     sim.check(store.rows_written == 50 && store.reads == 0, "only the head row is written");
+  });
+}
+
+TEST_CASE("a count loads no items, and a scan reads at most one page ahead") {
+  simulate(1, [](simulation& sim) {
+    auto& store = count_traffic(sim);
+    const puppet_cluster cluster(sim, 1);
+    cluster.script["fill"] = [](puppet& self, context&, std::uint64_t) -> task<> {
+      for (std::uint64_t key = 0; key < 20'000; ++key) self.items_.put(key, {});
+      for (int key = 0; key < 60; ++key) self.notes_.put(key, std::string(100'000, 'x'));
+      co_return;
+    };
+    cluster.script["scan"] = [&store](puppet& self, context&, std::uint64_t) -> task<> {
+      auto items = self.items_.scan();
+      while (const auto item = co_await items.next()) CHECK(std::exchange(store.bytes_read, 0) < 1024 * 50);
+      auto notes = self.notes_.scan();
+      while (const auto note = co_await notes.next()) CHECK(std::exchange(store.bytes_read, 0) < 1'200'000);
+    };
+    cluster.run("big", "fill");
+    CHECK(cluster.stub().countItems("big").wait() == 20'000);
+    CHECK(store.bytes_read < 100);
+    cluster.run("big", "scan");
+    CHECK(store.reads < 40);
+  });
+}
+
+TEST_CASE("a node reads the store's id and schemas only when it starts") {
+  simulate(1, [](simulation& sim) {
+    auto& store = count_traffic(sim);
+    const puppet_cluster cluster(sim, 2);
+    CHECK(std::exchange(store.catalog_reads, 0) > 0);
+    cluster.run("simple", "");
+    sim.wait(1min);
+    CHECK(store.catalog_reads == 0);
   });
 }
 

@@ -33,11 +33,11 @@ task<> report_without_context(troupe::client<Witness> witnesses, Tally previous)
 
 /// Records the new state in the history, and shows the previous one to the witness in one of three ways.
 task<> append_and_report(puppet& self, context& ctx, std::uint64_t number) {
-  self.history.append(*self.state);
-  const auto finished = self.state.snapshot();
-  const auto& previous = *finished;
+  self.history_.append(self.state_->tally);
+  const auto finished = self.state_.snapshot();
+  const auto& previous = finished->tally;
   const auto witnesses = ctx.client<Witness>();
-  if (number % 8 == 0) (void)co_await witnesses.see(ctx, previous.count, previous.last_number);
+  if (number % 8 == 0) (void)co_await witnesses.see(ctx, previous.count, previous.last_number).result();
   if (number % 8 == 1) witnesses.see(previous.count, previous.last_number).then([](const auto&) {});
   if (number % 8 == 2) co_await troupe::uninterruptible(report_without_context(witnesses, previous));
 }
@@ -46,17 +46,17 @@ task<> observe(const puppet_cluster& cluster, observations& seen, std::size_t us
   const auto puppets = cluster.stub();
   for (; writers > 0; co_await troupe::sleep(150ms)) {
     if (user == 0) {
-      const auto reply = co_await puppets.read("hot");
+      const auto reply = co_await puppets.read("hot").result();
       if (reply) seen.add(*reply);
     } else if (user == 1) {
-      const auto reply = co_await puppets.peek("hot");
+      const auto reply = co_await puppets.peek("hot").result();
       if (reply) seen.add(*reply);
     } else {
       try {
-        auto tallies = co_await puppets.watch("hot");
+        auto tallies = co_await puppets.watch("hot").result();
         if (tallies) seen.add(*tallies);
         for (int i = 0; tallies && i < 10; ++i) {
-          const auto tally = co_await troupe::with_timeout(1s, tallies.next());
+          const auto tally = co_await troupe::with_timeout(1s, tallies.next()).result();
           if (!tally || !*tally) break;
           seen.add(**tally);
         }
@@ -69,7 +69,7 @@ task<> observe(const puppet_cluster& cluster, observations& seen, std::size_t us
 task<> write(const puppet_cluster& cluster, observations& seen, std::size_t user, int& writers) {
   const auto puppets = cluster.stub();
   for (std::uint64_t i = 0; i < 40; ++i, co_await troupe::sleep(100ms)) {
-    const auto reply = co_await puppets.run("hot", "append", 1000 * user + i + user);
+    const auto reply = co_await puppets.run("hot", "append", 1000 * user + i + user).result();
     if (reply) seen.add(*reply);
   }
   --writers;
@@ -87,7 +87,7 @@ TEST_CASE("no response, stream item or outgoing call shows state that is later l
     sim.host<witness>(1, &seen);
     cluster.script["append"] = append_and_report;
     cluster.script["collect"] = [&durable](puppet& self, context&, std::uint64_t) -> task<> {
-      const auto items = co_await self.history.read(0, 1000);
+      const auto items = co_await self.history_.read(0, 1000);
       for (const auto& item : items) durable.add(item.value);
     };
     constexpr int observers = 3;
@@ -122,7 +122,7 @@ TEST_CASE("an actor serves calls again after a commit has failed between two tur
         sim.impair_whole_store({.delay = 60ms, .is_down = true});
       } else {
         sim.impair_whole_store({.delay = 40ms});
-        (void)co_await self.items.get(number);
+        (void)co_await self.items_.get(number);
       }
     };
     cluster.run("hot", "");

@@ -21,7 +21,7 @@ void add_sending(const puppet_cluster& cluster) {
 std::vector<std::uint64_t> received_by_shop(const puppet_cluster& cluster) {
   auto& numbers = cluster.sim.make_fixture<std::vector<std::uint64_t>>();
   cluster.script["collect"] = [&numbers](puppet& self, context&, std::uint64_t) -> task<> {
-    const auto items = co_await self.history.read(0, 100'000);
+    const auto items = co_await self.history_.read(0, 100'000);
     numbers.clear();
     for (const auto& item : items) numbers.push_back(item.value.last_number);
   };
@@ -111,7 +111,7 @@ TEST_CASE("a failing message holds back only its own sender, whose messages then
     failures = {{2, 2}, {150, 1}, {200, 100}};
     cluster.script["receive"] = [&failures](puppet& self, context&, std::uint64_t number) -> task<> {
       if (failures[number]-- > 0) throw std::runtime_error("not now");
-      self.history.append(*self.state);
+      self.history_.append(self.state_->tally);
       co_return;
     };
     for (std::uint64_t number = 1; number <= 300; ++number) cluster.run("ann", "send", number);
@@ -164,7 +164,7 @@ TEST_CASE("the messages and reminders of an actor keep up while its calls keep i
       const auto puppets = cluster.stub();
       const char* const step = user == 0 ? "schedule" : "slow";
       for (int i = 0; i < (user == 0 ? 1 : 20); ++i) {
-        const auto reply = co_await puppets.run("shop", step, 0);
+        const auto reply = co_await puppets.run("shop", step, 0).result();
         sim.check(reply, "each call succeeds");
         if (i == 18) sim.check(handled == 2200, "all were handled while the calls continued");
       }
@@ -196,7 +196,7 @@ TEST_CASE("a message is not repeated after its handler has committed") {
     const puppet_cluster cluster(sim, 1);
     add_sending(cluster);
     cluster.script["receive"] = [](puppet& self, context& ctx, std::uint64_t number) -> task<> {
-      co_await self.state.commit();
+      co_await self.state_.commit();
       if (number == 1) throw std::runtime_error("too late");
       if (number == 2) co_await ctx.sleep(10s);
     };
@@ -217,11 +217,11 @@ TEST_CASE("messages take effect once and in order under random faults, while som
     auto& attempts = sim.make_fixture<int>(0);
     cluster.script["send"] = [](puppet& self, context& ctx, std::uint64_t sender) -> task<> {
       co_return self.send_message(
-          ctx.client<Puppet>().run("shop", "receive", 1000 * sender + self.state->count - 1));
+          ctx.client<Puppet>().run("shop", "receive", 1000 * sender + self.state_->tally.count - 1));
     };
     cluster.script["receive"] = [&attempts](puppet& self, context&, std::uint64_t) -> task<> {
       if (++attempts % 11 == 0) throw std::runtime_error("not now");
-      self.history.append(*self.state);
+      self.history_.append(self.state_->tally);
       co_return;
     };
     sim.start_faults();
@@ -229,7 +229,7 @@ TEST_CASE("messages take effect once and in order under random faults, while som
       const auto puppets = cluster.stub();
       const auto key = std::to_string(sender);
       for (int i = 0; i < 40; ++i, co_await troupe::sleep(300ms))
-        (void)co_await puppets.run(key, "send", sender);
+        (void)co_await puppets.run(key, "send", sender).result();
     });
     sim.stop_faults();
     sim.wait(90s);  // a clock may have been a minute ahead
@@ -258,6 +258,7 @@ TEST_CASE("a message that crashes nodes becomes a dead letter after three crashe
         self.send_message(ctx.client<Puppet>().run("shop", step, 0));
       co_return;
     };
+    sim.wait(80ms);  // Without this offset from the membership polls, every seed has such a schedule.
     cluster.run("ann", "send");
     const int count = crashes.watch(150s);
     const bool is_exact = count == 3;
@@ -335,12 +336,47 @@ TEST_CASE("a peer cannot deliver a message, and the handler sees the node that s
       forged->envelope().set_deduplication(
           {.delivery = 1, .sender_node = self.host, .sender_principal = "node:other"});
       troupe::call<void> request({std::move(forged), troupe::detail::context_access::channel(ctx)});
-      const auto reply = co_await std::move(request);
+      const auto reply = co_await std::move(request).result();
       if (status != troupe::code::permission_denied) status = reply.error().code;
     };
     for (int i = 0; i < 10; ++i) cluster.run(std::to_string(i), "forge");
     sim.check(status == troupe::code::permission_denied && cluster.count_of("shop") == 10,
               "a forged delivery is denied");
+  });
+}
+
+TEST_CASE("a failed call that the handler does not catch rolls back its state, items and messages") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1);
+    cluster.script["decline"] = [](puppet&, context& ctx, std::uint64_t) -> task<> {
+      co_return ctx.fail(troupe::code::not_found, "no card");
+    };
+    cluster.script["pay"] = [](puppet& self, context& ctx, std::uint64_t) -> task<> {
+      self.items_.put(1, {});
+      self.send_message(ctx.actor<Puppet>("warehouse").run("", 0));
+      co_await ctx.actor<Puppet>("bank").run("decline", 0);
+    };
+    const auto order = sim.actor<Puppet>("order");
+    CHECK(order.run("pay", 0).result().wait().error().code == troupe::code::not_found);
+    sim.wait(5s);
+    CHECK(order.read().wait().count + order.countItems().wait() + cluster.count_of("warehouse") == 0);
+  });
+}
+
+TEST_CASE("calls and messages with an empty or overlong key are rejected") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1);
+    cluster.script["send"] = [](puppet& self, context& ctx, std::uint64_t size) -> task<> {
+      co_return self.send_message(ctx.actor<Puppet>(std::string(size, 'k')).run("", 0));
+    };
+    const auto code_of = [](auto call) { return std::move(call).result().wait().error().code; };
+    for (const std::size_t size : {0, 1025}) {
+      const auto actor = sim.actor<Puppet>(std::string(size, 'k'));
+      for (const auto code : {code_of(actor.run("", 0)), code_of(actor.read()), code_of(actor.peek()),
+                              code_of(actor.watch()), code_of(cluster.stub().run("sender", "send", size))})
+        CHECK(code == troupe::code::invalid_argument);
+    }
+    cluster.run("sender", "send", 1024);
   });
 }
 

@@ -10,10 +10,12 @@ interface Room $Troupe.service("chat.Room") $Troupe.virtualActor $Troupe.timeout
   post @2 (room :Text $Troupe.affinityKey, user :Text, text :Text) -> (position :UInt64);
   follow @3 (room :Text $Troupe.affinityKey, after :UInt64 $Troupe.resumeAfter) -> (posts :Troupe.Stream(Post))
       $Troupe.idempotency(readOnly);
-}
 
-struct RoomState {
-  memberCount @0 :UInt32;
+  struct State {
+    memberCount @0 :UInt32;
+    members @1 :Troupe.StateMap(Text, Member);
+    posts @2 :Troupe.StateLog(Post) $Troupe.retention(maxItems = 100000, maxAge = "24h");
+  }
 }
 
 struct Member {
@@ -33,6 +35,19 @@ interface Puppet $Troupe.service("popular.Puppet") $Troupe.virtualActor $Troupe.
   peek @2 (key :Text $Troupe.affinityKey) -> (tally :Tally) $Troupe.idempotency(readOnly) $Troupe.interleave;
   watch @3 (key :Text $Troupe.affinityKey) -> (first :Tally, tallies :Troupe.Stream(Tally))
       $Troupe.idempotency(readOnly);
+  query @4 (key :Text $Troupe.affinityKey, step :Text, number :UInt64) -> () $Troupe.idempotency(readOnly);
+  # Only runs the test's function for `step`.
+  follow @5 (key :Text $Troupe.affinityKey, position :UInt64) -> (tallies :Troupe.Stream(Tally))
+      $Troupe.idempotency(readOnly);
+  countItems @6 (key :Text $Troupe.affinityKey) -> (count :UInt64) $Troupe.idempotency(readOnly) $Troupe.interleave;
+
+  struct State {
+    tally @0 :Tally;
+    history @1 :Troupe.StateLog(Tally);
+    items @2 :Troupe.StateMap(Troupe.UInt64Value, Tally);
+    notes @3 :Troupe.StateMap(Troupe.Int32Value, Text);
+    sizes @4 :Troupe.StateMap(Text, Troupe.UInt32Value);
+  }
 }
 
 struct Tally {

@@ -27,20 +27,19 @@ using puppet_script = std::map<std::string, std::function<task<>(puppet&, contex
 
 class puppet final : public PuppetService {
  public:
-  using State = Tally;
+  using PuppetService::history_;
+  using PuppetService::items_;
+  using PuppetService::notes_;
+  using PuppetService::sizes_;
+  using PuppetService::state_;
   using virtual_actor::delete_actor;
   using virtual_actor::send_message;
   using virtual_actor::set_reminder;
 
-  puppet(const troupe::actor_key&, troupe::state<State> saved, const puppet_script* script, std::string node)
-      : state(saved),
-        history(saved, "history"),
-        items(saved, "items"),
-        host(std::move(node)),
-        script_(*script) {}
+  puppet(const puppet_script* script, std::string node) : host(std::move(node)), script_(*script) {}
 
-  task<Tally> run(context& ctx, std::string, std::string step, std::uint64_t number) override {
-    auto& tally = state.edit();
+  task<Tally> run(context& ctx, std::string step, std::uint64_t number) override {
+    auto& tally = state_.edit()->tally;
     ++tally.count;
     tally.last_number = number;
     if (const auto found = script_.find(step); found != script_.end())
@@ -50,27 +49,33 @@ class puppet final : public PuppetService {
   task<> on_reminder(context& ctx, const troupe::reminder&) override {
     return script_.at("reminder")(*this, ctx, 0);
   }
-  task<Tally> read(context& ctx, std::string) override {
+  task<Tally> read(context& ctx) override {
     if (script_.contains("read")) co_await script_.at("read")(*this, ctx, 0);
-    co_return *state;
+    co_return state_->tally;
   }
-  task<Tally> peek(context&, std::string) const override {
-    const auto current = state.snapshot();
-    co_return *current;
+  task<Tally> peek(context&) const override {
+    const auto current = state_.snapshot();
+    co_return current->tally;
   }
-  task<> watch(context&, std::string, troupe::sink<Tally, Tally> tallies) const override {
-    auto current = state.snapshot();
-    co_await tallies.open(*current);
+  task<> watch(context&, troupe::sink<Tally, Tally> tallies) const override {
+    auto current = state_.snapshot();
+    co_await tallies.open(current->tally);
     for (;;) {
-      co_await state.changed(current);
-      current = state.snapshot();
-      co_await tallies.send(*current);
+      co_await state_.changed(current);
+      current = state_.snapshot();
+      co_await tallies.send(current->tally);
     }
   }
+  task<> query(context& ctx, std::string step, std::uint64_t number) override {
+    return script_.at(step)(*this, ctx, number);
+  }
+  task<> follow(context&, std::uint64_t position, troupe::sink<Tally> tallies) const override {
+    co_await tallies.open();
+    auto cursor = history_.follow(position);
+    while (const auto item = co_await cursor.next()) co_await tallies.send(item->value);
+  }
+  task<std::uint64_t> countItems(context&) const override { return items_.count(); }
 
-  troupe::state<State> state;
-  troupe::state_log<Tally> history;
-  troupe::state_map<std::uint64_t, Tally> items;
   const std::string host;
 
  private:
@@ -87,15 +92,14 @@ struct puppet_cluster {
   }
   auto stub() const { return sim.client<Puppet>(); }
   void run(const std::string& key, const std::string& step, std::uint64_t number = 0) const {
-    const auto reply = stub().run(key, step, number).wait();
+    const auto reply = stub().run(key, step, number).result().wait();
     sim.check(reply, reply ? "" : reply.error().explain());
   }
-  std::uint64_t count_of(const std::string& key) const {
-    return stub().read(key).timeout(60s).wait().value().count;
-  }
+  std::uint64_t count_of(const std::string& key) const { return stub().read(key).timeout(60s).wait().count; }
   auto dead_letters() const {
     return sim.client<troupe::admin::ActorAdmin>()
         .listPending("popular.Puppet", "", true, true, capnp::Data::Reader())
+        .result()
         .wait();
   }
   bool has_logged(const std::string& text) const { return sim.log().find(text) != std::string::npos; }

@@ -33,20 +33,20 @@ TEST_CASE("streams and interleaved methods run during a turn, and see only commi
   simulate_streams(1, [](simulation& sim) {
     host_matches(sim);
     const auto matches = sim.client<Match>();
-    sim.check(matches.score("m").wait(), "the first goal counts");
+    sim.check(matches.score("m").result().wait(), "the first goal counts");
     matches.review("m").then([](auto) {});
     sim.wait(1s);
     const auto started = sim.now();
-    auto scores = matches.watch("m", 0).wait();
+    auto scores = matches.watch("m", 0).result().wait();
     sim.check(next_goals(scores) == 1, "the stream sends the committed state");
-    sim.check(matches.peek("m").wait().value() == 1, "peek returns the committed state");
+    sim.check(matches.peek("m").wait() == 1, "peek returns the committed state");
     for (const bool spawn : {false, true}) {
-      const auto misuse = matches.misuse("m", spawn).wait();
+      const auto misuse = matches.misuse("m", spawn).result().wait();
       sim.check(!misuse && misuse.error().code == troupe::code::failed_precondition,
                 "an interleaved method cannot join the running turn");
     }
     sim.check(sim.now() - started < 1s, "none of them waits for the turn");
-    sim.check(matches.score("m").wait(), "the stream does not block a turn");
+    sim.check(matches.score("m").result().wait(), "the stream does not block a turn");
     sim.check(next_goals(scores) == 2, "the stream never sees the edit that was rolled back");
   });
 }
@@ -58,9 +58,12 @@ TEST_CASE("an interleaved method does not wait for the turn that activates the a
     sim.wait(10s);
     const auto started = sim.now();
     matches.review("m").then([](auto) {});
-    sim.check(matches.peek("m").wait() && sim.now() - started < 2s, "peek returns before the review ends");
-    sim.check(matches.peekAtSelf("other").wait(), "a turn can call an interleaved method of its own actor");
-    sim.check(matches.relay("m").wait(), "a call from an interleaved method to the busy actor is no cycle");
+    sim.check(matches.peek("m").result().wait() && sim.now() - started < 2s,
+              "peek returns before the review ends");
+    sim.check(matches.peekAtSelf("other").result().wait(),
+              "a turn can call an interleaved method of its own actor");
+    sim.check(matches.relay("m").result().wait(),
+              "a call from an interleaved method to the busy actor is no cycle");
   });
 }
 
@@ -68,13 +71,13 @@ TEST_CASE("a stream resumes after its owner is drained or killed" * doctest::tes
   simulate_streams(2, [](simulation& sim) {
     const auto& probe = host_matches(sim);
     const auto matches = sim.client<Match>();
-    auto scores = matches.watch("m", 0).wait();
+    auto scores = matches.watch("m", 0).result().wait();
     for (std::uint64_t goals = 1; goals <= 4; ++goals) {
       const auto owner = index_of(sim, probe.last_host);
       const auto started = sim.now();
       goals % 2 == 0 ? sim.kill(owner) : sim.drain(owner);
       sim.check(sim.now() - started < 8s, "the stream does not delay the shutdown");
-      sim.check(matches.score("m").wait(), "the new owner accepts a goal");
+      sim.check(matches.score("m").result().wait(), "the new owner accepts a goal");
       sim.check(next_goals(scores) == goals, "the stream continues with that goal");
       sim.restart(owner);
       sim.wait(10s);
@@ -91,11 +94,11 @@ TEST_CASE("a stream leaves an owner that has been cut off from the other nodes" 
       const auto& probe = host_matches(sim, config);
       const auto matches = sim.client<Match>();
       sim.wait(10s);
-      auto scores = matches.watch("m", 0).wait();
+      auto scores = matches.watch("m", 0).result().wait();
       const auto owner = index_of(sim, probe.last_host);
       sim.partition({owner}, {(owner + 1) % 3, (owner + 2) % 3});
       sim.wait(20s);
-      sim.check(matches.score("m").wait(), "the new owner accepts a goal");
+      sim.check(matches.score("m").result().wait(), "the new owner accepts a goal");
       sim.check(next_goals(scores) == 1, "the stream sees that goal");
     });
 }
@@ -109,15 +112,16 @@ TEST_CASE("a stream leaves an owner that has lost the store, and survives a stor
       const auto& probe = host_matches(sim, config);
       const auto matches = sim.client<Match>();
       sim.wait(10s);
-      auto scores = matches.watch("m", 0).wait();
+      auto scores = matches.watch("m", 0).result().wait();
       sim.impair_store(index_of(sim, probe.last_host), {.is_down = true});
-      sim.check(sim.eventually([&] { return matches.score("m").wait(); }, 30s),
+      sim.check(sim.eventually([&] { return matches.score("m").result().wait(); }, 30s),
                 "the new owner accepts a goal");
       sim.check(next_goals(scores) == 1, "the stream sees that goal");
       sim.impair_whole_store({.is_down = true});
       sim.wait(20s);
       sim.impair_whole_store({});
-      sim.check(sim.eventually([&] { return matches.score("m").wait(); }, 30s), "the actor recovers");
+      sim.check(sim.eventually([&] { return matches.score("m").result().wait(); }, 30s),
+                "the actor recovers");
       sim.check(next_goals(scores) == 2, "the stream continues after the outage");
     });
 }
@@ -127,14 +131,14 @@ TEST_CASE("no handler sees an edit that the store has failed to save") {
     host_matches(sim);
     const auto matches = sim.client<Match>();
     sim.wait(10s);
-    sim.check(matches.score("m").wait(), "the first goal counts");
+    sim.check(matches.score("m").result().wait(), "the first goal counts");
     sim.impair_whole_store({.is_down = true});
-    sim.check(!matches.score("m").timeout(1s).wait(), "the second goal is not saved");
+    sim.check(!matches.score("m").timeout(1s).result().wait(), "the second goal is not saved");
     sim.wait(20s);
     sim.impair_whole_store({});
-    sim.check(sim.eventually([&] { return matches.peek("m").wait(); }, 30s), "the actor recovers");
-    sim.check(matches.peek("m").wait().value() == 1, "a snapshot does not have that goal");
-    sim.check(matches.score("m").wait() && matches.peek("m").wait().value() == 2, "neither does a turn");
+    sim.check(sim.eventually([&] { return matches.peek("m").result().wait(); }, 30s), "the actor recovers");
+    sim.check(matches.peek("m").wait() == 1, "a snapshot does not have that goal");
+    sim.check(matches.score("m").result().wait() && matches.peek("m").wait() == 2, "neither does a turn");
   });
 }
 
@@ -143,9 +147,10 @@ TEST_CASE("a stream survives any number of deactivations without an item") {
     host_matches(sim);
     const auto matches = sim.client<Match>();
     sim.wait(10s);
-    auto scores = matches.watch("m", 0).wait();
-    for (int i = 0; i < 8; ++i, sim.wait(1s)) sim.check(matches.erase("m").wait(), "the actor is deleted");
-    sim.check(matches.score("m").wait() && next_goals(scores) == 1, "the stream is still open");
+    auto scores = matches.watch("m", 0).result().wait();
+    for (int i = 0; i < 8; ++i, sim.wait(1s))
+      sim.check(matches.erase("m").result().wait(), "the actor is deleted");
+    sim.check(matches.score("m").result().wait() && next_goals(scores) == 1, "the stream is still open");
   });
 }
 
@@ -154,8 +159,9 @@ TEST_CASE("a stream resumes on a new object after the actor is deleted") {
     const auto& probe = host_matches(sim);
     const auto matches = sim.client<Match>();
     sim.wait(10s);
-    auto scores = matches.watch("m", 0).wait();
-    sim.check(matches.erase("m").wait() && matches.score("m").wait(), "the actor is deleted and used again");
+    auto scores = matches.watch("m", 0).result().wait();
+    sim.check(matches.erase("m").result().wait() && matches.score("m").result().wait(),
+              "the actor is deleted and used again");
     sim.check(next_goals(scores) == 1, "the stream sees the new actor");
     sim.check(probe.activations == 2 && probe.live_objects == 1, "the old object is destroyed");
   });
@@ -168,7 +174,7 @@ TEST_CASE("an open stream keeps its actor active, and a cancelled one does not")
     const auto& probe = host_matches(sim, config);
     sim.wait(10s);
     {
-      const auto scores = sim.client<Match>().watch("m", 0).wait();
+      const auto scores = sim.client<Match>().watch("m", 0).result().wait();
       sim.wait(5s);
       sim.check(probe.activations == 1 && probe.live_objects == 1, "the actor stays active");
     }

@@ -25,49 +25,44 @@ struct match_probe {
 
 class match_actor final : public MatchService {
  public:
-  using State = Score;
-
-  match_actor(const troupe::actor_key&, troupe::state<State> state, match_probe* probe,
-              const std::string& host)
-      : state_(state), probe_(probe) {
+  match_actor(match_probe* probe, const std::string& host) : probe_(probe) {
     ++probe_->activations;
     ++probe_->live_objects;
     probe_->last_host = host;
   }
   ~match_actor() override { --probe_->live_objects; }
 
-  troupe::task<> score(troupe::context&, std::string) override {
-    ++state_.edit().goals;
+  troupe::task<> score(troupe::context&) override {
+    ++state_.edit()->score.goals;
     co_return;
   }
 
-  troupe::task<> watch(troupe::context&, std::string, std::uint64_t after,
-                       troupe::sink<Score> scores) const override {
+  troupe::task<> watch(troupe::context&, std::uint64_t after, troupe::sink<Score> scores) const override {
     co_await scores.open();
     for (auto sent = after;;) {
       const auto current = state_.snapshot();
-      if (current->goals > sent) {
-        sent = current->goals;
-        co_await scores.send(*current);
+      if (current->score.goals > sent) {
+        sent = current->score.goals;
+        co_await scores.send(current->score);
       }
       co_await state_.changed(current);
     }
   }
 
-  troupe::task<std::uint64_t> peek(troupe::context&, std::string) const override {
+  troupe::task<std::uint64_t> peek(troupe::context&) const override {
     const auto current = state_.snapshot();
-    co_return current->goals;
+    co_return current->score.goals;
   }
 
-  troupe::task<> review(troupe::context& ctx, std::string) override {
-    state_.edit().goals = 1000;
+  troupe::task<> review(troupe::context& ctx) override {
+    state_.edit()->score.goals = 1000;
     co_await ctx.sleep(5s);
     ctx.fail(troupe::code::aborted, "no goal");
   }
 
-  troupe::task<> erase(troupe::context&, std::string) override { co_return delete_actor(); }
+  troupe::task<> erase(troupe::context&) override { co_return delete_actor(); }
 
-  troupe::task<> misuse(troupe::context& ctx, std::string, bool spawn) const override {
+  troupe::task<> misuse(troupe::context& ctx, bool spawn) const override {
     if (spawn)
       ctx.spawn([](troupe::context&) -> troupe::task<> { co_return; });
     else
@@ -75,31 +70,24 @@ class match_actor final : public MatchService {
     co_return;
   }
 
-  troupe::task<> announce(troupe::context& ctx, std::string match) override {
-    send_message(troupe::topic<std::string>(ctx, match).publish("full time"));
+  troupe::task<> announce(troupe::context& ctx) override {
+    send_message(troupe::topic<std::string>(ctx, key()).publish("full time"));
     co_return;
   }
 
-  troupe::task<> peekAtSelf(troupe::context& ctx, std::string match) override {
-    const auto reply = co_await ctx.client<Match>().peek(ctx, match);
-    if (!reply) ctx.fail(reply.error());
-  }
+  troupe::task<> peekAtSelf(troupe::context& ctx) override { co_await ctx.actor<Match>(key()).peek(); }
 
-  troupe::task<> relay(troupe::context& ctx, std::string match) const override {
-    const auto reply = co_await ctx.client<Match>().peekAtSelf(ctx, match);
-    if (!reply) ctx.fail(reply.error());
-  }
+  troupe::task<> relay(troupe::context& ctx) const override { co_await ctx.actor<Match>(key()).peekAtSelf(); }
 
-  troupe::task<> scoreAndPublish(troupe::context& ctx, std::string match, bool is_offside) override {
-    auto& score = state_.edit();
+  troupe::task<> scoreAndPublish(troupe::context& ctx, bool is_offside) override {
+    auto& score = state_.edit()->score;
     ++score.goals;
-    send_message(troupe::topic<Score>(ctx, match).publish(score));
+    send_message(troupe::topic<Score>(ctx, key()).publish(score));
     if (is_offside) throw troupe::application_error(troupe::code::aborted, "no goal");
     co_return;
   }
 
  private:
-  troupe::state<State> state_;
   match_probe* probe_;
 };
 
@@ -108,7 +96,7 @@ inline match_probe& host_matches(simulation& sim, const troupe::service_config& 
   auto& probe = sim.make_fixture<match_probe>();
   sim.add("host", 3, [store = store_of(sim), &probe, config](troupe::node& node) {
     troupe::host_virtual<match_actor>(node, config, store, &probe, node.name());
-    troupe::host_topics(node, store);
+    troupe::host_topics<Score, Alert>(node, store);
   });
   return probe;
 }

@@ -21,6 +21,10 @@ interface Match $Troupe.service("push.Match") $Troupe.virtualActor $Troupe.timeo
   # Calls `peekAtSelf`, which needs the actor's turn.
   scoreAndPublish @9 (match :Text $Troupe.affinityKey, isOffside :Bool) -> ();
   # Counts a goal and publishes the score to the topic `match`. Then fails if `isOffside` is set.
+
+  struct State {
+    score @0 :Score;
+  }
 }
 
 struct Score {

@@ -33,7 +33,7 @@ topic_client add_topic_hosts(simulation& sim, const troupe::topic_options& optio
 }
 
 std::uint64_t publish(const topic_client& topics, const std::string& text) {
-  return topics.publish("news", text).wait().value();
+  return topics.publish("news", text).wait();
 }
 
 std::string next_text(auto& messages) {
@@ -48,7 +48,7 @@ std::uint64_t start_position(const topic_client& topics) {
 }
 
 bool is_out_of_range(const topic_client& topics, std::uint64_t position) {
-  const auto messages = topics.subscribe("news", position).wait();
+  const auto messages = topics.subscribe("news", position).result().wait();
   return !messages && messages.error().code == troupe::code::out_of_range;
 }
 
@@ -59,7 +59,6 @@ class inbox final : public InboxService {
                        troupe::sink<troupe::topics::Message> messages) override {
     const auto topic = "inbox/" + ctx.user()->subject();
     auto source = co_await ctx.client<troupe::topics::Topic>().subscribe(ctx, topic, after);
-    if (!source) co_return ctx.fail(source.error());
     co_await messages.open();
     while (const auto message = co_await source.next()) co_await messages.send(*message);
   }
@@ -70,7 +69,7 @@ class inbox final : public InboxService {
 troupe::task<> read_numbers(simulation& sim, topic_client topics, std::uint64_t position, int count) {
   for (int expected = 1; expected <= count;) {
     try {
-      auto messages = co_await topics.subscribe("news", position);
+      auto messages = co_await topics.subscribe("news", position).result();
       while (expected <= count) {
         const auto message = (co_await messages.next()).value();
         sim.check(message.text == std::to_string(expected++), "each message arrives once and in order");
@@ -86,7 +85,7 @@ troupe::task<> read_numbers(simulation& sim, topic_client topics, std::uint64_t 
 troupe::task<> publish_numbers(topic_client topics, int count) {
   for (int number = 1; number <= count;) {
     const auto text = std::to_string(number);
-    const auto reply = co_await topics.publish("news", text).metadata("idempotency-key", text);
+    const auto reply = co_await topics.publish("news", text).metadata("idempotency-key", text).result();
     if (reply) ++number;
     co_await troupe::sleep(1s);
   }
@@ -95,7 +94,7 @@ troupe::task<> publish_numbers(topic_client topics, int count) {
 troupe::task<> score_goals(troupe::client<Match> matches, int count) {
   for (int goal = 1; goal <= count;) {
     const auto key = std::to_string(goal);
-    const auto reply = co_await matches.score("m").metadata("idempotency-key", key);
+    const auto reply = co_await matches.score("m").metadata("idempotency-key", key).result();
     if (reply) ++goal;
     co_await troupe::sleep(1s);
   }
@@ -104,7 +103,7 @@ troupe::task<> score_goals(troupe::client<Match> matches, int count) {
 troupe::task<> watch_goals(simulation& sim, troupe::client<Match> matches, std::uint64_t count) {
   for (std::uint64_t goals = 0; goals < count;) {
     try {
-      auto scores = co_await matches.watch("m", goals);
+      auto scores = co_await matches.watch("m", goals).result();
       while (goals < count) {
         const auto score = (co_await scores.next()).value();
         sim.check(score.goals > goals && score.goals <= count, "the score only rises");
@@ -133,9 +132,9 @@ TEST_CASE("a subscriber starts from now, from the oldest message or after a posi
     auto history = topics.subscribe("news", 0, true).wait();
     for (const auto* text : {"(start)", "hello", "world"})
       sim.check(next_text(history) == text, "fromOldest replays the retained messages");
-    auto resumed = topics.subscribe("news", first.value()).wait();
+    auto resumed = topics.subscribe("news", first).wait();
     sim.check(next_text(resumed) == "world", "a position selects the next message");
-    sim.check(is_out_of_range(topics, *first + troupe::to_micros(1h)), "a future position is rejected");
+    sim.check(is_out_of_range(topics, first + troupe::to_micros(1h)), "a future position is rejected");
   });
 }
 
@@ -151,7 +150,7 @@ TEST_CASE("retention is limited by count, size and age") {
               "the fourth drops the first");
     const auto last = publish(topics, std::string(1000, 'x'));
     sim.check(is_out_of_range(topics, first), "a large message drops all others");
-    const auto oversized = topics.publish("news", std::string(1001, 'x')).wait();
+    const auto oversized = topics.publish("news", std::string(1001, 'x')).result().wait();
     sim.check(!oversized && oversized.error().code == troupe::code::invalid_argument, "its size is limited");
     sim.wait(9s);
     sim.check(!is_out_of_range(topics, fourth), "a message is retained until max_age");
@@ -216,7 +215,7 @@ TEST_CASE("a subscriber that fails over before its first message misses nothing"
     sim.wait(1s);
     for (std::size_t i = 0; i < 3; ++i) sim.kill(i);
     for (std::size_t i = 0; i < 3; ++i) sim.restart(i);
-    sim.check(sim.eventually([&] { return topics.publish("news", "hello").wait(); }, 60s),
+    sim.check(sim.eventually([&] { return topics.publish("news", "hello").result().wait(); }, 60s),
               "a publish succeeds");
     for (const auto* text : {"(start)", "hello"}) sim.check(next_text(messages) == text, "nothing is missed");
   });
@@ -225,10 +224,10 @@ TEST_CASE("a subscriber that fails over before its first message misses nothing"
 TEST_CASE("an actor publishes a durable message, and a service authorizes each topic") {
   simulate_topics(1, [](simulation& sim) {
     host_matches(sim);
-    auto messages = sim.host<inbox>().watch(0).as_user(troupe::end_user("ann")).wait();
+    auto messages = sim.host<inbox>().watch(0).as_user(troupe::end_user("ann")).result().wait();
     sim.check(next_text(messages) == "(start)", "the service forwards the start marker");
     for (const auto* topic : {"inbox/bob", "inbox/ann"})
-      sim.check(sim.client<Match>().announce(topic).wait(), "the actor sends its message");
+      sim.check(sim.client<Match>().announce(topic).result().wait(), "the actor sends its message");
     sim.check(next_text(messages) == "full time", "the user gets the message");
   });
 }
@@ -246,8 +245,8 @@ TEST_CASE("200 subscribers see every message once and in order while owners are 
     constexpr std::size_t subscribers = 200;
     constexpr int rounds = 6, messages_per_round = 3;
     const auto topics = add_topic_hosts(sim, {}, 3);
-    std::vector<decltype(topics.subscribe("news").wait())> streams;
-    for (std::size_t i = 0; i < subscribers; ++i) streams.push_back(topics.subscribe("news").wait());
+    std::vector<decltype(topics.subscribe("news").result().wait())> streams;
+    for (std::size_t i = 0; i < subscribers; ++i) streams.push_back(topics.subscribe("news").result().wait());
     int acknowledged = 0;
     // Each node is killed once and drained once, so the topic's owner is too.
     for (int round = 0; round < rounds; ++round) {
@@ -274,12 +273,12 @@ TEST_CASE("200 subscribers see every message once and in order while owners are 
 TEST_CASE("the admin service lists the subscribers of a topic with their lag, until they leave") {
   simulate_topics(1, [](simulation& sim) {
     const auto topics = add_topic_hosts(sim, {.max_bytes = 4u << 20});
-    const auto list_topics = [&] { return sim.client<troupe::admin::ActorAdmin>().topics().wait(); };
+    const auto list_topics = [&] { return sim.client<troupe::admin::ActorAdmin>().topics().result().wait(); };
     {
-      const auto stalled = topics.subscribe("news").wait();
-      (void)topics.publish("weather", "rain").wait();
+      const auto stalled = topics.subscribe("news").result().wait();
+      (void)topics.publish("weather", "rain").result().wait();
       for (int i = 0; i < 10; ++i) publish(topics, std::string(100'000, 'x'));
-      const auto current = topics.subscribe("news").wait();
+      const auto current = topics.subscribe("news").result().wait();
       sim.wait(3s);
       const auto listed = list_topics();
       REQUIRE(listed->getTotal() == 2);

@@ -22,9 +22,7 @@ using testing::simulation;
 
 task<> hang_forever(context&) { co_await std::suspend_always(); }
 task<> call_set(context& ctx, std::int64_t key, std::uint64_t value) {
-  const auto cell_client = ctx.client<cells::Cell>();
-  const auto reply = co_await cell_client.set(ctx, key, value);
-  if (!reply) ctx.fail(reply.error());
+  co_await ctx.actor<cells::Cell>(key).set(value);
 }
 
 struct cell_script {
@@ -37,8 +35,7 @@ struct cell_script {
 
 class scripted_cell final : public test::cell {
  public:
-  scripted_cell(const actor_key& key, state<State> actor_state, cell_script* script)
-      : cell(key, actor_state, ""), saved_(actor_state), script_(*script) {}
+  explicit scripted_cell(cell_script* script) : script_(*script) {}
 
   static constexpr std::uint64_t commits_early = 100, sends_message = 101;
 
@@ -48,16 +45,15 @@ class scripted_cell final : public test::cell {
   }
   task<> on_deactivate(context&) override { co_return void(++script_.deactivations); }
   task<> on_reminder(context& ctx, const reminder&) override { return script_.on_reminder(ctx); }
-  task<> set(context& ctx, std::int64_t, std::uint64_t next) override {
+  task<> set(context& ctx, std::uint64_t next) override {
     co_await write(next);
-    if (next == commits_early) co_await saved_.commit();
+    if (next == commits_early) co_await state_.commit();
     if (next == sends_message) send_message(ctx.client<cells::Cell>().set(2, 7));
     const auto step = script_.after_set.find(next);
     if (step != script_.after_set.end()) co_await step->second(ctx);
   }
 
  private:
-  state<State> saved_;
   cell_script& script_;
 };
 
@@ -77,9 +73,9 @@ struct cell_cluster {
   }
   auto stub() const { return sim.client<cells::Cell>(); }
   auto admin() const { return sim.client<troupe::admin::ActorAdmin>(); }
-  std::uint64_t value_of(std::int64_t key) const { return stub().get(key).wait().value().value; }
+  std::uint64_t value_of(std::int64_t key) const { return stub().get(key).wait().value; }
   auto dead_letters() const {
-    return admin().listPending("test.Cell", "", true, true, capnp::Data::Reader()).wait();
+    return admin().listPending("test.Cell", "", true, true, capnp::Data::Reader()).result().wait();
   }
   bool has_logged(const std::string& text) const { return sim.log().find(text) != std::string::npos; }
 
@@ -103,20 +99,21 @@ TEST_CASE("a handler that hangs is rolled back at the time limit, and queued cal
   simulate_cluster(1, [](simulation& sim, cell_cluster& cluster) {
     cluster.script.after_set[1] = [](context& ctx) -> task<> { co_await ctx.sleep(15s); };
     cluster.script.after_set[2] = hang_forever;
-    sim.check(cluster.stub().set(1, 1).wait(), "the method's timeout of 20 s extends the limit");
-    const auto hung = cluster.stub().set(1, 2).timeout(1h).wait();
+    sim.check(cluster.stub().set(1, 1).result().wait(), "the method's timeout of 20 s extends the limit");
+    const auto hung = cluster.stub().set(1, 2).timeout(1h).result().wait();
     sim.check(fails_with(hung, code::deadline_exceeded, "turn_timeout"), "the caller cannot extend it");
     sim.check(cluster.has_logged("a handler of test.Cell '1' did not finish within 20"), "it is logged");
-    sim.check(!cluster.stub().set(1, 2).timeout(2s).wait(), "the caller gives up");
+    sim.check(!cluster.stub().set(1, 2).timeout(2s).result().wait(), "the caller gives up");
     sim.check(cluster.value_of(1) == 1, "a queued call runs, and sees no change");
   });
 }
 
 TEST_CASE("a commit that is in flight at the time limit is not repeated") {
   simulate_cluster(1, [](simulation& sim, cell_cluster& cluster) {
-    sim.check(cluster.stub().set(1, 1).wait(), "the actor is active");
+    sim.check(cluster.stub().set(1, 1).result().wait(), "the actor is active");
     sim.impair_store(0, {.delay = 25s});
-    sim.check(!cluster.stub().set(1, scripted_cell::commits_early).timeout(22s).wait(), "the call fails");
+    sim.check(!cluster.stub().set(1, scripted_cell::commits_early).timeout(22s).result().wait(),
+              "the call fails");
     sim.impair_store(0, {});
     sim.wait(60s);
     sim.check(cluster.value_of(1) == scripted_cell::commits_early, "the actor has the stored state");
@@ -130,18 +127,18 @@ TEST_CASE("a call cycle fails at once and names the actors") {
     steps[2] = [](context& ctx) { return call_set(ctx, 2, 1); };
     steps[3] = [](context& ctx) -> task<> {
       const auto worker = ctx.client<lifecycle::Worker>();
-      const auto reply = co_await worker.work(ctx, 0);
+      const auto reply = co_await worker.work(ctx, 0).result();
       if (!reply) ctx.fail(reply.error());
     };
     const auto is_cycle = [&](std::uint64_t step, const std::string& names) {
-      return fails_with(cluster.stub().set(1, step).wait(), code::failed_precondition,
+      return fails_with(cluster.stub().set(1, step).result().wait(), code::failed_precondition,
                         "call cycle: " + names);
     };
     sim.check(is_cycle(1, "test.Cell '1' -> test.Cell '1';"), "an actor calls itself");
     sim.check(is_cycle(2, "test.Cell '1' -> test.Cell '2' -> test.Cell '1';"), "through another actor");
     sim.check(is_cycle(3, "test.Cell '1' -> test.Cell '1';"), "through an ordinary service");
     cluster.script.on_reminder = steps[1];
-    sim.check(cluster.stub().setLater(1, 0, 10).wait(), "a reminder is set");
+    sim.check(cluster.stub().setLater(1, 0, 10).result().wait(), "a reminder is set");
     sim.check(sim.eventually([&] { return cluster.has_logged("call cycle"); }, 2s), "from a reminder");
   });
 }
@@ -153,9 +150,10 @@ TEST_CASE("a call back to an actor succeeds if no turn waits for it") {
       ctx.client<cells::Cell>().set(ctx, 1, 11).then([](const auto&) {});
       co_await ctx.sleep(1s);
     };
-    sim.check(cluster.stub().set(1, 1).wait() && cluster.value_of(1) == 11, "a call with then() is queued");
+    sim.check(cluster.stub().set(1, 1).result().wait() && cluster.value_of(1) == 11,
+              "a call with then() is queued");
     // Cell 1 stops waiting for cell 2, which calls back during a later turn that also makes a call.
-    steps[2] = [](context& ctx) -> task<> { (void)co_await with_timeout(1s, call_set(ctx, 2, 3)); };
+    steps[2] = [](context& ctx) -> task<> { (void)co_await with_timeout(1s, call_set(ctx, 2, 3)).result(); };
     steps[3] = [](context& ctx) -> task<> {
       co_await ctx.sleep(2s);
       co_await call_set(ctx, 1, 12);
@@ -164,7 +162,8 @@ TEST_CASE("a call back to an actor succeeds if no turn waits for it") {
       co_await call_set(ctx, 3, 0);
       co_await ctx.sleep(3s);
     };
-    sim.check(cluster.stub().set(1, 2).wait() && cluster.stub().set(1, 4).wait(), "both turns succeed");
+    sim.check(cluster.stub().set(1, 2).result().wait() && cluster.stub().set(1, 4).result().wait(),
+              "both turns succeed");
     sim.check(cluster.value_of(1) == 12, "a call that has outlived its turn is queued");
   });
 }
@@ -177,12 +176,15 @@ TEST_CASE("an operator retries and cancels the dead letters of an actor that can
     cluster.script.after_set[7] = [](context& ctx) -> task<> {
       co_return ctx.fail(code::not_found, "closed");
     };
-    sim.check(cluster.stub().set(1, scripted_cell::sends_message).wait(), "a message is sent");
-    for (const auto name : {5u, 6u}) sim.check(cluster.stub().setLater(1, name, 3000).wait(), "it is set");
-    sim.check(fails_with(admin.retryPending("test.Cell", "1", "5", 0).wait(), code::failed_precondition),
-              "a reminder cannot be retried before its first attempt");
+    sim.check(cluster.stub().set(1, scripted_cell::sends_message).result().wait(), "a message is sent");
+    for (const auto name : {5u, 6u})
+      sim.check(cluster.stub().setLater(1, name, 3000).result().wait(), "it is set");
+    sim.check(
+        fails_with(admin.retryPending("test.Cell", "1", "5", 0).result().wait(), code::failed_precondition),
+        "a reminder cannot be retried before its first attempt");
     sim.wait(1s);
-    sim.check(admin.deactivateActor("test.Cell", "1").wait() && cluster.script.deactivations == 1, "it ends");
+    sim.check(admin.deactivateActor("test.Cell", "1").result().wait() && cluster.script.deactivations == 1,
+              "it ends");
     cluster.script.fails_to_activate = true;
     sim.wait(20s);
     const auto dead = cluster.dead_letters();
@@ -192,16 +194,17 @@ TEST_CASE("an operator retries and cancels the dead letters of an actor that can
               "the message is described");
     sim.check(items[2].getKey() == "2" && items[2].getSender() == "test.Cell '1'",
               "it belongs to its receiver");
-    sim.check(admin.cancelPending("test.Cell", "1", "6", 0).wait(), "a reminder is cancelled");
-    sim.check(fails_with(admin.cancelPending("test.Cell", "1", "6", 0).wait(), code::not_found),
+    sim.check(admin.cancelPending("test.Cell", "1", "6", 0).result().wait(), "a reminder is cancelled");
+    sim.check(fails_with(admin.cancelPending("test.Cell", "1", "6", 0).result().wait(), code::not_found),
               "it is gone");
     cluster.script.after_set.clear();
-    sim.check(admin.retryPending("test.Cell", "2", "", items[2].getMessage()).wait(),
+    sim.check(admin.retryPending("test.Cell", "2", "", items[2].getMessage()).result().wait(),
               "the message is retried");
     cluster.script.fails_to_activate = false;
-    sim.check(admin.retryPending("test.Cell", "1", "5", 0).wait(), "the other reminder is retried");
+    sim.check(admin.retryPending("test.Cell", "1", "5", 0).result().wait(), "the other reminder is retried");
     sim.wait(5s);
-    const auto pending = admin.listPending("test.Cell", "1", false, false, capnp::Data::Reader()).wait();
+    const auto pending =
+        admin.listPending("test.Cell", "1", false, false, capnp::Data::Reader()).result().wait();
     sim.check(firings == 1 && cluster.value_of(2) == 7 && pending.value().getItems().size() == 0, "both ran");
   });
 }
@@ -209,7 +212,8 @@ TEST_CASE("an operator retries and cancels the dead letters of an actor that can
 TEST_CASE("an operator lists actors in pages, and deletes intact and damaged ones") {
   simulate_cluster(1, [](simulation& sim, cell_cluster& cluster) {
     const auto admin = cluster.admin();
-    for (int key = 0; key < 101; ++key) sim.check(cluster.stub().set(key, 9).wait(), "an actor is created");
+    for (int key = 0; key < 101; ++key)
+      sim.check(cluster.stub().set(key, 9).result().wait(), "an actor is created");
     const storage::row_update corruption{{"test.Cell", "-1", 1, "junk"}};
     sim.check(
         ask_actor<result<storage::save_result>>([&](auto done) { store_of(sim)->save(corruption, done); }),
@@ -218,17 +222,20 @@ TEST_CASE("an operator lists actors in pages, and deletes intact and damaged one
       std::set<std::string> keys;
       std::string cursor;
       do {
-        const auto page = admin.listActors("test.Cell", kj::StringPtr(cursor.c_str()).asBytes()).wait();
+        const auto page =
+            admin.listActors("test.Cell", kj::StringPtr(cursor.c_str()).asBytes()).result().wait();
         for (const auto actor : page.value().getActors()) keys.insert(actor.getKey());
         cursor.assign(page->getCursor().begin(), page->getCursor().end());
       } while (!cursor.empty());
       return keys.size();
     };
     sim.check(count_keys() == 102, "all keys are listed");
-    const auto damaged = admin.locate("test.Cell", "-1").wait();
+    const auto damaged = admin.locate("test.Cell", "-1").result().wait();
     sim.check(damaged.value().getActor().getDamage().size() > 0, "locate reports the damage");
-    for (const auto* const key : {"-1", "3"}) sim.check(admin.deleteActor("test.Cell", key).wait(), key);
-    sim.check(fails_with(admin.deleteActor("test.Cell", "3").wait(), code::not_found), "nothing is left");
+    for (const auto* const key : {"-1", "3"})
+      sim.check(admin.deleteActor("test.Cell", key).result().wait(), key);
+    sim.check(fails_with(admin.deleteActor("test.Cell", "3").result().wait(), code::not_found),
+              "nothing is left");
     sim.check(count_keys() == 100, "deleted actors are not listed");
     sim.check(cluster.value_of(-1) == 0 && cluster.value_of(3) == 0, "both keys start again");
   });

@@ -34,20 +34,18 @@ struct hook_counts {
 /// Reads and writes its parent from `on_deactivate`. Keys from `first_root` on have no parent.
 class child_cell final : public test::cell {
  public:
-  child_cell(const actor_key& key, state<State> actor_state, hook_counts* counts)
-      : cell(key, actor_state, ""), key_(std::stoll(key.text)), counts_(*counts) {}
+  explicit child_cell(hook_counts* counts) : counts_(*counts) {}
 
   task<> on_deactivate(context& ctx) override {
-    if (key_ >= first_root) co_return;
+    if (key() >= first_root) co_return;
     ++counts_.started;
     const auto parents = ctx.client<cells::Cell>();
-    const auto before = co_await parents.get(ctx, parent_of(key_));
-    const auto written = co_await parents.set(ctx, parent_of(key_), before.value().value + 1);
+    const auto before = co_await parents.get(ctx, parent_of(key())).result();
+    const auto written = co_await parents.set(ctx, parent_of(key()), before.value().value + 1).result();
     counts_.succeeded += written ? 1 : 0;
   }
 
  private:
-  std::int64_t key_;
   hook_counts& counts_;
 };
 
@@ -56,7 +54,8 @@ void call_unrelated_keys(simulation& sim, const client<cells::Cell>& cell_client
   const auto end = sim.now() + 8s;
   sim.run(20, [&](std::size_t) -> task<> {
     while (sim.now() < end) {
-      const auto reply = co_await cell_client.set(2 * first_root + sim.random.below(1000), 1).timeout(1500ms);
+      const auto reply =
+          co_await cell_client.set(2 * first_root + sim.random.below(1000), 1).timeout(1500ms).result();
       sim.check(reply, "an unrelated call succeeds, but: " + (reply ? "" : reply.error().explain()));
       co_await troupe::sleep(100ms);
     }
@@ -78,7 +77,7 @@ TEST_CASE("handoff: calls from on_deactivate are not lost and do not delay other
       const auto cell_client = sim.client<cells::Cell>();
       sim.run(family_count, [&](std::size_t family) -> task<> {
         for (auto key = static_cast<std::int64_t>(family); key < first_root; key = parent_of(key))
-          sim.check(co_await cell_client.set(key, 1), "an actor is activated");
+          sim.check(co_await cell_client.set(key, 1).result(), "an actor is activated");
       });
       sim.add("new", 1, setup);  // both old nodes hand off at the same time
       call_unrelated_keys(sim, cell_client);

@@ -16,18 +16,17 @@ namespace lifecycle {
 
 class scripted_actor final : public KeyedService {
  public:
-  scripted_actor(const troupe::actor_key& key, script* plan) : key_(key.text), plan_(*plan) {}
+  explicit scripted_actor(script* plan) : plan_(*plan) {}
 
   task<> on_activate(context& ctx) override {
-    ctx.log().info("activating {}", key_);
-    if (key_ == "timer") set_timer("hang", {.delay = 1s});
-    if (key_ == "activation") co_await hang(ctx);
+    ctx.log().info("activating {}", key());
+    if (key() == "timer") set_timer("hang", {.delay = 1s});
+    if (key() == "activation") co_await hang(ctx);
   }
   task<> on_timer(context& ctx, const std::string&) override { return hang(ctx); }
-  task<> touch(context& ctx, std::string) override { return plan_.on_request(ctx); }
+  task<> touch(context& ctx) override { return plan_.on_request(ctx); }
 
  private:
-  std::string key_;
   script& plan_;
 };
 
@@ -38,12 +37,12 @@ TEST_CASE("a hook of a virtual actor that hangs is logged and ended, and delays 
       troupe::host_virtual<scripted_actor>(node, {.actors = {.turn_timeout = 5s}}, store_of(sim), &plan);
     });
     const auto actors = sim.client<Keyed>();
-    sim.check(actors.touch("timer").wait() && logged(sim, "activating timer"), "a hook can log");
+    sim.check(actors.touch("timer").result().wait() && logged(sim, "activating timer"), "a hook can log");
     sim.wait(2s);
-    sim.check(actors.touch("other").timeout(100ms).wait(), "another key is served");
-    sim.check(actors.touch("timer").timeout(10s).wait(), "the key is served after the time limit");
+    sim.check(actors.touch("other").timeout(100ms).result().wait(), "another key is served");
+    sim.check(actors.touch("timer").timeout(10s).result().wait(), "the key is served after the time limit");
     sim.check(logged(sim, "on_timer() did not finish within 5"), "the timer is logged");
-    sim.check(!actors.touch("activation").timeout(10s).wait(), "the activation fails");
+    sim.check(!actors.touch("activation").timeout(10s).result().wait(), "the activation fails");
     sim.check(logged(sim, "on_activate() did not finish within 5"), "the activation is logged");
   });
 }
@@ -54,7 +53,7 @@ TEST_CASE("a virtual actor can spawn a task with a context, but cannot use the t
     const auto actors = sim.host<scripted_actor>(1, &plan);
     const auto error_of = [&](troupe::task_function handler) {
       plan.on_request = std::move(handler);
-      const auto reply = actors.touch("key").wait();
+      const auto reply = actors.touch("key").result().wait();
       return reply ? troupe::code::ok : reply.error().code;
     };
     const auto refused = troupe::code::failed_precondition;
@@ -74,15 +73,15 @@ TEST_CASE("on_start can call services and virtual actors that its own node hosts
     sim.add("node", 1, [&](troupe::node& node) {
       plan.on_start = [worker = node.client<Worker>("later"),
                        actors = node.client<Keyed>()](context& ctx) -> task<> {
-        const auto worked = co_await worker.work(ctx, 0);
-        const auto touched = co_await actors.touch(ctx, "key");
+        const auto worked = co_await worker.work(ctx, 0).result();
+        const auto touched = co_await actors.touch(ctx, "key").result();
         if (!worked || !touched) throw std::runtime_error("a call failed");
       };
       node.host<scripted_worker>({}, &plan);
       node.host<scripted_worker>({.name = "later"}, &later);
       troupe::host_virtual<scripted_actor>(node, store_of(sim), &later);
     });
-    sim.check(sim.client<Worker>().work(0).wait() && plan.starts == 1, "the first start succeeds");
+    sim.check(sim.client<Worker>().work(0).result().wait() && plan.starts == 1, "the first start succeeds");
   });
 }
 
@@ -93,8 +92,9 @@ TEST_CASE("the admin services can describe and inspect a singleton job") {
     });
     sim.wait(5s);
     const auto admin = sim.client<troupe::admin::ActorAdmin>();
-    sim.check(sim.client<troupe::admin::Admin>().describe("troupe.job.sweep").wait(), "it has a schema");
-    const auto reply = admin.inspect("troupe.job.sweep", "sweep").wait();
+    sim.check(sim.client<troupe::admin::Admin>().describe("troupe.job.sweep").result().wait(),
+              "it has a schema");
+    const auto reply = admin.inspect("troupe.job.sweep", "sweep").result().wait();
     sim.check(std::string(reply.value().getJson().cStr()).find("lastSuccessMicros") != std::string::npos,
               "it has run");
   });

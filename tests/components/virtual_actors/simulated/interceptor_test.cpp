@@ -18,8 +18,7 @@ namespace {
 
 class tally_actor final : public TallyService {
  public:
-  explicit tally_actor(const actor_key&) {}
-  task<std::uint32_t> add(context&, std::string, std::uint32_t millis) override {
+  task<std::uint32_t> add(context&, std::uint32_t millis) override {
     co_await troupe::sleep(std::chrono::milliseconds(millis));
     co_return ++sum_;
   }
@@ -32,8 +31,8 @@ TEST_CASE("a slow handler is not blamed on a server interceptor") {
   simulate_with_journal([](simulation& sim, journal& events) {
     sim.options.interceptors.server = {on_request(recorder(events, "a"))};
     const auto tally = sim.host<tally_actor>();
-    CHECK(tally.add("ann", 0).wait());
-    CHECK(status_of(tally.add("ann", 5000).timeout(1s).wait()) == code::deadline_exceeded);
+    CHECK(tally.add("ann", 0).result().wait());
+    CHECK(status_of(tally.add("ann", 5000).timeout(1s).result().wait()) == code::deadline_exceeded);
     sim.wait(5s);
     CHECK(events.back().starts_with("a<"));
     CHECK(count_in_log(sim, "interceptor") == 0);
@@ -50,13 +49,13 @@ TEST_CASE("an interceptor that hides errors does not break the redirects of virt
     })};
     const auto tally = sim.host<tally_actor>(2);
     for (int round = 0; round < 2; ++round) {
-      for (int key = 0; key < 20; ++key) CHECK(tally.add(std::to_string(key), 0).wait());
+      for (int key = 0; key < 20; ++key) CHECK(tally.add(std::to_string(key), 0).result().wait());
       sim.host<tally_actor>(1);
     }
-    const auto owner = tally.add("0", 0).wait().replica();
+    const auto owner = tally.add("0", 0).result().wait().replica();
     const auto other = sim[sim[0].self().node == owner ? 1 : 0].self().node;
     events.clear();
-    CHECK(status_of(tally.add("0", 0).to_node(other).wait()) != code::internal);
+    CHECK(status_of(tally.add("0", 0).to_node(other).result().wait()) != code::internal);
     CHECK_FALSE(events.empty());
   });
 }
@@ -64,17 +63,17 @@ TEST_CASE("an interceptor that hides errors does not break the redirects of virt
 TEST_CASE("an interceptor that stops waiting for proceed does not destroy the handler") {
   simulate_with_journal([](simulation& sim, journal&) {
     sim.options.interceptors.server = {on_request([](context& ctx, intercepted_request& request) -> task<> {
-      const auto finished = co_await with_timeout(2s, request.proceed());
+      const auto finished = co_await with_timeout(2s, request.proceed()).result();
       if (!finished) ctx.fail(code::aborted, "impatient");
     })};
     const auto tally = sim.host<tally_actor>();
-    CHECK(tally.add("ann", 0).wait());
+    CHECK(tally.add("ann", 0).result().wait());
     // The first request runs to its end. The second one is still waiting for the actor, and never runs.
     sim.run(2, [&](std::size_t) -> task<> {
-      const auto reply = co_await tally.add("ann", 3000);
+      const auto reply = co_await tally.add("ann", 3000).result();
       CHECK(status_of(reply) == code::aborted);
     });
-    const auto reply = tally.add("ann", 0).wait();
+    const auto reply = tally.add("ann", 0).result().wait();
     CHECK(reply.value() == 3);
   });
 }
@@ -85,10 +84,10 @@ TEST_CASE("troupe.ActorAdmin has only the admin interceptors, and accepts no fau
     sim.options.interceptors.client = {on_call(recorder(events, "client"))};
     sim.options.interceptors.admin = {on_request(recorder(events, "admin"))};
     sim.host<tally_actor>();
-    CHECK(sim.client<admin::ActorAdmin>().actors("kiosk.Tally").wait());
+    CHECK(sim.client<admin::ActorAdmin>().actors("kiosk.Tally").result().wait());
     CHECK(events == journal{"admin>", "admin<OK"});
     CHECK(count_in_log(sim, "called troupe.ActorAdmin.actors from") == 1);
-    const auto fault = sim.client<admin::Admin>().fault("troupe.ActorAdmin", 0, 100, 0).wait();
+    const auto fault = sim.client<admin::Admin>().fault("troupe.ActorAdmin", 0, 100, 0).result().wait();
     CHECK(status_of(fault) == code::invalid_argument);
     CHECK_THROWS_AS(sim.apply_traffic_policy(R"([service."troupe.ActorAdmin"])"), std::invalid_argument);
   });

@@ -29,7 +29,7 @@ names find_owners(simulation& sim, std::size_t caller, duration timeout = 1s) {
   const auto cell_client = sim[caller].client<cells::Cell>();
   names owners;
   sim.run(60, [&](std::size_t key) -> task<> {
-    const auto reply = co_await cell_client.get(static_cast<std::int64_t>(key)).timeout(timeout);
+    const auto reply = co_await cell_client.get(static_cast<std::int64_t>(key)).timeout(timeout).result();
     sim.check(reply, "a read succeeds, but: " + (reply ? "" : reply.error().explain()));
     owners.insert(reply->node);
   });
@@ -103,7 +103,7 @@ TEST_CASE("ownership: one side of an even partition keeps all actors until it cr
     sim.partition({0, 1}, {2, 3});
     sim.wait(30s);
     check_directory_is_stable(sim);
-    const std::size_t winner = sim[0].client<cells::Cell>().get(1).timeout(1s).wait() ? 0 : 2;
+    const std::size_t winner = sim[0].client<cells::Cell>().get(1).timeout(1s).result().wait() ? 0 : 2;
     sim.check(find_owners(sim, winner).size() == 2, "one side serves all keys");
     sim.kill(winner), sim.kill(winner + 1);
     sim.wait(9s);
@@ -148,7 +148,7 @@ TEST_CASE("ownership: slow nodes and one broken link move no shards" * doctest::
     for (int i = 0; i < 30; ++i, sim.wait(1s)) find_owners(sim, 5, 10s);
     sim.check(directory_version(sim) == version, "slow nodes do not change the directory");
     sim.partition({0}, {1});
-    for (int i = 0; i < 60; ++i) (void)sim[0].client<cells::Cell>().get(i).timeout(2s).wait();
+    for (int i = 0; i < 60; ++i) (void)sim[0].client<cells::Cell>().get(i).timeout(2s).result().wait();
     sim.check(find_owners(sim, 5, 10s).size() == 5, "all replicas keep their actors");
   });
   CHECK_MESSAGE(outcome, outcome);
@@ -163,7 +163,7 @@ TEST_CASE("no save of a virtual actor is lost under random faults" * doctest::te
       std::set<std::uint64_t> unconfirmed;
       for (std::uint64_t value = 1; value <= 60; ++value) {
         co_await troupe::sleep(sim.random.below(500) * 1ms);
-        const auto reply = co_await cells.swap(static_cast<std::int64_t>(user), value);
+        const auto reply = co_await cells.swap(static_cast<std::int64_t>(user), value).result();
         if (!reply) {
           unconfirmed.insert(value);
           continue;
@@ -173,7 +173,8 @@ TEST_CASE("no save of a virtual actor is lost under random faults" * doctest::te
       }
     });
     sim.stop_faults();
-    sim.check(sim.eventually([&] { return cells.get(0).wait(); }), "actors respond after the faults stop");
+    sim.check(sim.eventually([&] { return cells.get(0).result().wait(); }),
+              "actors respond after the faults stop");
   }));
 }
 

@@ -40,7 +40,7 @@ void simulate_cells(std::uint64_t seeds, void (*scenario)(testing::simulation&, 
 void set_cells(testing::simulation& sim, const cell_client& cells, std::uint64_t value,
                duration timeout = 20s) {
   sim.run(cell_count, [&](std::size_t key) -> task<> {
-    const auto reply = co_await cells.set(static_cast<std::int64_t>(key), value).timeout(timeout);
+    const auto reply = co_await cells.set(static_cast<std::int64_t>(key), value).timeout(timeout).result();
     sim.check(reply, "a write succeeds, but: " + (reply ? "" : reply.error().explain()));
   });
 }
@@ -49,7 +49,7 @@ void set_cells(testing::simulation& sim, const cell_client& cells, std::uint64_t
 std::set<std::string> read_cells(testing::simulation& sim, const cell_client& cells, std::uint64_t value) {
   std::set<std::string> owners;
   for (int key = 0; key < cell_count; ++key) {
-    const auto reply = cells.get(key).wait();
+    const auto reply = cells.get(key).result().wait();
     sim.check(reply.value().value == value, "a cell has the expected value");
     owners.insert(reply->node);
   }
@@ -174,7 +174,7 @@ TEST_CASE("store health: calls outlast an outage of the whole store, and no shar
           co_await troupe::sleep(outage);
           co_return sim.impair_whole_store({});
         }
-        const auto reply = co_await cells.set(static_cast<std::int64_t>(user), 1);
+        const auto reply = co_await cells.set(static_cast<std::int64_t>(user), 1).result();
         sim.check(reply, "a write succeeds, but: " + (reply ? "" : reply.error().explain()));
       });
       sim.check(sim.now() < recovery + 1500ms, "the calls finish soon after the recovery");
@@ -189,7 +189,7 @@ TEST_CASE("store health: an error names the store but does not quote it") {
     set_cells(sim, cells, 1);
     sim.impair_whole_store({.is_down = true});
     for (int i = 0; i < 3; ++i) {  // before and after the replicas stop being ready
-      const auto reply = cells.set(1, 2).timeout(2s).wait();
+      const auto reply = cells.set(1, 2).timeout(2s).result().wait();
       sim.check(reply.error().message.find("the actor store is unavailable") != std::string::npos,
                 "the error names the store: " + reply.error().explain());
       sim.check(reply.error().explain().find("simulated outage") == std::string::npos,
@@ -250,12 +250,16 @@ TEST_CASE("store health: all nodes notice a restore and drop their actors") {
   });
 }
 
-TEST_CASE("store health: nodes recover from a restore without internal rows and with terms from the future") {
+TEST_CASE("store health: nodes recover from a restore without a directory and with terms from the future") {
   simulate_cells(1, [](testing::simulation& sim, const cell_client& cells) {
     set_cells(sim, cells, 1);
     auto backup = all_rows(sim);
-    std::erase_if(backup, [](const auto& row) { return virtual_actors::is_internal_service(row.service); });
+    std::erase_if(backup, [](const auto& row) {
+      return virtual_actors::is_internal_service(row.service) &&
+             row.service != virtual_actors::store_id_service;
+    });
     for (auto& row : backup) {  // as if the backup came from a cluster whose clocks are an hour ahead
+      if (row.service == virtual_actors::store_id_service) continue;
       auto record = virtual_actors::actor_record::parse(row.bytes).value();
       record.term += to_micros(1h);
       row.bytes = record.serialize();
@@ -269,12 +273,29 @@ TEST_CASE("store health: nodes recover from a restore without internal rows and 
   });
 }
 
+TEST_CASE("store health: nodes do not serve empty actors after their store has been wiped") {
+  simulate_cells(1, [](testing::simulation& sim, const cell_client& cells) {
+    set_cells(sim, cells, 1);
+    restore_rows(sim, {});
+    sim.wait(2s);
+    for (int key = 0; key < cell_count; ++key)
+      sim.check(!cells.get(key).timeout(500ms).result().wait(), "a read fails");
+    for (std::size_t index = 0; index < sim.size(); ++index) {
+      sim.check(count_in_log(sim, "the actor store is empty", sim.name(index)) > 0,
+                "each node logs the cause");
+      sim.check(cell_readiness(sim, index) == ready_state::not_ready, "no node is ready");
+    }
+    CHECK_THROWS_WITH_AS(sim.restart(0), doctest::Contains("all replicas must use the same store"),
+                         start_error);
+  });
+}
+
 TEST_CASE("store health: random faults raise no false alarm, and all keys recover" *
           doctest::test_suite("slow")) {
   simulate_cells(3, [](testing::simulation& sim, const cell_client& cells) {
     sim.start_faults({.mean_interval = 1s});
     for (std::uint64_t round = 0; round < 40; ++round, sim.wait(500ms))
-      (void)cells.set(sim.random.below(cell_count), round).timeout(500ms).wait();
+      (void)cells.set(sim.random.below(cell_count), round).timeout(500ms).result().wait();
     sim.stop_faults();
     set_cells(sim, cells, 100);
     read_cells(sim, cells, 100);
@@ -288,15 +309,15 @@ TEST_CASE("store health: a save whose reply is lost is still committed") {
     set_cells(sim, cells, 1);
     sim.impair_whole_store({.delay = 20ms, .lost_reply_percent = 100});
     // This call times out before a retry could overtake its commit.
-    sim.check(!cells.swap(2, 7).timeout(15ms).wait(), "the first call times out");
+    sim.check(!cells.swap(2, 7).timeout(15ms).result().wait(), "the first call times out");
     // A retry gets the committed result if it arrives before the replica notices that the store is failing.
-    const auto swapped = cells.swap(1, 7).timeout(3s).wait();
+    const auto swapped = cells.swap(1, 7).timeout(3s).result().wait();
     sim.check(count_in_log(sim, "simulated loss of a commit's reply") > 0, "a reply was lost");
     sim.check(swapped ? *swapped == 1 : swapped.error().may_have_executed,
               "the caller gets the first attempt's result, or learns that the outcome is unknown");
     sim.wait(3s);
     sim.impair_whole_store({});
-    const auto first = cells.get(2).wait(), second = cells.get(1).wait();
+    const auto first = cells.get(2).result().wait(), second = cells.get(1).result().wait();
     sim.check(first.value().value == 7, "the write took effect");
     sim.check(!swapped || second.value().value == 7, "a confirmed write took effect");
   });

@@ -100,6 +100,37 @@ void check_entries(store& backend) {
   CHECK(scan_keys(backend, {.service = "e"}) == "k");
 }
 
+void check_counts(store& backend) {
+  row_update update{.new_row = {"c", "k", 1}, .entries = {{"c", "other", "2000"}}};
+  // The values exceed the size of a page, which must not limit a count.
+  for (int name = 1000; name < 4000; ++name)
+    update.entries.push_back({"c", "k", std::to_string(name), 0, 0, std::string(500, 'x')});
+  REQUIRE(apply_update(backend, update) == save_result::ok);
+  const auto count = [&](const char* first, const char* end, std::uint32_t limit) {
+    const auto page = read_page(backend, {{"c", "k", first, end}, entry_order::count_by_name, 0, limit});
+    CHECK(page.version == 1);
+    return std::to_string(page.count) + " to " + names_of(page) + (page.is_full ? ", full" : "");
+  };
+  CHECK(count("", "z", 5000) == "3000 to 3999");
+  CHECK(count("", "z", 2500) == "2500 to 3499, full");
+  CHECK(count("2000", "2010", 11) == "10 to 2009");
+  CHECK(count("2000", "2010", 10) == "10 to 2009, full");
+  CHECK(count("4", "z", 10) == "0 to ");
+  CHECK(count("3", "2", 10) == "0 to ");
+}
+
+void check_service_deletion(store& backend, database& connection) {
+  for (const auto* const service : {"x", "xy"})
+    REQUIRE(apply_update(backend, {.new_row = {service, "k", 1}, .entries = {{service, "k", "a"}}}) ==
+            save_result::ok);
+  REQUIRE(connection.delete_service("x"));
+  const auto contents = [&](const char* service) {
+    return scan_keys(backend, {.service = service}) + names_of(read_page(backend, {{service, "k", "", "z"}}));
+  };
+  CHECK(contents("x") == "");
+  CHECK(contents("xy") == "ka");
+}
+
 void check_longest_entry(store& backend) {
   std::mt19937 generator(1);
   const auto incompressible = [&](std::size_t size, unsigned first, unsigned count) {
@@ -140,7 +171,7 @@ auto fields_of(const entry& value) {
 }
 
 bool is_same_page(const entry_page& left, const entry_page& right) {
-  return left.is_full == right.is_full && left.version == right.version &&
+  return left.is_full == right.is_full && left.version == right.version && left.count == right.count &&
          std::ranges::equal(left.entries, right.entries, {}, fields_of, fields_of);
 }
 
@@ -161,7 +192,7 @@ class model_comparison {
     std::vector<std::pair<std::future<result<entry_page>>, entry_page>> pages;
     for (int i = 0; i < 8; ++i) {
       const entry_query query{{random_service(), keys_[below(4)], random_name(), random_name()},
-                              static_cast<entry_order>(below(3)),
+                              static_cast<entry_order>(below(4)),
                               below(4),
                               1 + below(30)};
       pages.emplace_back(start_operation(backend_, &store::read, query), read_page(*model_, query));
@@ -237,6 +268,7 @@ void check_conformance(const std::string& location) {
   check_deletion(*first);
   check_races(*first, other);
   check_entries(*first);
+  check_counts(*first);
   check_longest_entry(*first);
   check_concurrent_inbox(*first, other);
   if (location == "memory") return;
@@ -245,7 +277,9 @@ void check_conformance(const std::string& location) {
     CAPTURE(round);
     comparison.run_round();
   }
-  comparison.check_all_entries(*value_or_fail(connect_database({location}, if_missing::fail)));
+  const auto connection = value_or_fail(connect_database({location}, if_missing::fail));
+  comparison.check_all_entries(*connection);
+  check_service_deletion(*first, *connection);
 }
 
 }  // namespace

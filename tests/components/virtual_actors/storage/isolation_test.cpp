@@ -69,6 +69,7 @@ class gated_database final : public database {
     return entry_page();
   }
   result<void> begin(transaction_kind) override { return {}; }
+  result<void> delete_service(const std::string&) override { return {}; }
   result<void> delete_all() override { return {}; }
   result<void> commit() override { return {}; }
 

@@ -21,12 +21,12 @@ TEST_CASE("client interceptors nest, with the node's outside the service's, and 
     sim.options.interceptors.client = {on_call(recorder(events, "a")), on_call(recorder(events, "b"))};
     sim.options.interceptors.client_by_service["kiosk.Kiosk"] = {on_call(recorder(events, "c"))};
     const auto kiosk = sim.host<kiosk_service>(1, &events);
-    CHECK(text_of(kiosk.ask("fail").wait()) == "NOT_FOUND: no such form");
+    CHECK(text_of(kiosk.ask("fail").result().wait()) == "NOT_FOUND: no such form");
     CHECK(std::exchange(events, {}) ==
           journal{"a>", "b>", "c>", "fail", "c<NOT_FOUND", "b<NOT_FOUND", "a<NOT_FOUND"});
-    CHECK_FALSE(sim[0].client<Kiosk>("kiosk.Other").ask("x").timeout(10ms).wait());
+    CHECK_FALSE(sim[0].client<Kiosk>("kiosk.Other").ask("x").timeout(10ms).result().wait());
     CHECK(std::exchange(events, {}).size() == 4);
-    CHECK(sim.client<admin::Admin>().members().wait());
+    CHECK(sim.client<admin::Admin>().members().result().wait());
     CHECK(events.empty());
   });
 }
@@ -35,8 +35,8 @@ TEST_CASE("a client interceptor that is registered for troupe.Admin sees only it
   simulate_with_journal([](simulation& sim, journal& events) {
     sim.options.interceptors.client_by_service["troupe.Admin"] = {on_call(recorder(events, "admin"))};
     const auto kiosk = sim.host<kiosk_service>(1, &events);
-    CHECK(kiosk.ask("x").wait());
-    CHECK(sim.client<admin::Admin>().members().wait());
+    CHECK(kiosk.ask("x").result().wait());
+    CHECK(sim.client<admin::Admin>().members().result().wait());
     CHECK(events == journal{"x", "admin>", "admin<OK"});
   });
 }
@@ -44,14 +44,14 @@ TEST_CASE("a client interceptor that is registered for troupe.Admin sees only it
 TEST_CASE("a client interceptor can fetch a token with a call, however the intercepted call was sent") {
   simulate_with_journal([](simulation& sim, journal& events) {
     sim.options.interceptors.client = {on_call([](context& ctx, intercepted_call& call) -> task<> {
-      const auto token = co_await ctx.client<Kiosk>().ask(ctx, "secret");
+      const auto token = co_await ctx.client<Kiosk>().ask(ctx, "secret").result();
       call.add_metadata("token", call.metadata("user") + ":" + token.value());
       co_await call.proceed();
     })};
     const auto kiosk = with_metadata(sim.host<kiosk_service>(1, &events), "user", "ann");
-    CHECK(text_of(kiosk.ask("token").wait()) == "ann:secret");
+    CHECK(text_of(kiosk.ask("token").result().wait()) == "ann:secret");
     sim.run(1, [&](std::size_t) -> task<> {
-      const auto reply = co_await kiosk.ask("token");
+      const auto reply = co_await kiosk.ask("token").result();
       CHECK(text_of(reply) == "ann:secret");
     });
     // A call from a completion callback is intercepted too.
@@ -70,8 +70,8 @@ TEST_CASE("a client interceptor sees the end user of a call") {
       events.push_back(call.user() != nullptr ? call.user()->principal_name() : "no user");
     })};
     const auto kiosk = sim.host<kiosk_service>(1, &events);
-    CHECK(kiosk.ask("x").as_user(end_user("ann")).wait());
-    CHECK(kiosk.ask("x").wait());
+    CHECK(kiosk.ask("x").as_user(end_user("ann")).result().wait());
+    CHECK(kiosk.ask("x").result().wait());
     CHECK(events == journal{"x", "user:ann", "x", "no user"});
   });
 }
@@ -81,23 +81,24 @@ TEST_CASE("a client interceptor can fail a call before or after it is sent") {
     sim.options.interceptors.client = {on_call([](context& ctx, intercepted_call& call) -> task<> {
       if (call.metadata("fail") == "before") call.fail(code::unauthenticated, "no token");
       if (call.metadata("fail") == "context") co_return ctx.fail(code::unauthenticated, "no token");
-      const auto finished = co_await with_timeout(500ms, call.proceed());
+      const auto finished = co_await with_timeout(500ms, call.proceed()).result();
       if (!finished) call.fail(code::aborted, "impatient");
       if (call.metadata("fail") == "after") call.fail(code::data_loss, call.failure()->message + "!");
     })};
     const auto kiosk = sim.host<kiosk_service>(1, &events);
     for (const auto* const time : {"before", "context"}) {
-      const auto unsent = kiosk.ask("x").metadata("fail", time).wait();
+      const auto unsent = kiosk.ask("x").metadata("fail", time).result().wait();
       CHECK(text_of(unsent) == "UNAUTHENTICATED: no token");
       CHECK_FALSE(unsent.error().may_have_executed);
     }
-    CHECK(read_to_end(kiosk.ticks(1, 0).metadata("fail", "before").wait()).second == code::unauthenticated);
-    const auto replaced = kiosk.ask("fail").metadata("fail", "after").wait();
+    CHECK(read_to_end(kiosk.ticks(1, 0).metadata("fail", "before").result().wait()).second ==
+          code::unauthenticated);
+    const auto replaced = kiosk.ask("fail").metadata("fail", "after").result().wait();
     CHECK(text_of(replaced) == "DATA_LOSS: no such form!");
     CHECK(replaced.error().may_have_executed);
     CHECK(replaced.error().attempts.size() == 1);
     const auto start = sim.now();
-    CHECK(text_of(kiosk.ask("slow").wait()) == "ABORTED: impatient");
+    CHECK(text_of(kiosk.ask("slow").result().wait()) == "ABORTED: impatient");
     CHECK(sim.now() - start < 600ms);
     CHECK(events == journal{"fail", "slow"});
     CHECK(count_in_log(sim, "interceptor") == 0);
@@ -120,11 +121,11 @@ TEST_CASE("a faulty client interceptor fails its own call, with a log line, and 
       CAPTURE(fault);
       events.clear();
       const auto start = sim.now();
-      CHECK(status_of(kiosk.ask("x").metadata("fault", fault).wait()) == status);
+      CHECK(status_of(kiosk.ask("x").metadata("fault", fault).result().wait()) == status);
       CHECK(sim.now() - start < 2010ms);
       CHECK(events == steps);
       CHECK(count_in_log(sim, "kiosk.Kiosk.ask: client interceptor 1 of 1 " + complaint) == 1);
-      CHECK(kiosk.ask("x").wait());
+      CHECK(kiosk.ask("x").result().wait());
       sim.wait(1100ms);  // the log has a rate limit
     };
     expect("forget", code::internal, "returned without an outcome", {});
@@ -138,7 +139,7 @@ TEST_CASE("a faulty client interceptor fails its own call, with a log line, and 
 TEST_CASE("a call that times out at its replica is not blamed on a client interceptor") {
   simulate_with_journal([](simulation& sim, journal& events) {
     sim.options.interceptors.client = {on_call(recorder(events, "a"))};
-    const auto reply = sim.host<kiosk_service>(1, &events).ask("slow").timeout(100ms).wait();
+    const auto reply = sim.host<kiosk_service>(1, &events).ask("slow").timeout(100ms).result().wait();
     CHECK(reply.error().attempts.size() == 1);
     CHECK(events == journal{"a>", "slow", "a<DEADLINE_EXCEEDED"});
     CHECK(count_in_log(sim, "interceptor") == 0);
@@ -178,18 +179,18 @@ TEST_CASE("a client interceptor sees how a stream ended, and may then wait for o
     sim.options.interceptors.client = {on_call([&](context& ctx, intercepted_call& call) -> task<> {
       CHECK(call.is_streaming());
       const auto status = co_await call.proceed();
-      const auto audit = co_await ctx.client<Kiosk>().ask(ctx, to_string(status));
+      const auto audit = co_await ctx.client<Kiosk>().ask(ctx, to_string(status)).result();
       CHECK(audit);
     })};
     const auto kiosk = sim.host<kiosk_service>(1, &events);
-    CHECK(read_to_end(kiosk.ticks(5, 0).wait()) == std::pair(5, code::ok));
-    CHECK(read_to_end(kiosk.ticks(20, 0).wait()) == std::pair(12, code::out_of_range));
-    CHECK(read_to_end(kiosk.ticks(0, 0).wait()) == std::pair(0, code::ok));
+    CHECK(read_to_end(kiosk.ticks(5, 0).result().wait()) == std::pair(5, code::ok));
+    CHECK(read_to_end(kiosk.ticks(20, 0).result().wait()) == std::pair(12, code::out_of_range));
+    CHECK(read_to_end(kiosk.ticks(0, 0).result().wait()) == std::pair(0, code::ok));
     sim.wait(10ms);
-    CHECK(kiosk.ticks(5, 0).wait());  // destroying the response cancels the stream
+    CHECK(kiosk.ticks(5, 0).result().wait());  // destroying the response cancels the stream
     sim.wait(10ms);
-    auto upload = kiosk.count().wait();
-    CHECK(upload.finish().wait());
+    auto upload = kiosk.count().result().wait();
+    CHECK(upload.finish().result().wait());
     sim.wait(10ms);
     CHECK(events == journal{"OK", "OUT_OF_RANGE", "OK", "CANCELLED", "OK"});
   });
@@ -202,7 +203,7 @@ TEST_CASE("client interceptors run again for a resumed stream, and the first run
       const auto status = co_await call.proceed();
       events.push_back((call.resumes_stream() ? "resumed " : "ended ") + to_string(status));
     })};
-    auto ticks = sim.host<kiosk_service>(2, &events).ticks(10, 0).wait();
+    auto ticks = sim.host<kiosk_service>(2, &events).ticks(10, 0).result().wait();
     CHECK(ticks.next().wait());
     sim.kill(sim[0].self().node == ticks.replica() ? 0 : 1);
     CHECK(read_to_end(std::move(ticks)) == std::pair(9, code::ok));
@@ -245,7 +246,7 @@ TEST_CASE("every intercepted call completes once when its node stops, and the in
   const auto owners = observer.use_count();
   nodes.drain(0);
   CHECK(failed == 103);
-  CHECK(text_of(kiosk.ask("x").wait()) == "UNAVAILABLE: this node has stopped");
+  CHECK(text_of(kiosk.ask("x").result().wait()) == "UNAVAILABLE: this node has stopped");
   CHECK(observer.use_count() == owners - 1);
 }
 

@@ -30,11 +30,12 @@ TEST_CASE("server interceptors nest, with the node's outside the service's, and 
       host.host<kiosk_service>({.name = "kiosk.Other"}, &events);
     });
     const auto kiosk = sim.client<Kiosk>();
-    CHECK(text_of(kiosk.ask("slow").wait()) == "slow");
+    CHECK(text_of(kiosk.ask("slow").result().wait()) == "slow");
     CHECK(std::exchange(events, {}) == journal{"a>", "b>", "c>", "slow", "c<OK", "b<OK", "a<OK"});
-    CHECK(text_of(kiosk.ask("throw").wait()) == "INTERNAL: the handler threw an exception: out of ink");
+    CHECK(text_of(kiosk.ask("throw").result().wait()) ==
+          "INTERNAL: the handler threw an exception: out of ink");
     CHECK(std::exchange(events, {}).back() == "a<INTERNAL");
-    CHECK_FALSE(sim[0].client<Kiosk>("kiosk.Other").ask("fail").wait());
+    CHECK_FALSE(sim[0].client<Kiosk>("kiosk.Other").ask("fail").result().wait());
     CHECK(events == journal{"a>", "b>", "fail", "b<NOT_FOUND", "a<NOT_FOUND"});
   });
 }
@@ -45,8 +46,8 @@ TEST_CASE("only the interceptors that are registered for troupe.Admin see its re
     sim.options.interceptors.admin = {on_request(recorder(events, "admin"))};
     const auto kiosk = sim.host<kiosk_service>(1, &events);
     events.clear();
-    CHECK(sim.client<admin::Admin>().members().wait());
-    CHECK(kiosk.ask("x").wait());
+    CHECK(sim.client<admin::Admin>().members().result().wait());
+    CHECK(kiosk.ask("x").result().wait());
     CHECK(events == journal{"admin>", "admin<OK", "all>", "x", "all<OK"});
   });
 }
@@ -61,7 +62,7 @@ TEST_CASE("a server interceptor sees the service, the method and the parameters"
       co_await request.proceed();
       events.push_back(request.failure().value().message);
     })};
-    CHECK_FALSE(sim.host<kiosk_service>(1, &events).ask("fail").wait());
+    CHECK_FALSE(sim.host<kiosk_service>(1, &events).ask("fail").result().wait());
     CHECK(events == journal{"kiosk.Kiosk", "ask", "fail", "fail", "fail", "no such form"});
   });
 }
@@ -77,10 +78,10 @@ TEST_CASE("a server interceptor can replace the outcome, but not whether the han
       if (text == "late") ctx.reject(code::unavailable, "too late");
     })};
     const auto kiosk = sim.host<kiosk_service>(2, &events);
-    CHECK(text_of(kiosk.ask("denied").wait()) == "PERMISSION_DENIED: no");
-    CHECK(text_of(kiosk.ask("fail").wait()) == "fallback");
-    CHECK(text_of(kiosk.ask("throw").wait()) == "UNKNOWN: hidden");
-    CHECK(kiosk.ask("late").wait().error().may_have_executed);
+    CHECK(text_of(kiosk.ask("denied").result().wait()) == "PERMISSION_DENIED: no");
+    CHECK(text_of(kiosk.ask("fail").result().wait()) == "fallback");
+    CHECK(text_of(kiosk.ask("throw").result().wait()) == "UNKNOWN: hidden");
+    CHECK(kiosk.ask("late").result().wait().error().may_have_executed);
     CHECK(events == journal{"fail", "throw", "late"});
   });
 }
@@ -104,13 +105,13 @@ TEST_CASE("a faulty server interceptor fails its own request, with a log line, a
       const auto line = ": server interceptor 2 of 2 " + complaint;
       const auto lines_before = count_in_log(sim, line);
       events.clear();
-      CHECK(status_of(kiosk.ask(text).wait()) == status);
+      CHECK(status_of(kiosk.ask(text).result().wait()) == status);
       sim.wait(1100ms);  // the log has a rate limit
       steps.insert(steps.begin(), "outer>");
       steps.push_back("outer<" + to_string(status));
       CHECK(events == steps);
       CHECK(count_in_log(sim, line) == lines_before + 1);
-      CHECK(kiosk.ask("x").wait());
+      CHECK(kiosk.ask("x").result().wait());
     };
     expect("forget", code::internal, "returned without an outcome", {});
     expect("crash", code::internal, "threw an exception: no rules", {});
@@ -149,7 +150,7 @@ TEST_CASE("a cancellation interrupts the handler unless proceed is uninterruptib
     })};
     const auto kiosk = sim.host<kiosk_service>(1, &events);
     for (const auto* const protect : {"", "yes"}) {
-      CHECK_FALSE(kiosk.ask("slow").metadata("protect", protect).timeout(100ms).wait());
+      CHECK_FALSE(kiosk.ask("slow").metadata("protect", protect).timeout(100ms).result().wait());
       sim.wait(2s);
     }
     CHECK(events == journal{"slow", "CANCELLED", "slow", "OK"});
@@ -163,9 +164,9 @@ TEST_CASE("a service restarts without waiting for the interceptors of the reques
       if (request.failure()) co_await hang(events);
     })};
     const auto kiosk = sim.host<kiosk_service>(1, &events);
-    CHECK(status_of(kiosk.ask("restart").wait()) == code::internal);
+    CHECK(status_of(kiosk.ask("restart").result().wait()) == code::internal);
     CHECK(events == journal{"restart", "destroyed"});
-    CHECK(kiosk.ask("x").wait());
+    CHECK(kiosk.ask("x").result().wait());
   });
 }
 
@@ -183,7 +184,7 @@ TEST_CASE("a server interceptor wraps a whole stream, and may then wait for one 
     })};
     const auto kiosk = sim.host<kiosk_service>(1, &events);
     const auto read = [&](std::uint64_t to, const char* then) {
-      return read_to_end(kiosk.ticks(to, 0).metadata("then", then).wait());
+      return read_to_end(kiosk.ticks(to, 0).metadata("then", then).result().wait());
     };
     CHECK(read(5, "") == std::pair(5, code::ok));
     CHECK(read(20, "") == std::pair(12, code::out_of_range));
@@ -194,9 +195,9 @@ TEST_CASE("a server interceptor wraps a whole stream, and may then wait for one 
     CHECK(read(5, "respond") == std::pair(5, code::internal));
     CHECK(read(5, "hang") == std::pair(5, code::deadline_exceeded));
 
-    auto upload = kiosk.count().wait();
+    auto upload = kiosk.count().result().wait();
     CHECK(upload.send("one").wait());
-    const auto counted = upload.finish().wait();
+    const auto counted = upload.finish().result().wait();
     CHECK(counted.value() == 1);
   });
 }

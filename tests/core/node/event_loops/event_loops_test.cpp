@@ -32,7 +32,7 @@ struct loop_recorder final : client_interceptor {
   task<> intercept(context& ctx, intercepted_call& intercepted) override {
     ++calls;
     first_loop = net::event_loop::current()->index();
-    const auto nested = co_await ctx.client<Probe>().locate(ctx);
+    const auto nested = co_await ctx.client<Probe>().locate(ctx).result();
     if (!nested) co_return intercepted.fail(nested.error().code, nested.error().message);
     co_await ctx.sleep(1ms);
     co_await intercepted.proceed();
@@ -85,7 +85,7 @@ TEST_CASE("client interceptors run on the caller's loop, and skip their own call
   }
   // Each router has its own connection, so this shows that the calls did not all go through one router.
   CHECK(handler_loops(nodes).size() == loop_count);
-  REQUIRE(nodes.stub.locate().wait());
+  REQUIRE(nodes.stub.locate().result().wait());
   CHECK(recorder->first_loop.load() == 0);
 }
 
@@ -127,7 +127,7 @@ TEST_CASE("the rate limit of a traffic policy applies to the whole node until it
     const auto count_admitted_with = [&](const std::string& settings) {
       REQUIRE(node_access(nodes.server).apply_traffic_policies("[service.\"loops.Probe\"]\n" + settings));
       // Each server handles this request after the change.
-      REQUIRE(two_nodes::local_admin(nodes.server).services().wait());
+      REQUIRE(two_nodes::local_admin(nodes.server).services().result().wait());
       std::vector<std::future<response<std::int32_t>>> replies;
       for (std::size_t i = 0; i < 20; ++i)
         replies.push_back(nodes.send_from(i % loop_count, nodes.stub.locate()));
@@ -147,7 +147,7 @@ TEST_CASE("a burst that fits into its timeout is served in full, and counted onc
       replies.push_back(nodes.send_from(i % loop_count, nodes.stub.locate()));
     CHECK(std::ranges::all_of(replies, [](auto& reply) { return static_cast<bool>(reply.get()); }));
 
-    const auto listing = two_nodes::local_admin(nodes.server).services().wait();
+    const auto listing = two_nodes::local_admin(nodes.server).services().result().wait();
     CHECK(listing->getServices().size() == 2);
     const auto hosted = troupe::test::service_metrics_of(nodes.server, "loops.Probe");
     CHECK(hosted.count("server_admitted_requests") == 4000 + loop_count);
@@ -251,13 +251,14 @@ TEST_CASE("a simulation with several loops and faults is deterministic" * doctes
     sim.start_faults();
     sim.run(8, [&](std::size_t) -> task<> {
       for (int i = 0; i < 30; ++i) {
-        if (const auto reply = co_await front.relay("back")) used_loops.insert(*reply);
+        if (const auto reply = co_await front.relay("back").result()) used_loops.insert(*reply);
         co_await troupe::sleep(200ms);
       }
     });
     sim.stop_faults();
     sim.check(used_loops.size() > 1, "several loops served calls");
-    sim.check(sim.eventually([&] { return front.relay("back").wait(); }, 1min), "the cluster recovers");
+    sim.check(sim.eventually([&] { return front.relay("back").result().wait(); }, 1min),
+              "the cluster recovers");
   };
   CHECK(testing::simulate(5, test));
   CHECK((testing::replay("7", test).run.trace == testing::replay("7", test).run.trace));

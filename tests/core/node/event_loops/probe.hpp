@@ -57,7 +57,7 @@ class probe final : public ProbeService {
   }
   task<std::int32_t> relay(context& ctx, std::string service_name) override {
     const auto target = host_.client<Probe>(service_name);
-    co_return (co_await target.locate(ctx)).value();
+    co_return (co_await target.locate(ctx).result()).value();
   }
   task<> count(context&, std::uint32_t item_count, sink<byte_vector> items) override {
     const byte_vector item(16 << 10);

@@ -61,7 +61,7 @@ struct node_pair {
     lab::host_bench(server, std::make_shared<lab::bench_state>());
   }
 
-  bool responds() const { return static_cast<bool>(bench.echo("x").timeout(200ms).wait()); }
+  bool responds() const { return static_cast<bool>(bench.echo("x").timeout(200ms).result().wait()); }
   bool eventually_responds(std::chrono::milliseconds timeout = 30s) const {
     return lab::eventually([this] { return responds(); }, timeout);
   }

@@ -168,6 +168,18 @@ TEST_CASE("a value has the fields that a Builder has set") {
   CHECK(all.foreign.marker.reader().getAs<legacy::Marker>().getPosition().getY() == 5);
 }
 
+TEST_CASE("a union whose copy and comparison are compiled once behaves like any other") {
+  using sample::LargeUnions;
+  const LargeUnions leaf{.which = LargeUnions::m1{"leaf"}, .named = LargeUnions::Named::m2{7}};
+  auto root = leaf;
+  root.which = LargeUnions::children{{leaf, {}}};
+  root.named = LargeUnions::Named::next{leaf};
+  CHECK(root != leaf);
+  CHECK(convert<LargeUnions>(root) == root);
+  CHECK(std::get<LargeUnions::children>(root.which).value.front() == leaf);
+  CHECK(std::visit([](const auto& member) { return sizeof member; }, leaf.named) == 1);
+}
+
 TEST_CASE("an older version changes a list without erasing newer fields, union members or enumerants") {
   using depot::NewerItem;
   std::vector<NewerItem> items = {

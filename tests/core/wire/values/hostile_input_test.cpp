@@ -125,13 +125,14 @@ TEST_CASE("one element with huge unknown fields cannot enlarge all elements of a
 TEST_CASE("parameters or results that are too large to decode fail only their own call") {
   CHECK(troupe::testing::simulate(1, [](troupe::testing::simulation& cluster) {
     const auto bulk = cluster.host<bulk_service>();
-    const auto refused = hold_call(cluster.client<depot::zero_copy::Bulk>(), too_many_elements).wait();
+    const auto refused =
+        hold_call(cluster.client<depot::zero_copy::Bulk>(), too_many_elements).result().wait();
     CHECK(refused.error().code == troupe::code::resource_exhausted);
     CHECK(contains(refused.error().message, "cannot decode the parameters"));
-    const auto dropped = bulk.fetch(too_many_elements).wait();
+    const auto dropped = bulk.fetch(too_many_elements).result().wait();
     CHECK(dropped.error().code == troupe::code::resource_exhausted);
     CHECK(contains(dropped.error().message, "cannot decode the results"));
-    CHECK(bulk.fetch(3).wait().value().size() == 3);
+    CHECK(bulk.fetch(3).wait().size() == 3);
   }));
 }
 
@@ -149,10 +150,10 @@ TEST_CASE("decoded parameters count against the caller's memory budget until the
     });
     // The second call arrives before the first has been decoded, and the third afterwards.
     for (const auto count : {large, 1u})
-      CHECK(
-          contains(hold_call(bulk, count).timeout(200ms).wait().error().explain(), "the node already holds"));
+      CHECK(contains(hold_call(bulk, count).timeout(200ms).result().wait().error().explain(),
+                     "the node already holds"));
     CHECK(cluster.eventually([&] { return has_finished; }));
-    CHECK(hold_call(bulk, 1).wait());
+    CHECK(hold_call(bulk, 1).result().wait());
   }));
 }
 
@@ -163,24 +164,25 @@ TEST_CASE("the decoded item of an upload counts against the caller's memory budg
     cluster.host<bulk_service>();
     const auto bulk = cluster.client<depot::zero_copy::Bulk>();
     const auto batch = troupe::opaque_value::of(std::vector<std::uint8_t>(elements_for(budget_bytes)));
-    auto upload = bulk.upload().wait();
+    auto upload = bulk.upload().result().wait();
     CHECK(upload.send(batch.reader().getAs<capnp::List<sample::zero_copy::Everything>>()).wait());
     cluster.wait(100ms);
-    CHECK(contains(hold_call(bulk, 1).timeout(200ms).wait().error().explain(), "the node already holds"));
-    CHECK(upload.finish().wait());
-    CHECK(hold_call(bulk, 1).wait());
+    CHECK(contains(hold_call(bulk, 1).timeout(200ms).result().wait().error().explain(),
+                   "the node already holds"));
+    CHECK(upload.finish().result().wait());
+    CHECK(hold_call(bulk, 1).result().wait());
   }));
 }
 
 TEST_CASE("a malformed item fails its upload with INVALID_ARGUMENT") {
   CHECK(troupe::testing::simulate(1, [](troupe::testing::simulation& cluster) {
     cluster.host<value_depot>();
-    auto upload = cluster.client<depot::zero_copy::Depot>().store().wait();
+    auto upload = cluster.client<depot::zero_copy::Depot>().store().result().wait();
     const auto put_struct_in_name = [](auto item) {
       capnp::AnyStruct::Builder(std::move(item)).getPointerSection()[0].initAsAnyStruct(1, 0);
     };
     CHECK(upload.send(put_struct_in_name).wait());
-    CHECK(upload.finish().wait().error().code == troupe::code::invalid_argument);
+    CHECK(upload.finish().result().wait().error().code == troupe::code::invalid_argument);
   }));
 }
 
@@ -194,6 +196,7 @@ TEST_CASE("the deepest parameters that a service accepts can be returned inside 
             auto node = params.initTree();
             for (int level = 2; level < levels; ++level) node = node.initNext();
           })
+          .result()
           .wait();
     };
     CHECK(wrap(192));

@@ -42,7 +42,7 @@ constexpr std::string_view zero_copy_guide = "guides/zero-copy.md";
 TEST_CASE("a handler that uses kept parameters crashes") {
   const auto report = crash_report_of([](troupe::testing::simulation& cluster) {
     const auto stub = cluster.host<careless_depot>();
-    for (int i = 0; i < 2; ++i) (void)stub.restock({.count = 1}).wait();
+    for (int i = 0; i < 2; ++i) (void)stub.restock({.count = 1}).result().wait();
   });
   CHECK(contains(report, zero_copy_guide));
 }
@@ -50,7 +50,7 @@ TEST_CASE("a handler that uses kept parameters crashes") {
 TEST_CASE("a caller that uses the Reader of a destroyed response crashes") {
   const auto report = crash_report_of([](troupe::testing::simulation& cluster) {
     cluster.host<value_depot>();
-    auto reply = cluster.client<depot::zero_copy::Depot>().take("pen").wait();
+    auto reply = cluster.client<depot::zero_copy::Depot>().take("pen").result().wait();
     const auto results = reply.value();
     reply = {};
     cluster.check(results.getLeft() == 9, "the results are intact");
@@ -61,7 +61,7 @@ TEST_CASE("a caller that uses the Reader of a destroyed response crashes") {
 TEST_CASE("a caller that uses the Readers of destroyed stream items crashes") {
   const auto report = crash_report_of([](troupe::testing::simulation& cluster) {
     cluster.host<value_depot>();
-    auto listing = cluster.client<depot::zero_copy::Depot>().list("n").wait();
+    auto listing = cluster.client<depot::zero_copy::Depot>().list("n").result().wait();
     std::vector<capnp::Text::Reader> names;
     while (const auto item = listing.next().wait()) names.push_back(item->getName());
     cluster.check(names.back()[0] == 'n', "the last item is intact");

@@ -73,11 +73,11 @@ TYPE_TO_STRING(zero_copy_depot);
 
 TEST_CASE_TEMPLATE("a caller with values makes unary calls", Service, value_depot, zero_copy_depot) {
   with_depot<Service, depot::Depot>([](const troupe::client<depot::Depot>& stub) {
-    CHECK(stub.name().wait().value() == "depot");
-    CHECK(stub.take("pen").wait().value() ==
+    CHECK(stub.name().wait() == "depot");
+    CHECK(stub.take("pen").wait() ==
           depot::Depot::TakeResults{.item = {.name = "pen", .count = 1}, .left = 9});
-    CHECK(stub.restock({.name = "ink", .count = 1}).wait().value() == depot::Item{.name = "ink", .count = 2});
-    const auto failure = stub.take("pen", 13).wait().error();
+    CHECK(stub.restock({.name = "ink", .count = 1}).wait() == depot::Item{.name = "ink", .count = 2});
+    const auto failure = stub.take("pen", 13).result().wait().error();
     CHECK(failure.code == troupe::code::out_of_range);
     CHECK(failure.details.as<depot::Shortage>().value() == depot::Shortage{.missing = 3});
   });
@@ -86,18 +86,18 @@ TEST_CASE_TEMPLATE("a caller with values makes unary calls", Service, value_depo
 TEST_CASE_TEMPLATE("a caller with values uses streams, and keeps their items", Service, value_depot,
                    zero_copy_depot) {
   with_depot<Service, depot::Depot>([](const troupe::client<depot::Depot>& stub) {
-    auto listing = stub.list("n").wait();
+    auto listing = stub.list("n").result().wait();
     CHECK(listing.value() == listed_items);
     std::vector<depot::Item> items;
     while (const auto item = listing.next().wait()) items.push_back(*item);
 
-    auto upload = stub.store().wait();
+    auto upload = stub.store().result().wait();
     for (const auto& item : items) CHECK(upload.send(item).wait());
-    const auto names = upload.finish().wait().value();
+    const auto names = upload.finish().wait();
     REQUIRE(names.size() == listed_items);
     for (std::size_t i = 0; i < names.size(); ++i) CHECK(names[i] == "n" + std::to_string(i));
 
-    auto talk = stub.shout().wait();
+    auto talk = stub.shout().result().wait();
     CHECK(talk.send("hey").wait());
     CHECK(talk.next().wait().value() == "hey!");
     talk.close_send();
@@ -107,14 +107,14 @@ TEST_CASE_TEMPLATE("a caller with values uses streams, and keeps their items", S
 
 TEST_CASE_TEMPLATE("a caller with Readers makes unary calls", Service, value_depot, zero_copy_depot) {
   with_depot<Service, depot::zero_copy::Depot>([](const troupe::client<depot::zero_copy::Depot>& stub) {
-    const auto named = stub.name().wait();
+    const auto named = stub.name().result().wait();
     CHECK(text_of(named.value().getName()) == "depot");
-    const auto taken = stub.take("pen").wait();
+    const auto taken = stub.take("pen").result().wait();
     CHECK(text_of(taken.value().getItem().getName()) == "pen");
     CHECK(taken->getLeft() == 9);
-    const auto restocked = stub.restock([](auto item) { item.setCount(1); }).wait();
+    const auto restocked = stub.restock([](auto item) { item.setCount(1); }).result().wait();
     CHECK(restocked.value().getCount() == 2);
-    const auto failure = stub.take("pen", 13).wait().error();
+    const auto failure = stub.take("pen", 13).result().wait().error();
     CHECK(failure.details.as<depot::zero_copy::Shortage>().value().getMissing() == 3);
   });
 }
@@ -122,19 +122,19 @@ TEST_CASE_TEMPLATE("a caller with Readers makes unary calls", Service, value_dep
 TEST_CASE_TEMPLATE("a caller with Readers uses streams, and keeps their items", Service, value_depot,
                    zero_copy_depot) {
   with_depot<Service, depot::zero_copy::Depot>([](const troupe::client<depot::zero_copy::Depot>& stub) {
-    auto listing = stub.list("n").wait();
+    auto listing = stub.list("n").result().wait();
     CHECK(listing.value().getTotal() == listed_items);
     std::vector<troupe::stream_item<depot::zero_copy::Item>> items;
     while (auto item = listing.next().wait()) items.push_back(std::move(item));
 
-    auto upload = stub.store().wait();
+    auto upload = stub.store().result().wait();
     for (const auto& item : items) CHECK(upload.send(*item).wait());
-    const auto stored = upload.finish().wait();
+    const auto stored = upload.finish().result().wait();
     REQUIRE(stored.value().getNames().size() == listed_items);
     for (capnp::uint i = 0; i < listed_items; ++i)
       CHECK(text_of(stored->getNames()[i]) == "n" + std::to_string(i));
 
-    auto talk = stub.shout().wait();
+    auto talk = stub.shout().result().wait();
     CHECK(talk.send("hey").wait());
     const auto echo = talk.next().wait();
     CHECK(text_of(*echo) == "hey!");
@@ -147,7 +147,7 @@ TEST_CASE("unknown fields of named parameters and results pass through a caller 
   with_depot<value_depot, depot::Depot>([](const troupe::client<depot::Depot>& stub) {
     depot::NewerItem item{
         .name = "sofa", .which = depot::NewerItem::courier{"ups"}, .weight = 40, .tags = {"red"}};
-    const auto restocked = stub.restock(convert<depot::Item>(item)).wait().value();
+    const auto restocked = stub.restock(convert<depot::Item>(item)).wait();
     ++item.count;
     CHECK(convert<depot::NewerItem>(restocked) == item);
   });
@@ -156,9 +156,9 @@ TEST_CASE("unknown fields of named parameters and results pass through a caller 
 TEST_CASE("a handler can keep a parameter") {
   with_depot<remembering_depot, depot::Depot>([](const troupe::client<depot::Depot>& stub) {
     const depot::Item first{.name = std::string(100, 'a')};
-    CHECK(stub.restock(first).wait());
-    CHECK(stub.restock({.name = std::string(100, 'b')}).wait().value() == first);
-    CHECK(stub.name().wait().error().code == troupe::code::unimplemented);
+    CHECK(stub.restock(first).result().wait());
+    CHECK(stub.restock({.name = std::string(100, 'b')}).wait() == first);
+    CHECK(stub.name().result().wait().error().code == troupe::code::unimplemented);
   });
 }
 

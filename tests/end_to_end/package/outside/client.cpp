@@ -1,7 +1,5 @@
 #include "client.hpp"
 
-#include <stdexcept>
-
 #include <troupe/troupe.hpp>
 
 #include "orders/desk.troupe.hpp"
@@ -9,7 +7,5 @@
 std::int64_t place_order(const std::string& address, const std::string& user,
                          const std::vector<std::string>& items) {
   auto node = troupe::connect(address, {.log = {.level = "warn"}});
-  const auto placed = node.client<orders::Desk>().place(user, items).wait();
-  if (!placed) throw std::runtime_error(placed.error().explain());
-  return placed->sum.cents;
+  return node.client<orders::Desk>().place(user, items).wait().sum.cents;
 }

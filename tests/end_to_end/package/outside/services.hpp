@@ -43,8 +43,8 @@ class order_service final : public orders::DeskService {
   troupe::task<PlaceResults> place(troupe::context& ctx, std::string user,
                                    std::vector<std::string> items) override {
     common::Money sum;
-    for (const auto& item : items) sum.cents += (co_await stock_.priceOf(ctx, item)).value().cents;
-    const auto bill = (co_await bills_.charge(ctx, user, sum)).value();
+    for (const auto& item : items) sum.cents += (co_await stock_.priceOf(ctx, item)).cents;
+    const auto bill = co_await bills_.charge(ctx, user, sum);
     co_return {.bill = bill, .sum = sum};
   }
 

@@ -19,8 +19,7 @@ TEST_CASE("a handler can await any number of tasks even in an unoptimized build"
   troupe::node node({.cluster = "test", .log = {.level = "error"}});
   node.host<counting_service>();
   const auto price = node.client<stock::Desk>().priceOf("plums").wait();
-  REQUIRE(price);
-  CHECK(price->cents == 300'000);
+  CHECK(price.cents == 300'000);
 }
 
 TEST_CASE("an order costs the sum of its items and an unknown item is an error") {

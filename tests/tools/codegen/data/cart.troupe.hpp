@@ -95,6 +95,8 @@ template <>
 struct value_traits<::shop::Item> {
   static constexpr ::std::string_view name = "Item";
   static constexpr struct_layout layout{.id = 0xaa544d857bb33cc4ULL, .data_words = 1, .pointers = 1};
+  static void read(::capnp::AnyStruct::Reader, ::shop::Item&, decode_budget&);
+  static void write(::capnp::AnyStruct::Builder, const ::shop::Item&);
   static void visit(auto& value, auto& visitor) {
     visitor.pointer({.name = "name", .offset = 0}, value.name);
     visitor.scalar({.name = "count", .offset = 0}, value.count);
@@ -190,6 +192,18 @@ class CartService : public ::troupe::service {
 
   template <class Served_>
   static constexpr auto unimplemented_by() {
+    static_assert(!requires { &Served_::get; } ||
+        requires { ::troupe::detail::inherited_from<CartService, ::troupe::task<>(::troupe::context&, GetParams::Reader, GetResults::Builder)>::check_type(&Served_::get); } ||
+        requires { ::troupe::detail::inherited_from<CartService, ::troupe::task<::std::vector<::shop::Item>>(::troupe::context&, ::std::string)>::check_type(&Served_::get); },
+        "get() has the wrong signature; add `override` to see the right one");
+    static_assert(!requires { &Served_::add; } ||
+        requires { ::troupe::detail::inherited_from<CartService, ::troupe::task<>(::troupe::context&, AddParams::Reader, AddResults::Builder)>::check_type(&Served_::add); } ||
+        requires { ::troupe::detail::inherited_from<CartService, ::troupe::task<::std::uint32_t>(::troupe::context&, ::std::string, ::shop::Item)>::check_type(&Served_::add); },
+        "add() has the wrong signature; add `override` to see the right one");
+    static_assert(!requires { &Served_::checkout; } ||
+        requires { ::troupe::detail::inherited_from<CartService, ::troupe::task<>(::troupe::context&, CheckoutParams::Reader, CheckoutResults::Builder)>::check_type(&Served_::checkout); } ||
+        requires { ::troupe::detail::inherited_from<CartService, ::troupe::task<::std::string>(::troupe::context&, ::std::string)>::check_type(&Served_::checkout); },
+        "checkout() has the wrong signature; add `override` to see the right one");
     return ::std::array{
         requires {
           ::troupe::detail::inherited_from<CartService, ::troupe::task<>(::troupe::context&, GetParams::Reader, GetResults::Builder)>::check(&Served_::get);

@@ -41,7 +41,7 @@ struct actor_cluster : fixture {
     double sum = 0;
     for (const auto& member : caller->members()) {
       const auto reply = caller->client<admin::Admin>().status().to_node(member.id.node).wait();
-      auto status = read_status(reply.value(), time_point{}).value();
+      auto status = read_status(*reply, time_point{}).value();
       sum += status.hosted["test.Cell"].value(name);
     }
     return sum;
@@ -231,7 +231,7 @@ time_point wait_until_declared_dead(const actor_cluster& testbed, const std::str
     for (const auto& survivor : members) {
       if (survivor.name == victim) continue;
       const auto reply = testbed.caller->client<admin::Admin>().members().to_node(survivor.id.node).wait();
-      for (const auto member : reply.value().getMembers())
+      for (const auto member : reply->getMembers())
         if (member.getName().cStr() == victim && member.getState() == "dead") return runtime::now();
     }
 }
@@ -242,8 +242,7 @@ void measure_kill() {
     measure_rate(4000, 64, [&](auto i) { return testbed.cells.set(i, 1); });
     std::vector<std::int64_t> victim_keys;
     for (int key = 0; key < 4000; ++key)
-      if (const auto reply = testbed.cells.get(key).wait(); reply.value().node == "keeper-2")
-        victim_keys.push_back(key);
+      if (testbed.cells.get(key).wait().node == "keeper-2") victim_keys.push_back(key);
     const auto kill_time = runtime::now();
     value_or_throw(testbed.cluster->kill("keeper-2", SIGKILL));
     auto detection =

@@ -10,12 +10,11 @@
 
 namespace {
 
-template <class Base>
+/// `Key` is empty for a virtual actor, whose handlers do not receive the key.
+template <class Base, class... Key>
 class constant_service final : public Base {
  public:
-  explicit constant_service(const troupe::actor_key& = {}) {}
-
-  troupe::task<typename Base::GetResults> get(troupe::context&, std::int64_t) override {
+  troupe::task<typename Base::GetResults> get(troupe::context&, Key...) override {
     co_return {.value = 1, .node = "keeper-1"};
   }
 };
@@ -34,7 +33,7 @@ int main(int argc, char** argv) {
     if (on_event_loop) config.runs_on = troupe::placement::event_loop;
     if (with_leases) config.actors.consistency = troupe::consistency::lease;
     const auto store = troupe::open_store(store_uri);
-    node.host<constant_service<bench::OrdinaryService>>(config);
+    node.host<constant_service<bench::OrdinaryService, std::int64_t>>(config);
     troupe::host_virtual<constant_service<bench::StatelessService>>(node, config, store);
     troupe::host_virtual<troupe::test::cell>(node, config, store, node.name());
   });

@@ -97,8 +97,7 @@ class bank_workload {
   explicit bank_workload(const node& caller) : caller_(caller) {
     for (auto& balance : expected_balances_) {
       names_.push_back("account " + std::to_string(names_.size()));
-      const auto opened = caller.client<bank::Account>().open(names_.back(), 1000).wait();
-      balance = opened.value();
+      balance = caller.actor<bank::Account>(names_.back()).open(1000).wait();
     }
     for (unsigned i = 0; i < 8; ++i)
       threads_.emplace_back([this, i](const std::stop_token& stop) { run_customer(i, stop); });
@@ -120,8 +119,8 @@ class bank_workload {
   unsigned count_wrong_balances() const {
     unsigned count = 0;
     for (std::size_t i = 0; i < names_.size(); ++i) {
-      const auto reply = caller_.client<bank::Account>().statement(names_[i]).timeout(call_timeout).wait();
-      count += reply.value().balance != expected_balances_[i];
+      const auto state = caller_.actor<bank::Account>(names_[i]).statement().timeout(call_timeout).wait();
+      count += state.balance != expected_balances_[i];
     }
     return count;
   }
@@ -132,7 +131,8 @@ class bank_workload {
     for (; !stop.stop_requested(); std::this_thread::sleep_for(20ms), ++transfers_) {
       const auto payer = random.below(accounts), payee = (payer + 1 + random.below(accounts - 1)) % accounts;
       const auto cents = 1 + random.below(500);
-      const auto reply = stub.transfer(names_[payer], names_[payee], cents).timeout(call_timeout).wait();
+      const auto reply =
+          stub.transfer(names_[payer], names_[payee], cents).timeout(call_timeout).result().wait();
       if (!reply && !is_quarantined(reply) && failures_++ == 0)
         std::printf("first failure:\n%s\n", reply.error().explain().c_str());
       if (reply && *reply) expected_balances_[payer] -= cents, expected_balances_[payee] += cents;

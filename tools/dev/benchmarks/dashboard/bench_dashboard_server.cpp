@@ -19,13 +19,13 @@ class tree_service final : public bench::TreeService {
   explicit tree_service(std::vector<tree_client> children) : children_(std::move(children)) {}
 
   troupe::task<> get(troupe::context& ctx) override {
-    for (const auto& child : children_) (void)co_await child.get(ctx);
+    for (const auto& child : children_) (void)co_await child.get(ctx).result();
   }
   troupe::task<> list(troupe::context& ctx) override {
-    for (const auto& child : children_) (void)co_await child.list(ctx);
+    for (const auto& child : children_) (void)co_await child.list(ctx).result();
   }
   troupe::task<> search(troupe::context& ctx) override {
-    for (const auto& child : children_) (void)co_await child.search(ctx);
+    for (const auto& child : children_) (void)co_await child.search(ctx).result();
   }
 
  private:

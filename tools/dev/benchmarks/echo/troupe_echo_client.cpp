@@ -80,7 +80,7 @@ class driver final : public bench::DriverService {
     if (load_.options.mode == "stream") co_return co_await read_stream();
     if (load_.options.mode == "upload") co_return co_await write_stream();
     for (auto ticket = load_.recorder.start_first_call(); ticket;) {
-      const auto reply = co_await load_.call();
+      const auto reply = co_await load_.call().result();
       ticket = load_.complete_call(*ticket, reply);
     }
     if (load_.recorder.is_finished()) load_.finished.set_value();
@@ -88,9 +88,9 @@ class driver final : public bench::DriverService {
 
  private:
   troupe::task<> write_stream() {
-    auto stream = co_await load_.echo.drain();
+    auto stream = co_await load_.echo.drain().result();
     for (auto ticket = load_.recorder.start_first_call(); ticket;) {
-      if (!co_await stream.send(load_.body))
+      if (!co_await stream.send(load_.body).result())
         load_.recorder.record_failure("the server stopped reading the stream");
       ticket = load_.recorder.complete_call(*ticket);
     }

@@ -26,8 +26,7 @@ troupe::task<> handle_request(troupe::context& ctx, troupe::duration service_tim
   const auto work_slice = service_time / static_cast<int>(downstream.size() + 1);
   bench::simulate_work(work_slice);
   for (const auto& dependency : downstream) {
-    const auto reply = co_await dependency.serve(ctx);
-    if (!reply) co_return ctx.fail(reply.error());
+    co_await dependency.serve(ctx);
     bench::simulate_work(work_slice);
   }
 }

@@ -70,7 +70,7 @@ void caller::call(std::uint64_t index, load::completion done) {
 }
 
 result<caller::router_counts> caller::router_counters() const {
-  const auto reply = node_.client<admin::Admin>().connections().to_node(node_.self().node).wait();
+  const auto reply = node_.client<admin::Admin>().connections().to_node(node_.self().node).result().wait();
   if (!reply) return error{reply.error().code, reply.error().explain()};
   router_counts counts;
   for (const auto counter : reply->getCounters()) {

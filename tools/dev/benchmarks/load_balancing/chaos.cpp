@@ -149,6 +149,7 @@ class fault_injector {
         .behave(slowness, false)
         .to_node(node_id_of(cluster_.name(), node_name))
         .timeout(300ms)
+        .result()
         .wait();
     return {};
   }

@@ -103,6 +103,7 @@ result<void> fixture::configure_victim(double slowness, bool failing) {
                          .behave(slowness, failing)
                          .to_node(victim_id)
                          .timeout(control_timeout)
+                         .result()
                          .wait();
   if (!reply) return error{reply.error().code, reply.error().explain()};
   return {};

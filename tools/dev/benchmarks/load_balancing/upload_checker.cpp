@@ -21,12 +21,12 @@ upload_checker::upload_checker(const node& sender_node, unsigned senders) {
 }
 
 void upload_checker::send(const client<bench::Work>& service_client) {
-  auto stream = service_client.total().wait();
+  auto stream = service_client.total().result().wait();
   for (std::uint64_t i = 1; stream && i <= items_per_upload; ++i) {
-    if (!stream.send({.value = i}).wait()) break;
+    if (!stream.send({.value = i}).result().wait()) break;
     std::this_thread::sleep_for(item_interval);
   }
-  const auto reply = std::move(stream).finish().wait();
+  const auto reply = std::move(stream).finish().result().wait();
   const std::lock_guard lock(mutex_);
   ++outcome_.uploads;
   if (reply) {

@@ -49,10 +49,10 @@ result<void> measure(unsigned streams, bool unread, bool sleeping, const std::fi
   const auto replica_pid = cluster->nodes().front().process.pid;
   const auto sample_usage = [&] { return std::pair(usage_of(replica_pid), usage_of(::getpid())); };
 
-  std::vector<decltype(source.watch(unread, sleeping).wait())> open_streams;
+  std::vector<decltype(source.watch(unread, sleeping).result().wait())> open_streams;
   open_streams.reserve(streams);
   const auto open_stream = [&]() -> result<void> {
-    auto stream = source.watch(unread, sleeping).wait();
+    auto stream = source.watch(unread, sleeping).result().wait();
     if (!stream) return error{stream.error().code, stream.error().message};
     if (!unread && !stream.next().wait()) return {code::unavailable, "a stream ended before its first item"};
     open_streams.push_back(std::move(stream));

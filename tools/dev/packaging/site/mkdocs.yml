@@ -25,6 +25,7 @@ nav:
       - guides/values.md
       - guides/streaming.md
       - guides/coroutines.md
+      - guides/databases.md
       - guides/blocking-code.md
       - guides/middleware.md
       - guides/metadata.md
@@ -51,6 +52,7 @@ nav:
   - Virtual actors:
       - guides/virtual-actors.md
       - guides/collections.md
+      - guides/stored-data.md
       - guides/exactly-once.md
       - guides/durable-messages.md
       - guides/actor-streams.md

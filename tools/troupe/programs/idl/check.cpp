@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdio>
 #include <filesystem>
+#include <map>
 #include <nlohmann/json.hpp>
 #include <set>
 
@@ -16,6 +17,7 @@
 #include "idl_check/git_revision.hpp"
 #include "output.hpp"
 #include "wire/annotations.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 
@@ -107,6 +109,42 @@ bool compare_with_replicas(const connection& cluster, const idl_check::release& 
   return !replicas.empty();
 }
 
+/// Returns the schemas in all actor stores of the cluster.
+std::multimap<std::string, reflection::schema_history> fetch_stored_schemas(const connection& cluster,
+                                                                            const idl_check::release& after) {
+  std::map<std::uint64_t, std::pair<node_id, std::string>> users;  // a replica for each store
+  for (const auto& member : cluster.live_members())
+    for (const auto& offered : member.registration.services)
+      if (offered.store_id != 0 || after.actors.contains(offered.name))
+        users[offered.store_id] = {member.id.node, offered.name};
+  if (users.size() > 1) users.erase(0);  // That replica may have the wrong store.
+  std::multimap<std::string, reflection::schema_history> histories;
+  for (const auto& [store, replica] : users) {
+    const auto reply = response_or_throw(
+        cluster.actor_admin().storedSchemas(replica.second).to_node(replica.first).result().wait());
+    for (const auto schema : reply->getSchemas())
+      histories.emplace(
+          wire::text_of(schema.getName()),
+          value_or_throw(reflection::schema_history::parse(wire::bytes_of(schema.getHistory()))));
+  }
+  return histories;
+}
+
+std::vector<detected_change> compare_with_stores(const connection& cluster, const idl_check::release& after) {
+  const auto histories = fetch_stored_schemas(cluster, after);
+  std::vector<std::uint64_t> interfaces;
+  for (const auto& entry : after.actors) interfaces.push_back(entry.second.interface_id);
+  std::vector<detected_change> changes;
+  for (const auto& [name, history] : histories) {
+    for (auto& change : idl_check::changes_to_store(name, history, after))
+      changes.push_back({std::move(change)});
+    for (const auto& [service, data] : after.actors)
+      if (!histories.contains(service) && history.is_renamed_by(data.interface_id, data.file_id, interfaces))
+        changes.push_back({idl_check::orphaned_actors(name)});
+  }
+  return changes;
+}
+
 /// Warns about what the check does not cover: running services that are not in the files, and dead nodes.
 void warn_about_unchecked(const connection& cluster, const idl_check::release& after) {
   std::set<std::string> services, dead;
@@ -131,8 +169,8 @@ void warn_about_unchecked(const connection& cluster, const idl_check::release& a
 std::vector<detected_change> compare_with_cluster(const common_options& common, idl_check::release after) {
   const connection cluster(common);
   warn_about_unchecked(cluster, after);
-  std::vector<detected_change> changes;
-  bool any_running = false;
+  auto changes = compare_with_stores(cluster, after);
+  bool any_running = !changes.empty();
   for (auto& interface : after.services) {
     idl_check::release release;
     const auto& service = release.services.emplace_back(std::move(interface));

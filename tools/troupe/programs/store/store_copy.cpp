@@ -7,6 +7,7 @@
 #include <cstring>
 #include <filesystem>
 #include <map>
+#include <random>
 #include <span>
 #include <thread>
 
@@ -72,16 +73,21 @@ store_survey survey_store(storage::database& store) {
   }
 }
 
-void require_no_live_nodes(storage::database& store) {
-  const auto before = survey_store(store).internal_versions;
-  if (before.empty()) return;
+/// Returns true if nodes keep writing Troupe's own rows whose service starts with `prefix`.
+bool has_live_nodes(storage::database& store, const std::string& prefix = {}) {
+  const auto read_versions = [&] {
+    auto versions = survey_store(store).internal_versions;
+    std::erase_if(versions, [&](const auto& row) { return !row.first.first.starts_with(prefix); });
+    return versions;
+  };
+  const auto before = read_versions();
+  if (before.empty()) return false;
   constexpr duration poll_interval = 250ms;
   for (duration waited{0}; waited < 3 * sharding::store_health::heartbeat_interval; waited += poll_interval) {
     std::this_thread::sleep_for(poll_interval);
-    if (survey_store(store).internal_versions != before)
-      throw command_error(exit_failed,
-                          "running nodes are using the target store; stop them, or pass --force");
+    if (read_versions() != before) return true;
   }
+  return false;
 }
 
 void require_may_overwrite(storage::database& target, const copy_options& options) {
@@ -94,7 +100,9 @@ void require_may_overwrite(storage::database& target, const copy_options& option
 /// Checks an existing target before opening it for writing, so that a rejected target stays unchanged.
 database_ptr connect_target(const std::string& location, const copy_options& options) {
   if (const auto existing = connect_store(location, storage::if_missing::fail)) {
-    if (!options.force) require_no_live_nodes(**existing);
+    if (!options.force && has_live_nodes(**existing))
+      throw command_error(exit_failed,
+                          "running nodes are using the target store; stop them, or pass --force");
     require_may_overwrite(**existing, options);
   } else if (existing.error().code != code::not_found) {
     value_or_throw(result<void>(existing.error()));
@@ -126,6 +134,7 @@ std::uint64_t copy_rows(storage::database& source, storage::database& target, co
     range.after = {page.back().service, page.back().key};
     std::vector<storage::row_update> insertions;
     for (auto& row : page) {
+      if (row.service == virtual_actors::schema_service) insertions.push_back({row});
       if (virtual_actors::is_internal_service(row.service)) continue;
       damaged += !virtual_actors::actor_record::parse(row.bytes);
       ++totals.rows;
@@ -156,10 +165,21 @@ std::uint64_t copy_entries(storage::database& source, storage::database& target,
   }
 }
 
+/// Returns the id of the store, or a new one if it has none.
+std::string id_for(storage::database& store) {
+  const auto rows = value_or_throw(store.scan({.service = virtual_actors::store_id_service}));
+  std::random_device random;
+  return rows.empty() ? virtual_actors::encode_number(std::uint64_t{random()} << 32 | random() | 1)
+                      : rows.front().bytes;
+}
+
 copy_totals copy_actors(storage::database& source, storage::database& target, const copy_options& options) {
   value_or_throw(target.begin(storage::transaction_kind::exclusive));
   require_may_overwrite(target, options);
+  // With the source's id, nodes could move to the copy one by one, and lose the source's later writes.
+  const storage::row_update own_id{{virtual_actors::store_id_service, "", 1, id_for(target)}};
   value_or_throw(target.delete_all());
+  save_all(target, {&own_id, 1});
   value_or_throw(source.begin(storage::transaction_kind::snapshot));
   copy_totals totals;
   const auto damaged_rows = copy_rows(source, target, totals);
@@ -214,6 +234,25 @@ copy_totals restore_store(const std::string& file, const std::string& location, 
 copy_totals copy_store(const std::string& from, const std::string& to, const copy_options& options) {
   const auto source = value_or_throw(connect_store(from, storage::if_missing::fail));
   return copy_actors(*source, *connect_target(to, options), options);
+}
+
+void drop_service(const std::string& location, const std::string& service) {
+  const auto store = value_or_throw(connect_store(location, storage::if_missing::fail));
+  if (has_live_nodes(*store, service + '/'))
+    throw command_error(exit_failed, "running nodes are hosting " + service + "; stop them first");
+  value_or_throw(store->begin(storage::transaction_kind::exclusive));
+  std::vector<storage::row_update> schemas;
+  for (const auto& [row, version] : survey_store(*store).internal_versions)
+    if (row.first == virtual_actors::schema_service && row.second.substr(0, row.second.find('/')) == service)
+      schemas.push_back({{row.first, row.second}, version});
+  if (schemas.empty())
+    throw command_error(exit_not_found,
+                        "the store has no service " + service + "; see troupe actor store check");
+  save_all(*store, schemas);
+  for (const auto suffix :
+       {std::string_view(), virtual_actors::inbox_suffix, virtual_actors::directory_suffix})
+    value_or_throw(store->delete_service(service + std::string(suffix)));
+  value_or_throw(store->commit());
 }
 
 }  // namespace troupe::command

@@ -188,13 +188,15 @@ class postgres_database final : public database {
     parameters.insert(parameters.end(), {postgres_number(entry_page::max_bytes), postgres_number(max_bytes)});
     const auto table = connection_.read(read_statement_.c_str(), parameters);
     if (!table) return table.error();
-    constexpr int name_column = 0, total_column = 4, place_column = 5, version_column = 6;
+    constexpr int name_column = 0, due_column = 2, total_column = 4, place_column = 5, version_column = 6;
     std::vector<std::optional<entry_page>> pages;
     for (int i = 0; const auto& query : queries) {
       auto& response = pages.emplace_back();
       page_builder page(query.limit);
       for (; i < table->size() && table->number(i, place_column) == pages.size(); ++i)
-        if (!table->bytes(i, name_column).empty())
+        if (query.order == entry_order::count_by_name)
+          page.set_count(table->number(i, due_column), std::string(table->bytes(i, name_column)));
+        else if (!table->bytes(i, name_column).empty())
           page.add(to_entry(*table, i, query.range.service, query.range.key));
       if (table->number(i - 1, total_column) <= max_bytes)
         response = page.take(table->number(i - 1, version_column));
@@ -240,11 +242,17 @@ class postgres_database final : public database {
   result<void> delete_all() override {
     return execute("WITH deleted AS (DELETE FROM troupe_rows) DELETE FROM troupe_entries");
   }
+  result<void> delete_service(const std::string& service) override {
+    return execute(
+        "WITH deleted AS (DELETE FROM troupe_rows WHERE service = $1) DELETE FROM troupe_entries WHERE "
+        "service = $1",
+        {service});
+  }
   result<void> commit() override { return connection_.commit(); }
 
  private:
-  result<void> execute(const char* statement) {
-    const auto outcome = connection_.write(statement);
+  result<void> execute(const char* statement, const std::vector<std::string>& parameters = {}) {
+    const auto outcome = connection_.write(statement, parameters);
     return outcome ? result<void>() : outcome.error();
   }
 

@@ -28,7 +28,7 @@ inline constexpr const char* postgres_tables = R"(
     EXECUTE 'ALTER TABLE troupe_entries ALTER bytes SET COMPRESSION lz4';
   EXCEPTION WHEN feature_not_supported OR syntax_error THEN NULL;
   END;
-  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 2 AS version;)";
+  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 3 AS version;)";
 
 // These settings apply while a function runs. They keep a plan that was made for a small table fast when the
 // table grows.
@@ -132,7 +132,8 @@ inline constexpr postgres_function postgres_save_entries{"troupe_save_entries", 
 
 // Reads a batch of pages. Returns at least one row for each query, whose `name` is null if the page is empty.
 // `total` is the size of the page up to and including an entry. A page ends when that reaches $8, and an
-// entry has no `bytes` if it exceeds $9. The values of `ordering` are those of `entry_order`.
+// entry has no `bytes` if it exceeds $9. The values of `ordering` are those of `entry_order`. A count is
+// returned in `due`.
 inline constexpr postgres_function postgres_read_entries{"troupe_read_entries", R"(
   (text[], bytea[], bytea[], bytea[], bigint[], bigint[], bigint[], bigint, bigint)
   RETURNS TABLE (name bytea, shard integer, due bigint, bytes bytea, total bigint, place bigint,
@@ -156,6 +157,11 @@ inline constexpr postgres_function postgres_read_entries{"troupe_read_entries", 
         UNION ALL
         (SELECT * FROM troupe_entries WHERE ordering = 2 AND service = asked.service AND key = asked.key
            AND due > 0 AND (due, name) >= (first_due, first_name) ORDER BY due, name LIMIT max_count)
+        UNION ALL
+        (SELECT '', '', (array_agg(name))[count(*)], 0, count(*), '' FROM (
+           SELECT name FROM troupe_entries WHERE ordering = 3 AND service = asked.service AND key = asked.key
+             AND name >= first_name AND name < end_name ORDER BY name LIMIT max_count) AS counted
+         HAVING count(*) > 0)
       ) AS listed) AS page ON total - length(bytes) < least($8, $9 + 1);
   END)"};
 

@@ -26,7 +26,7 @@ constexpr const char* sqlite_tables = R"(
   CREATE INDEX IF NOT EXISTS troupe_due_by_key ON troupe_entries (service, key, due, name) WHERE due > 0;
   CREATE INDEX IF NOT EXISTS troupe_due_by_shard ON troupe_entries (service, shard, due, key, name)
     WHERE due > 0;
-  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 2 AS version;
+  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 3 AS version;
   COMMIT)";
 
 constexpr const char* sqlite_version = R"(
@@ -68,6 +68,10 @@ constexpr const char* sqlite_read_due = R"(
   SELECT service, key, name, shard, due, CASE WHEN length(bytes) <= ?5 THEN bytes END, length(bytes)
   FROM troupe_entries INDEXED BY troupe_due_by_key
   WHERE service = CAST(?1 AS TEXT) AND key = ?2 AND (due, name) >= (?4, ?3) AND due > 0 ORDER BY due, name)";
+constexpr const char* sqlite_count = R"(
+  SELECT '', '', max(name), 0, 0, '', count(*) FROM (
+    SELECT name FROM troupe_entries WHERE service = CAST(?1 AS TEXT) AND key = ?2 AND name >= ?3 AND name < ?4
+    ORDER BY name LIMIT ?5))";
 // SQLite skips to the next shard as soon as an entry sorts after the whole page. The OFFSET keeps the bytes
 // out of that sort.
 constexpr const char* sqlite_list_due = R"(
@@ -232,6 +236,12 @@ class sqlite_database final : public database {
   result<void> delete_all() override {
     return execute_or_fail("DELETE FROM troupe_rows; DELETE FROM troupe_entries");
   }
+  result<void> delete_service(const std::string& service) override {
+    for (const auto* const sql : {"DELETE FROM troupe_rows WHERE service = CAST(?1 AS TEXT)",
+                                  "DELETE FROM troupe_entries WHERE service = CAST(?1 AS TEXT)"})
+      if (!select_number(sql, service)) return roll_back_with_error();
+    return {};
+  }
   result<void> commit() override { return execute_or_fail("COMMIT"); }
 
  private:
@@ -325,12 +335,16 @@ class sqlite_database final : public database {
       is_too_large = page.bytes() + found.number(6) > max_bytes;
       return !is_too_large && page.add(found.to_entry());
     };
+    const auto count = [&](const sqlite_statement& found) {
+      return page.set_count(found.number(6), found.to_entry().name), true;
+    };
     const auto* const by_name =
         query.order == entry_order::by_name ? sqlite_read_ascending : sqlite_read_descending;
-    const bool succeeded =
-        query.order == entry_order::by_due
-            ? select(sqlite_read_due, append, service, key, first, query.first_due, max_bytes)
-            : select(by_name, append, service, key, first, end, max_bytes);
+    const bool succeeded = query.order == entry_order::by_due ? select(sqlite_read_due, append, service, key,
+                                                                       first, query.first_due, max_bytes)
+                           : query.order == entry_order::count_by_name
+                               ? select(sqlite_count, count, service, key, first, end, query.limit)
+                               : select(by_name, append, service, key, first, end, max_bytes);
     if (!is_too_large) response = page.take(*row_version);
     return succeeded;
   }

@@ -12,6 +12,7 @@
 
 #include <capnp/any.h>
 
+#include <troupe/actor_key.hpp>
 #include <troupe/detail/api/handles.hpp>
 #include <troupe/schedule.hpp>
 #include <troupe/task.hpp>
@@ -23,11 +24,9 @@ struct log_retention;
 
 namespace detail {
 
-/// Identifies a `state_map` or `state_log` within its actor.
-struct collection_id {
-  enum class kind : char { map = 'm', log = 'l' } type;
-  std::string name;
-};
+/// Identifies a `state_map` or `state_log` within its actor, by the index of its field among the pointers of
+/// the struct `State`. Neither a new name nor a new field changes that index.
+using collection_id = std::uint16_t;
 
 /// The keys from `first` up to, but not including, `end`.
 struct key_range {
@@ -41,14 +40,34 @@ struct stored_item {
   capnp::AnyPointer::Reader value;
 };
 
-/// Whether a read includes the changes of the turn that is running.
-enum class read_view : bool { finished_turns, current_turn };
+/// The progress of an iteration over a collection.
+struct item_scan {
+  static constexpr std::uint32_t max_page_items = 1024;
+
+  /// Leaves out `key` and all keys that come before it in the order of the scan.
+  void skip_past(const std::string& key) {
+    if (!is_descending && keys.first <= key) keys.first = key + '\0';
+    if (is_descending && (!keys.end || key < *keys.end)) keys.end = key;
+  }
+
+  collection_id collection = 0;
+  key_range keys{};  // those after the last item that was yielded
+  bool is_descending = false;
+  std::optional<std::uint64_t> position{};  // of a log: that of the next page, or 0 for the oldest item
+  bool skips_dropped = false;               // of a log: dropped items are not an error
+  bool waits_at_end = false;                // of a log
+  bool is_exhausted = false;                // no page follows the current one
+  std::uint32_t page_items = 16;            // grows with each page
+  std::vector<stored_item> page{};          // in reverse order
+  std::uint64_t page_commits = 0;           // the turn's early commits when the page was read
+  std::optional<std::size_t> known_puts{};  // the turn's puts at the previous step
+};
 
 struct log_bounds {
   std::uint64_t first = 1, end = 1;
 };
 
-/// A decoded copy of an actor's state. `state.hpp` implements it for each type of state.
+/// A decoded copy of an actor's state or of an item. `typed_value` implements it for each type.
 class state_value {
  public:
   virtual ~state_value() = default;
@@ -57,6 +76,8 @@ class state_value {
   virtual void write(capnp::AnyPointer::Builder target) const = 0;
   virtual bool is_default() const = 0;
 };
+
+using value_factory = std::unique_ptr<state_value> (*)();
 
 struct state_copy {
   std::shared_ptr<const state_value> value;
@@ -70,30 +91,37 @@ struct state_copy {
 /// and document them.
 class activation_context {
  public:
+  /// Returns the activation whose actor is being constructed. Throws `std::logic_error` if there is none.
+  static activation_context& current();
+
+  virtual const actor_key& key() const = 0;
   /// Returns the value that the turns read and edit. It is always the same object.
   virtual detail::state_value& state() = 0;
-  /// Makes the current turn commit `state()`.
-  virtual void mark_edited() = 0;
+  /// Makes the current turn commit `state()`. Returns a pointer to it that the turn owns.
+  virtual std::shared_ptr<detail::state_value> edit_state() = 0;
   /// Makes the current turn delete the state, unless `state()` has other than default values by then.
   virtual void mark_cleared() = 0;
-  virtual bool has_state(detail::read_view view) const = 0;
+  virtual bool has_state() const = 0;
   /// Returns the state that the finished turns have left.
   virtual detail::state_copy snapshot() = 0;
   /// Waits until the version of `snapshot` differs from `seen`.
   virtual task<> changed(std::shared_ptr<const void> seen) = 0;
   virtual task<> commit() = 0;
 
-  virtual task<std::vector<detail::stored_item>> read_items(detail::collection_id collection,
-                                                            detail::key_range keys, std::uint32_t limit,
-                                                            bool is_descending, detail::read_view view) = 0;
-  virtual void put_item(const detail::collection_id& collection, std::string_view key,
+  virtual task<std::optional<detail::stored_item>> next_item(detail::item_scan& scan) = 0;
+  virtual task<std::uint64_t> count_items(detail::collection_id collection, detail::key_range keys) = 0;
+  /// Returns a value that the current turn owns and commits.
+  virtual task<std::shared_ptr<detail::state_value>> edit_item(detail::collection_id collection,
+                                                               std::string key,
+                                                               detail::value_factory make_value) = 0;
+  virtual void put_item(detail::collection_id collection, std::string_view key,
                         detail::write_function write) = 0;
-  virtual void erase_items(const detail::collection_id& collection, const detail::key_range& keys) = 0;
-  virtual detail::log_bounds bounds_of(const detail::collection_id& log, detail::read_view view) const = 0;
+  virtual void erase_items(detail::collection_id collection, const detail::key_range& keys) = 0;
+  virtual detail::log_bounds bounds_of(detail::collection_id log) const = 0;
   /// Returns the item's position.
-  virtual std::uint64_t append(const detail::collection_id& log, const log_retention& retention,
+  virtual std::uint64_t append(detail::collection_id log, const log_retention& retention,
                                detail::write_function write) = 0;
-  virtual void truncate(const detail::collection_id& log, std::uint64_t first) = 0;
+  virtual void truncate(detail::collection_id log, std::uint64_t first) = 0;
   virtual task<> wait_for_item(detail::collection_id log, std::uint64_t position) = 0;
 
   // An empty `timer_schedule` or `reminder_schedule` cancels the timer or reminder called `name`.

@@ -92,26 +92,13 @@ class finished_call {
   const std::vector<call_ptr>& replica_calls() const;
 
   call_ptr call_;
-};
-
-/// Sends a call, and suspends the awaiting coroutine until it has finished.
-class call_awaiter {
- public:
-  call_awaiter(call_ptr call, channel_ptr channel) : call_(std::move(call)), channel_(std::move(channel)) {}
-  call_awaiter(call_awaiter&&) = delete;
-  ~call_awaiter();
-
-  bool await_ready() const noexcept { return false; }
-  void await_suspend(awaiting_coroutine handler);
-
- protected:
-  call_ptr take_call() { return is_suspended_ = false, std::move(call_); }
 
  private:
-  call_ptr call_;
-  channel_ptr channel_;
-  bool is_suspended_ = false;
-  bool is_read_only_ = false;
+  /// The value of a streaming call is its stream.
+  template <std::derived_from<finished_call> Stream>
+  friend Stream unwrap(Stream&& stream) {
+    return static_cast<const finished_call&>(stream).throw_if_failed(), std::forward<Stream>(stream);
+  }
 };
 
 /// A call that has not been sent. `call` documents the functions. Each throws `std::logic_error` if this
@@ -135,6 +122,27 @@ struct unsent_call {
 
   call_ptr call;
   channel_ptr channel;
+};
+
+/// Sends a call, and suspends the awaiting coroutine until it has finished.
+class call_awaiter {
+ public:
+  /// Moves from `unsent`.
+  explicit call_awaiter(unsent_call& unsent) : unsent_(std::move(unsent)) {}
+  call_awaiter(call_awaiter&&) noexcept = default;
+  ~call_awaiter();
+
+  bool await_ready() const noexcept { return false; }
+  void await_suspend(awaiting_coroutine handler);
+
+ protected:
+  call_ptr take_call() { return is_suspended_ = false, std::move(unsent_.call); }
+
+  unsent_call unsent_;
+
+ private:
+  bool is_suspended_ = false;
+  bool is_read_only_ = false;
 };
 
 /// Makes `call` fail with CANCELLED, unless it has finished.

@@ -83,6 +83,9 @@ template <class Base, class Signature>
 struct inherited_from {
   template <std::same_as<Base> Owner>
   static void check(Signature Owner::*);
+  /// Accepts a handler with that type from any class.
+  template <class Owner>
+  static void check_type(Signature Owner::*);
 };
 
 }  // namespace detail

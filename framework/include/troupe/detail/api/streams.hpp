@@ -156,13 +156,22 @@ class output_awaiter : public lazy_resumable {
   void await_suspend(awaiting_coroutine handler);
 
  protected:
-  /// Returns false if the stream has ended.
+  /// Returns false if the stream has ended. Throws `call_failed` if it has failed.
   bool send(write_function write);
+  /// Returns an error in both cases.
+  result<void> try_send(write_function write);
 
   std::shared_ptr<caller_output> stream_;
 
  private:
   exclusive_wait wait_;
+};
+
+struct output_outcome_awaiter : output_awaiter {
+  explicit output_outcome_awaiter(output_awaiter capacity) : output_awaiter(std::move(capacity)) {}
+
+ protected:
+  result<void> send(write_function write) { return try_send(write); }
 };
 
 /// The stream to which a caller writes.
@@ -191,9 +200,13 @@ class [[nodiscard("an item is not sent until you use co_await or wait()")]] send
   }
   /// Blocks until the stream has capacity, then sends the item. Throws `call_failed` if it would have to
   /// block in a handler or on the event loop.
-  bool wait() && requires std::same_as<Awaiter, output_awaiter> {
+  auto wait() && requires std::derived_from<Awaiter, output_awaiter> {
     if (!this->await_ready()) block_until_ready(*this->stream_);
     return await_resume();
+  }
+  auto result() && requires std::same_as<Awaiter, output_awaiter> {
+    return send_awaiter<output_outcome_awaiter, Write>(output_outcome_awaiter(static_cast<Awaiter&&>(*this)),
+                                                       std::move(write_));
   }
 
  private:

@@ -156,12 +156,20 @@ capnp::List<capnp::AnyStruct>::Reader read_elements(capnp::AnyPointer::Reader so
 capnp::AnyPointer::Reader pointer_at(capnp::AnyStruct::Reader source, capnp::uint index);
 
 template <generated_struct T>
-void read_struct(capnp::AnyStruct::Reader source, T& value, decode_budget& budget) {
+void read_fields(capnp::AnyStruct::Reader source, T& value, decode_budget& budget) {
   std::array<std::uint64_t, value_traits<T>::layout.data_words> data{};
   std::array<bool, value_traits<T>::layout.pointers> is_pointer_read{};
   struct_reader reader(source, data, is_pointer_read, budget);
   value_traits<T>::visit(value, reader);
   value.unknown_fields = reader.unread();
+}
+
+template <generated_struct T>
+void read_struct(capnp::AnyStruct::Reader source, T& value, decode_budget& budget) {
+  if constexpr (has_compiled_codec<T>)
+    value_traits<T>::read(source, value, budget);
+  else
+    read_fields(source, value, budget);
 }
 
 /// Reads a `$Troupe.wrapper`.
@@ -297,7 +305,7 @@ struct_layout size_of(std::span<const T> values) {
 }
 
 template <class T>
-void write_struct(capnp::AnyStruct::Builder target, const T& value) {
+void write_fields(capnp::AnyStruct::Builder target, const T& value) {
   struct_writer writer(target);
   if constexpr (scalar<T>) {
     writer.scalar({}, value);
@@ -314,6 +322,14 @@ void write_struct(capnp::AnyStruct::Builder target, const T& value) {
     if (value.unknown_fields.content) writer.restore(value.unknown_fields);
     value_traits<T>::visit(value, writer);
   }
+}
+
+template <class T>
+void write_struct(capnp::AnyStruct::Builder target, const T& value) {
+  if constexpr (has_compiled_codec<T>)
+    value_traits<T>::write(target, value);
+  else
+    write_fields(target, value);
 }
 
 template <class T>

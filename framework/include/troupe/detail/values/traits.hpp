@@ -58,6 +58,12 @@ template <class T>
 concept generated_struct = requires {
   value_traits<T>::layout;
 };
+/// Satisfied if the schema's source file defines `read` and `write`, so that they are compiled only once.
+/// That holds for all structs but generic ones and the inline lists of methods.
+template <class T>
+concept has_compiled_codec = requires {
+  value_traits<T>::read;
+};
 template <class T>
 concept non_generic_struct = generated_struct<T> && requires {
   typename T::Reader;

@@ -15,9 +15,9 @@ echo 'syntax = "proto3"; import "google/protobuf/timestamp.proto";
 cd ..
 echo '@0xc1d2e3f4a5b69788; struct Cart { order @0 :import "/order.capnp".Order; }' >cart.capnp
 cat >stored.cpp <<'END'
-#include <troupe/state_map.hpp>
+#include <troupe/topic.hpp>
 #include "order.troupe.hpp"
-static_assert(sizeof(troupe::state_map<int, std::vector<Order>>) > 0);
+static_assert(sizeof(troupe::topic<Order>) > 0);
 END
 
 generate() { capnp compile -I . -I "$TROUPE_SOURCE_DIR/idl" "-o$generator" "$@"; }

@@ -210,3 +210,18 @@ struct Login {
 
   struct Card $Troupe.secret { number @0 :UInt64; }
 }
+
+struct LargeUnions {
+  union {
+    m0 @0 :Void; m1 @1 :Text; m2 @2 :Int8; m3 @3 :Void; m4 @4 :Text; m5 @5 :Int8;
+    m6 @6 :Void; m7 @7 :Text; m8 @8 :Int8; m9 @9 :Void; m10 @10 :Text; m11 @11 :Int8;
+    m12 @12 :Void; m13 @13 :Text; m14 @14 :Int8; m15 @15 :Void;
+    children @16 :List(LargeUnions);
+  }
+  named :union {
+    m0 @17 :Void; m1 @18 :Text; m2 @19 :Int8; m3 @20 :Void; m4 @21 :Text; m5 @22 :Int8;
+    m6 @23 :Void; m7 @24 :Text; m8 @25 :Int8; m9 @26 :Void; m10 @27 :Text; m11 @28 :Int8;
+    m12 @29 :Void; m13 @30 :Text; m14 @31 :Int8; m15 @32 :Void;
+    next @33 :LargeUnions;
+  }
+}

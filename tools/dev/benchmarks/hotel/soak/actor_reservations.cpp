@@ -13,31 +13,26 @@ namespace {
 
 class rooms final : public RoomsService {
  public:
-  using State = RoomsState;
-
-  rooms(const troupe::actor_key&, troupe::state<State> state) : state_(state), bookings_(state, "bookings") {}
-
-  troupe::task<bool> isAvailable(troupe::context&, std::uint32_t, std::uint32_t check_in,
-                                 std::uint32_t check_out) override {
+  troupe::task<bool> isAvailable(troupe::context&, std::uint32_t check_in, std::uint32_t check_out) override {
     co_return first_free_room(check_in, check_out) < room_count;
   }
 
-  troupe::task<std::uint32_t> book(troupe::context&, std::uint32_t, Entry entry) override {
+  troupe::task<std::uint32_t> book(troupe::context&, Entry entry) override {
     entry.room = first_free_room(entry.check_in, entry.check_out);
     if (entry.room == room_count)
       throw troupe::application_error(troupe::code::failed_precondition, "the hotel is full");
-    auto& taken = state_.edit().taken;
+    auto& taken = state_.edit()->taken;
     if (taken.size() < entry.check_out) taken.resize(entry.check_out);
     for (auto night = entry.check_in; night < entry.check_out; ++night) taken[night] |= 1ULL << entry.room;
 #if HOTEL_VERSION >= 2
     entry.note = "booked online";
-    ++state_.edit().note_count;
+    ++state_.edit()->note_count;
 #endif
     bookings_.append(entry);
     co_return entry.room;
   }
 
-  troupe::task<std::vector<Entry>> bookings(troupe::context&, std::uint32_t, std::uint64_t first) override {
+  troupe::task<std::vector<Entry>> bookings(troupe::context&, std::uint64_t first) override {
     std::vector<Entry> entries;
     const auto page = co_await bookings_.read(first, 1000);
     for (const auto& item : page) entries.push_back(item.value);
@@ -46,9 +41,7 @@ class rooms final : public RoomsService {
 
 #if HOTEL_VERSION >= 2
   /// Version 1 does not know this count, but must keep it when it saves the state.
-  troupe::task<std::uint32_t> noteCount(troupe::context&, std::uint32_t) override {
-    co_return state_->note_count;
-  }
+  troupe::task<std::uint32_t> noteCount(troupe::context&) override { co_return state_->note_count; }
 #endif
 
  private:
@@ -61,9 +54,6 @@ class rooms final : public RoomsService {
       taken |= state_->taken[night];
     return static_cast<std::uint32_t>(std::countr_one(taken));
   }
-
-  troupe::state<State> state_;
-  troupe::state_log<Entry> bookings_;
 };
 
 class reservation_service final : public ReservationService {
@@ -72,11 +62,11 @@ class reservation_service final : public ReservationService {
                                                      Stay stay) override {
     std::vector<troupe::call<bool>> calls;
     for (const auto id : ids)
-      calls.push_back(ctx.client<Rooms>().isAvailable(ctx, id, stay.check_in, stay.check_out));
-    const auto replies = co_await troupe::when_all(std::move(calls));
+      calls.push_back(ctx.actor<Rooms>(id).isAvailable(stay.check_in, stay.check_out));
+    const auto has_room = co_await troupe::when_all(std::move(calls));
     std::vector<std::uint32_t> available;
     for (std::size_t i = 0; i < ids.size(); ++i)
-      if (replies[i].value()) available.push_back(ids[i]);
+      if (has_room[i]) available.push_back(ids[i]);
     co_return available;
   }
 
@@ -84,7 +74,7 @@ class reservation_service final : public ReservationService {
     const Entry entry{.reference = booking.reference,
                       .check_in = booking.stay.check_in,
                       .check_out = booking.stay.check_out};
-    co_return (co_await ctx.client<Rooms>().book(ctx, booking.hotel, entry)).value();
+    co_return co_await ctx.actor<Rooms>(booking.hotel).book(entry);
   }
 };
 

@@ -13,12 +13,13 @@ struct Entry {
   note @4 :Text;  # since version 2
 }
 
-struct RoomsState {
-  taken @0 :List(UInt64);  # for each night, one bit for each room
-  noteCount @1 :UInt32;  # since version 2
-}
-
 interface Rooms $Troupe.service("hotel.Rooms") $Troupe.virtualActor $Troupe.timeout("15s") {
+  struct State {
+    taken @0 :List(UInt64);  # for each night, one bit for each room
+    bookings @1 :Troupe.StateLog(Entry);
+    noteCount @2 :UInt32;  # since version 2
+  }
+
   isAvailable @0 (hotel :UInt32 $Troupe.affinityKey, checkIn :UInt32, checkOut :UInt32) -> (yes :Bool)
       $Troupe.idempotency(readOnly);
   book @1 (hotel :UInt32 $Troupe.affinityKey, entry :Entry) -> (room :UInt32);

@@ -18,18 +18,18 @@ class frontend_service final : public FrontendService {
     if (!is_valid(to_logic(stay)))
       throw troupe::application_error(troupe::code::invalid_argument, "invalid stay");
     const auto nearby = co_await ctx.client<Search>().nearby(ctx, location, stay);
-    const auto available = co_await ctx.client<Reservation>().available(ctx, nearby.value(), stay);
-    co_return (co_await ctx.client<Profile>().get(ctx, available.value())).value();
+    const auto available = co_await ctx.client<Reservation>().available(ctx, nearby, stay);
+    co_return co_await ctx.client<Profile>().get(ctx, available);
   }
 
   troupe::task<std::vector<Hotel>> recommend(troupe::context& ctx, Location location,
                                              Criterion criterion) override {
     const auto best = co_await ctx.client<Recommendation>().get(ctx, location, criterion);
-    co_return (co_await ctx.client<Profile>().get(ctx, best.value())).value();
+    co_return co_await ctx.client<Profile>().get(ctx, best);
   }
 
   troupe::task<> login(troupe::context& ctx, Credentials credentials) override {
-    (co_await ctx.client<User>().check(ctx, credentials)).value();
+    co_await ctx.client<User>().check(ctx, credentials);
   }
 
   troupe::task<std::uint32_t> reserve(troupe::context& ctx, Credentials credentials,
@@ -37,7 +37,7 @@ class frontend_service final : public FrontendService {
     if (!is_valid(to_logic(booking.stay)) || !logic::exists(booking.hotel))
       throw troupe::application_error(troupe::code::invalid_argument, "invalid stay or hotel");
     co_await login(ctx, credentials);
-    co_return (co_await ctx.client<Reservation>().book(ctx, booking)).value();
+    co_return co_await ctx.client<Reservation>().book(ctx, booking);
   }
 };
 
@@ -45,9 +45,9 @@ class search_service final : public SearchService {
  public:
   troupe::task<hotel_ids> nearby(troupe::context& ctx, Location location, Stay stay) override {
     const auto nearby = co_await ctx.client<Geo>().nearby(ctx, location);
-    const auto plans = co_await ctx.client<Rate>().get(ctx, nearby.value(), stay);
+    const auto plans = co_await ctx.client<Rate>().get(ctx, nearby, stay);
     hotel_ids ids;
-    for (const auto& plan : plans.value()) ids.push_back(plan.hotel);
+    for (const auto& plan : plans) ids.push_back(plan.hotel);
     co_return ids;
   }
 };
@@ -103,9 +103,17 @@ class user_service final : public UserService {
   }
 };
 
+/// `logic::database` reconnects by itself. As in the gRPC version, only `statement_timeout` ends a query.
+struct pooled_database : logic::database {
+  using database::database;
+  static bool is_reusable() { return true; }
+  static void cancel() {}
+};
+
 class reservation_service final : public ReservationService {
  public:
-  explicit reservation_service(const std::string& uri) : database_(std::make_shared<logic::database>(uri)) {}
+  explicit reservation_service(const std::string& uri)
+      : database_({.name = "reservations", .size = logic::connections_per_replica}, uri) {}
 
   troupe::task<hotel_ids> available(troupe::context& ctx, hotel_ids ids, Stay stay) override {
     co_return co_await query(ctx, &logic::database::filter_available, ids, to_logic(stay));
@@ -122,17 +130,15 @@ class reservation_service final : public ReservationService {
   template <class Result, class... Parameters>
   troupe::task<Result> query(troupe::context& ctx, Result (logic::database::*function)(Parameters...),
                              auto... arguments) {
-    const auto guard = co_await database_mutex_.lock();
     try {
-      co_return co_await troupe::on_thread(function, database_, std::move(arguments)...);
+      co_return co_await database_.run(ctx, function, std::move(arguments)...);
     } catch (const logic::database_error& failure) {
       ctx.log().error("PostgreSQL: {}", failure.what());
       throw troupe::application_error(troupe::code::unavailable, "the database query failed");
     }
   }
 
-  std::shared_ptr<logic::database> database_;
-  troupe::async_mutex database_mutex_;
+  troupe::connection_pool<pooled_database> database_;
 };
 
 void host(troupe::node& node, const std::string& name, const std::string& database_uri) {
@@ -144,7 +150,7 @@ void host(troupe::node& node, const std::string& name, const std::string& databa
   if (name == "recommendation") return void(node.host<recommendation_service>());
   if (name == "user") return void(node.host<user_service>());
   if (name != "reservation") throw std::invalid_argument("unknown service '" + name + "'");
-  node.host<reservation_service>({.instances = logic::connections_per_replica}, database_uri);
+  node.host<reservation_service>({}, database_uri);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "type_changes.hpp"
+#include "reflection/type_changes.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -28,6 +28,11 @@ bool is_secret(capnp::StructSchema::Field field) {
   while (type.isList()) type = type.asList().getElementType();
   return is_marked(field) || is_marked(field.getContainingStruct()) ||
          (type.isStruct() && is_marked(type.asStruct()));
+}
+
+capnp::AnyStruct::Reader retention_of(capnp::StructSchema::Field field) {
+  return wire::find_annotation(field.getProto().getAnnotations(), wire::retention_annotation.id)
+      .value_or(capnp::schema::Value::Reader());
 }
 
 using reflection::path_of;
@@ -147,12 +152,14 @@ std::size_t required_argument_count(capnp::StructSchema params) {
 struct type_changes::slot {
   std::string name;  // Includes the enclosing groups, as in "address.street".
   capnp::StructSchema::Field field;
-  bool in_union = false;
+  int union_depth = 0;  // the number of unions that enclose the field
   /// The discriminant values that the enclosing unions must have for this field to be set, keyed by the
   /// discriminant's offset. Zeros are omitted, because a union's first member is encoded like a field outside
   /// a union.
   std::map<std::uint32_t, std::uint16_t> tags;
+  std::optional<std::pair<std::uint32_t, std::uint16_t>> outermost_member;  // like `tags`, but may be zero
 
+  bool in_union() const { return union_depth > 0; }
   std::uint16_t ordinal() const { return field.getProto().getOrdinal().getExplicit(); }
 
   static void collect(capnp::StructSchema schema, const slot& outer, std::size_t depth,
@@ -164,8 +171,9 @@ struct type_changes::slot {
       inner.name.append(depth > 0 ? "." : "").append(proto.getName().cStr());
       inner.field = member;
       if (const auto tag = proto.getDiscriminantValue(); tag != capnp::schema::Field::NO_DISCRIMINANT) {
-        inner.in_union = true;
-        if (tag != 0) inner.tags.emplace(schema.getProto().getStruct().getDiscriminantOffset(), tag);
+        const auto offset = schema.getProto().getStruct().getDiscriminantOffset();
+        if (inner.union_depth++ == 0) inner.outermost_member.emplace(offset, tag);
+        if (tag != 0) inner.tags.emplace(offset, tag);
       }
       if (proto.isGroup())
         collect(member.getType().asStruct(), inner, depth + 1, slots);
@@ -209,6 +217,11 @@ void type_changes::compare_method(const std::string& name, const reflection::met
     compare_parameter_lists(name, before.params, after.params);
   if (is_implicit_struct(before.results) && is_implicit_struct(after.results))
     compare_result_lists(name, before.results, after.results);
+  compare_pending();
+}
+
+void type_changes::compare_stored(capnp::StructSchema before, capnp::StructSchema after) {
+  enqueue({before, after, {stored_data, stored_data}});
   compare_pending();
 }
 
@@ -257,6 +270,13 @@ void type_changes::compare_pending() {
 
 // --- Compatibility rules ------------------------------------------------------------------------------
 
+void type_changes::add_rewrite_hazard(data_flow direction, const std::string& location,
+                                      const std::string& description) {
+  if (direction.old_writes == stored_data)
+    changes_.push_back({breaks::wire, stored_data, location,
+                        description + ", so old programs would damage new values; add a new field instead"});
+}
+
 void type_changes::compare_names(const std::string& location, capnp::Schema before, capnp::Schema after) {
   if (path_of(before) != path_of(after))
     changes_.push_back(
@@ -267,9 +287,11 @@ void type_changes::compare_names(const std::string& location, capnp::Schema befo
 
 void type_changes::compare_structs(const struct_pair& structs) {
   if (const auto old_form = struct_form(structs.before), new_form = struct_form(structs.after);
-      old_form != new_form)
+      old_form != new_form) {
+    add_rewrite_hazard(structs.direction, structs.location_of(""), describe_change(old_form, new_form));
     changes_.push_back({breaks::source, no_party, structs.location_of(""),
                         describe_change(old_form, new_form) + ", which changes its JSON"});
+  }
   if (common_field_names(structs.before, structs.after) != common_field_names(structs.after, structs.before))
     changes_.push_back({breaks::source, no_party, structs.location_of(""),
                         "reordered, which changes the order of arguments and initializers in C++"});
@@ -284,7 +306,7 @@ void type_changes::compare_structs(const struct_pair& structs) {
       changes_.push_back(
           {breaks::wire, all_callers, location,
            "stream removed, which changes how the method is called; add a new method instead"});
-    else if (old_slot.in_union)
+    else if (old_slot.in_union())
       changes_.push_back({breaks::wire, structs.direction.old_writes, location,
                           "removed, but old programs still set it; keep the field"});
     else
@@ -294,6 +316,10 @@ void type_changes::compare_structs(const struct_pair& structs) {
   for (const auto& new_slot : after) {
     if (new_slot.find_counterpart(after, before) != nullptr) continue;
     const auto location = structs.location_of(new_slot.name);
+    // An old program that switches to this member does not know that it must reset the new field.
+    if (new_slot.in_union() &&
+        std::ranges::count(before, new_slot.outermost_member, &slot::outermost_member) > 0)
+      add_rewrite_hazard(structs.direction, location, "added to a group in a union");
     if (wire::item_type(new_slot.field))
       changes_.push_back({breaks::wire, all_callers, location,
                           "stream added, which changes how the method is called; add a new method instead"});
@@ -302,7 +328,7 @@ void type_changes::compare_structs(const struct_pair& structs) {
                           "error type added; old callers receive only the code and the message"});
     else
       changes_.push_back({breaks::nothing, no_party, location,
-                          new_slot.in_union
+                          new_slot.in_union()
                               ? "added to a union; set it only after all readers are upgraded"
                               : "added; it has its default value in messages from old programs"});
   }
@@ -325,10 +351,15 @@ void type_changes::compare_slots(const std::string& location, const slot& before
     changes_.push_back({breaks::source, no_party, location, "renamed to " + after.name});
   if (old_type.which() == new_type.which() && is_secret(before.field) && !is_secret(after.field))
     changes_.push_back(
-        {breaks::behaviour, stored_data, location, "no longer marked as secret: logs can contain its value"});
+        {breaks::behaviour, no_party, location, "no longer marked as secret: logs can contain its value"});
+  if (retention_of(before.field) != retention_of(after.field))
+    changes_.push_back(
+        {breaks::nothing, no_party, location, "retention changed; a lower limit deletes items"});
   if (before.tags != after.tags)
     return add_wire_break(direction.either(), "moved into, out of, or within a union");
-  if (before.in_union != after.in_union)
+  if (before.union_depth != after.union_depth)
+    add_rewrite_hazard(direction, location, "moved into or out of a union");
+  if (before.in_union() != after.in_union())
     changes_.push_back(
         {breaks::source, no_party, location, "moved into or out of a union, which is a std::variant in C++"});
   if (!compare_types(location, old_type, new_type, direction)) {
@@ -339,7 +370,9 @@ void type_changes::compare_slots(const std::string& location, const slot& before
         has_same_default(old_slot, new_slot))
       return add_wire_break(new_bits > old_bits ? direction.new_writes : direction.old_writes,
                             type_change + ": large values are truncated");
-    return add_wire_break(direction.either(), type_change + "; add a new field instead");
+    return add_wire_break(direction.either(),
+                          type_change + "; add a new field instead" +
+                              (before.ordinal() != after.ordinal() ? ", with another name" : ""));
   }
   if (old_slot.getOffset() != new_slot.getOffset())
     return add_wire_break(direction.either(),
@@ -388,15 +421,17 @@ bool type_changes::compare_types(const std::string& location, capnp::Type before
     const auto old_element = before.asList().getElementType(), new_element = after.asList().getElementType();
     if (old_element.isStruct() || !new_element.isStruct())
       return compare_types(location, old_element, new_element, direction);
+    if (direction.old_writes == stored_data) return false;  // an old program would drop the new fields
     const auto value_type = upgradable_value_type(new_element.asStruct());
     return value_type && compare_types(location, old_element, *value_type, direction) && add_source_break();
   } else if (before.isInterface()) {
     const auto old_interface = before.asInterface(), new_interface = after.asInterface();
     if (old_interface.getProto().getId() != new_interface.getProto().getId()) return false;
     const auto id = old_interface.getProto().getId();
-    return (id != wire::stream_id && id != wire::error_id) ||
-           compare_types(location, old_interface.getBrandArgumentsAtScope(id)[0],
-                         new_interface.getBrandArgumentsAtScope(id)[0], direction);
+    for (capnp::uint i = 0; i < old_interface.getProto().getParameters().size(); ++i)
+      if (!compare_types(location, old_interface.getBrandArgumentsAtScope(id)[i],
+                         new_interface.getBrandArgumentsAtScope(id)[i], direction))
+        return false;
   }
   return true;
 }

@@ -20,7 +20,7 @@
 
 #include <troupe/reflection/interface_view.hpp>
 
-#include "change.hpp"
+#include "reflection/schema_change.hpp"
 
 namespace troupe::idl_check {
 
@@ -34,7 +34,10 @@ class type_changes {
   /// method name, such as "shop.Cart.add".
   void compare_method(const std::string& name, const reflection::method_view& before,
                       const reflection::method_view& after);
-  /// Compares the structs that no method uses, which may describe stored data. Call this after all calls to
+  /// Compares two versions of a stored struct. Each must also preserve the other's data if it rewrites a
+  /// value.
+  void compare_stored(capnp::StructSchema before, capnp::StructSchema after);
+  /// Compares the structs that no method uses, such as the messages of topics. Call this after all calls to
   /// `compare_method`.
   void compare_unused_structs(const std::vector<capnp::StructSchema>& before,
                               const std::vector<capnp::StructSchema>& after);
@@ -59,6 +62,9 @@ class type_changes {
   };
   struct slot;
 
+  /// Reports a change after which both releases can read each other's values, but an old program that
+  /// rewrites a value can damage it.
+  void add_rewrite_hazard(data_flow direction, const std::string& location, const std::string& description);
   void enqueue(struct_pair structs);
   void compare_pending();
   void compare_structs(const struct_pair& structs);

@@ -1,0 +1,233 @@
+// Tests which releases and stores may host stored actors, and `on_migrate`, on whole nodes in virtual time.
+#include <cstdint>
+#include <memory>
+#include <stdexcept>
+#include <string>
+
+#include <doctest/doctest.h>
+
+#include <troupe/testing/virtual_actors.hpp>
+
+#include "shelves.troupe.hpp"
+#include "virtual_actors/entries.hpp"
+#include "virtual_actors/records.hpp"
+
+namespace shelves {
+
+using namespace troupe;
+using testing::simulation;
+
+/// Adds `pages` to both the state and an item, and checks that they agree.
+template <class State>
+task<std::int64_t> add_pages(state<State>& saved, state_map<std::string, Book>& books, std::int64_t pages) {
+  Book& book = co_await books.edit("atlas");
+  CHECK(book.pages == saved->total);
+  co_return saved.edit()->total = book.pages += pages;
+}
+
+struct original : OriginalService {
+  static constexpr std::int64_t deletes_actor = -1;
+
+  task<std::int64_t> add(context&, std::int64_t pages) override {
+    if (pages == deletes_actor) delete_actor();
+    return add_pages(state_, books_, pages);
+  }
+};
+
+struct extended : ExtendedService {
+  task<std::int64_t> add(context&, std::int64_t pages) override { return add_pages(state_, volumes_, pages); }
+};
+
+/// As if `Original` had been renamed to `Extended` in its file.
+struct renamed_interface final : extended {
+  static auto troupe_declaration() {
+    auto declaration = extended::troupe_declaration();
+    std::erase(declaration.file_interfaces, original::descriptor().id);
+    return declaration;
+  }
+};
+
+struct changed_field final : ChangedFieldService {};
+struct changed_item final : ChangedItemService {};
+
+struct migration_script {
+  int runs = 0;
+  bool fails = false, commits = false, deletes = false;
+};
+
+/// Doubles the numbers of earlier releases.
+struct migrated final : MigratedService {
+  explicit migrated(migration_script* plan) : script(*plan) {}
+
+  task<> on_migrate(context&, std::uint32_t stored_version) override {
+    CHECK(stored_version == 0);
+    ++script.runs;
+    co_await add_pages(state_, books_, state_->total);
+    if (std::exchange(script.commits, false)) co_await state_.commit();
+    if (std::exchange(script.deletes, false)) delete_actor();
+    if (script.fails) throw std::runtime_error("not yet");
+  }
+  task<std::int64_t> add(context&, std::int64_t pages) override { return add_pages(state_, books_, pages); }
+
+  migration_script& script;
+};
+
+/// Starts with one replica of `original`, whose actor "a" has 5 pages.
+struct deployment {
+  static constexpr std::size_t caller_count = 2;
+
+  explicit deployment(simulation& owner) : sim(owner), store(store_of(owner)) {
+    sim.add("caller", caller_count, [](node&) {});
+    sim.impair(0, 1, {.delay = 1ms});  // makes `sim.add` return without waiting for the node to start
+    start<original>();
+    CHECK(add(5) == 5);
+  }
+
+  template <class Actor>
+  void start(auto... arguments) {
+    sim.add("shelf", 1, [own_config = config, own_store = store, arguments...](node& host) {
+      host_virtual<Actor>(host, own_config, own_store, arguments...);
+    });
+    sim.wait(8s);
+  }
+  /// Stops all replicas, and starts one of `Actor`.
+  template <class Actor>
+  void replace(auto... arguments) {
+    for (auto index = caller_count; index < sim.size(); ++index)
+      if (sim.is_running(index)) sim.drain(index);
+    start<Actor>(arguments...);
+  }
+  template <class Interface = Original>
+  std::int64_t add(std::int64_t pages, const std::string& key = "a") {
+    return sim[0].client<Interface>(config.name).add(key, pages).wait();
+  }
+  /// Checks that the newest replica has logged `reason`, and has not become ready.
+  void check_refused(const std::string& reason) {
+    const auto& name = sim.name(sim.size() - 1);
+    sim.check(sim.log(name).find(reason) != std::string::npos, "the replica logs: " + reason);
+    for (const auto& member : sim[0].members())
+      for (const auto& service : member.services)
+        if (member.name == name && service.name == config.name)
+          sim.check(service.readiness == ready_state::starting, "the replica has never been ready");
+  }
+
+  simulation& sim;
+  std::shared_ptr<storage::store> store;
+  service_config config{.name = "shelves.Shelf"};
+};
+
+void simulate_deployment(void (*scenario)(deployment&)) {
+  const auto outcome = testing::simulate(2, [scenario](simulation& sim) {
+    deployment cluster(sim);
+    scenario(cluster);
+  });
+  CHECK_MESSAGE(outcome, outcome);
+}
+
+// --- Schemas -------------------------------------------------------------------------------------------
+
+TEST_CASE("catalog: a release that changes a stored type is refused, and the error names the field") {
+  simulate_deployment([](deployment& cluster) {
+    cluster.start<changed_field>();
+    cluster.check_refused("State.total: ");
+    CHECK(cluster.add(1) == 6);
+    cluster.replace<changed_item>();
+    cluster.check_refused("Book.pages: ");
+    cluster.replace<original>();
+    CHECK(cluster.add(1) == 7);
+  });
+}
+
+TEST_CASE("catalog: a new field and a renamed collection keep the data, and can be rolled back") {
+  simulate_deployment([](deployment& cluster) {
+    cluster.replace<extended>();
+    CHECK(cluster.add<Extended>(1) == 6);
+    cluster.replace<original>();
+    CHECK(cluster.add(1) == 7);
+  });
+}
+
+TEST_CASE("catalog: a renamed service is refused unless it has separate data") {
+  simulate_deployment([](deployment& cluster) {
+    cluster.config.name = "shelves.Rack";
+    cluster.replace<original>();
+    cluster.check_refused("under the name shelves.Shelf");
+    cluster.replace<renamed_interface>();
+    cluster.check_refused("under the name shelves.Shelf");
+    cluster.config.actors.has_separate_data = true;
+    cluster.replace<original>();
+    CHECK(cluster.add(1) == 1);
+    cluster.config = {.name = "shelves.Neighbor"};
+    cluster.start<extended>();
+    CHECK(cluster.add<Extended>(1) == 1);  // a second interface in the same file is not a rename
+  });
+}
+
+// --- The store's id ------------------------------------------------------------------------------------
+
+TEST_CASE("catalog: replicas with another store neither disturb nor replace the running one") {
+  simulate_deployment([](deployment& cluster) {
+    cluster.store = open_store("memory");
+    for (int i = 1; i <= 3; ++i) {  // only the first finds the store empty
+      cluster.start<original>();
+      cluster.check_refused("all replicas must use the same store");
+      for (int key = 0; key < 20; ++key) CHECK(cluster.add(1, std::to_string(key)) == i);
+    }
+    cluster.sim.drain(deployment::caller_count);
+    cluster.sim.wait(20s);
+    CHECK_THROWS_AS(cluster.add(1), call_failed);
+  });
+}
+
+TEST_CASE("catalog: the option store_id refuses another store although no other replica is running") {
+  simulate_deployment([](deployment& cluster) {
+    std::string id;
+    cluster.store->load({virtual_actors::store_id_service}, [&](const auto& row) {
+      id = to_hex(virtual_actors::decode_number(row.value().bytes));
+    });
+    cluster.config.actors.store_id = "0123456789abcdef";
+    cluster.replace<original>();
+    cluster.check_refused("has the id " + id);
+    cluster.config.actors.store_id = id;
+    cluster.replace<original>();
+    CHECK(cluster.add(1) == 6);
+    cluster.store = open_store("memory");
+    cluster.replace<original>();
+    cluster.check_refused("the actor store is empty");
+  });
+}
+
+// --- Migration -----------------------------------------------------------------------------------------
+
+TEST_CASE("on_migrate runs once for an old actor, and not for a new or deleted one") {
+  simulate_deployment([](deployment& cluster) {
+    auto& script = cluster.sim.make_fixture<migration_script>();
+    cluster.add(5, "deleted");
+    cluster.add(original::deletes_actor, "deleted");
+    for (int round = 1; round <= 2; ++round) {
+      cluster.replace<migrated>(&script);
+      CHECK(cluster.add<Migrated>(1) == 10 + round);
+      for (const auto* const key : {"new", "deleted"}) CHECK(cluster.add<Migrated>(1, key) == round);
+    }
+    CHECK(script.runs == 1);
+  });
+}
+
+TEST_CASE("a failed on_migrate is rolled back and retried, and an old release rejects only migrated actors") {
+  simulate_deployment([](deployment& cluster) {
+    auto& script = cluster.sim.make_fixture<migration_script>();
+    cluster.add(5, "b");
+    cluster.replace<migrated>(&script);
+    script.fails = true;
+    for (const auto* const key : {"a", "b"}) CHECK_THROWS_AS(cluster.add<Migrated>(1, key), call_failed);
+    script = {.commits = true, .deletes = true};
+    CHECK_THROWS_WITH_AS(cluster.add<Migrated>(1), doctest::Contains("cannot commit early"), call_failed);
+    CHECK_THROWS_WITH_AS(cluster.add<Migrated>(1), doctest::Contains("cannot be deleted"), call_failed);
+    CHECK(cluster.add<Migrated>(1) == 11);
+    cluster.replace<original>();
+    CHECK_THROWS_WITH_AS(cluster.add(1), doctest::Contains("its data has version 2"), call_failed);
+    CHECK(cluster.add(1, "b") == 6);
+  });
+}
+
+}  // namespace shelves
