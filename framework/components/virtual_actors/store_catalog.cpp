@@ -62,7 +62,8 @@ task<result<void>> store_catalog::read_id() {
       co_return error{code::failed_precondition,
                       "the actor store " + (found == 0 ? "is empty" : "has the id " + to_hex(found)) +
                           ", but this node expects the store " + expected +
-                          "; correct its location or restore it from a backup, and then restart"};
+                          (id_ != 0 ? "; stop all nodes, and restore it from a backup"
+                                    : "; correct its location, or hosting.actors.store_id")};
     if ((id_ = found) != 0) co_return result<void>();
     const auto created = mix(runtime_.self.value ^ runtime_.wall_micros()) | 1;
     storage::row_update update{{store_id_service, "", stored->version + 1, encode_number(created)},

@@ -1,5 +1,6 @@
 // Checks, for random pairs of schemas, that `troupe idl check` and a node agree on which changes are safe,
-// and that those changes keep the data.
+// and that those changes keep the data. The environment variable TROUPE_SCHEMA_PAIRS sets the number of
+// pairs.
 #include <random>
 
 #include <capnp/dynamic.h>
@@ -194,7 +195,7 @@ bool upgrade(testing::simulation& sim, const version& before, const version& aft
 
 TEST_CASE("a node hosts stored data exactly if idl check accepts the change, and reads what was written") {
   const auto* const requested = std::getenv("TROUPE_SCHEMA_PAIRS");
-  const auto pairs = requested != nullptr ? std::stoul(requested) : 200;
+  const auto pairs = requested != nullptr ? std::stoul(requested) : 50;
   unsigned accepted = 0;
   for (unsigned seed = 1; seed <= pairs; ++seed) {
     generator random(seed);

@@ -23,8 +23,8 @@ namespace {
 constexpr int values_per_schema = 100;
 
 constexpr const char* program_text = R"(
-#include "newer.troupe.hpp"
-#include "older.troupe.hpp"
+#include "newer.troupe.cpp"
+#include "older.troupe.cpp"
 #include "components/reflection/values/round_trip.hpp"
 int main(int argc, char** argv) { return run_round_trips<newer::Root, older::Root>(argc, argv); }
 )";
