@@ -238,7 +238,7 @@ TEST_CASE("a reference to an edited item can still be read after the item is era
   CHECK(world.run([](activation& actor) -> task<> {
     auto map = map_of(actor);
     map.put(1, {.value = 5});
-    const value& taken = co_await map.edit(1);
+    value& taken = co_await map.edit(1);
     map.erase(1);
     const auto count = co_await map.count();
     CHECK((count == 0 && taken.value == 5));
