@@ -13,8 +13,6 @@ int main(int argc, char** argv) {
               "Where actor state is stored: a SQLite file, or postgresql://HOST/DATABASE.");
   return troupe::run(argc, argv, options, [&](troupe::node& node) {
     const auto store = troupe::open_store(store_location);
-    // Leases prevent stale reads from a previous owner.
-    const troupe::service_config config{.actors = {.consistency = troupe::consistency::lease}};
-    troupe::host_virtual<account>(node, config, store);
+    troupe::host_virtual<account>(node, store);
   });
 }

@@ -73,13 +73,14 @@ groups:
       - alert: TroupeDeadLetters
         expr: sum by (service) (increase(troupe_actor_dead_letters_total[15m])) > 0
         annotations:
-          summary: "Reminders or messages of {{ $labels.service }} have used up their attempts"
+          summary: "Reminders or messages of {{ $labels.service }} have become dead letters"
       - alert: TroupeInboxBacklog
         expr: max by (service) (troupe_actor_inbox_age_seconds) > 60
         for: 2m
         annotations:
-          summary: "An actor of {{ $labels.service }} cannot keep up with its messages"
+          summary: "Messages to {{ $labels.service }} have waited for over a minute"
+          description: "Their receiver is busy or keeps failing. Run troupe actor pending {{ $labels.service }}."
       - alert: TroupeCallQuarantined
         expr: sum by (service) (increase(troupe_actor_quarantined_calls_total[15m])) > 0
         annotations:
-          summary: "A call to {{ $labels.service }} has crashed three nodes"
+          summary: "A call, message, reminder or hook of {{ $labels.service }} crashes nodes, and is quarantined"

@@ -136,16 +136,17 @@ tests:
         exp_alerts:
           - exp_labels: {service: bank.Account}
             exp_annotations:
-              summary: "Reminders or messages of bank.Account have used up their attempts"
+              summary: "Reminders or messages of bank.Account have become dead letters"
       - eval_time: 4m
         alertname: TroupeInboxBacklog
         exp_alerts:
           - exp_labels: {service: bank.Account}
             exp_annotations:
-              summary: "An actor of bank.Account cannot keep up with its messages"
+              summary: "Messages to bank.Account have waited for over a minute"
+              description: "Their receiver is busy or keeps failing. Run troupe actor pending bank.Account."
       - eval_time: 4m
         alertname: TroupeCallQuarantined
         exp_alerts:
           - exp_labels: {service: bank.Account}
             exp_annotations:
-              summary: "A call to bank.Account has crashed three nodes"
+              summary: "A call, message, reminder or hook of bank.Account crashes nodes, and is quarantined"

@@ -457,6 +457,10 @@ struct RecentCall {
   # started the trace.
   chainAgeMicros @15 :UInt64;
   # The time from the start of the top-level call to the start of this call, excluding network latency.
+  actorKey @16 :Text;
+  user @17 :Text;
+  # The key of the called virtual actor, and the subject of the end user. Each is empty if the call has none. Both are
+  # made printable, and cut off with "..." after 128 bytes.
 }
 
 struct Attempt {

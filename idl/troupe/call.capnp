@@ -26,8 +26,8 @@
 #
 #   byte  0       kind
 #   byte  1       length of the whole header in words. A receiver skips the words that it does not know.
-#   bytes 2..3    flags: 1 has an extension, 2 admit cycle, 4 opens a stream, 8 last item, 16 headers follow.
-#                 Others are ignored.
+#   bytes 2..3    flags: 1 has an extension, 2 admit cycle, 4 opens a stream, 8 last item, 16 headers follow,
+#                 32 background. Others are ignored.
 #   bytes 4..7    length of the text in bytes
 #   bytes 8..15   id
 #
@@ -103,8 +103,11 @@
 # for example "shop.Front shop.Cart". The flag "admit cycle" is set if the target service is in the chain and the method
 # has `onCallCycle(admit)`. The server then admits the request even if the service is at its concurrency limit.
 #
-# If the sender has a client or operator certificate, the server ignores the chain, its age, that flag, the origin and
-# the shedding priority, and caps the criticality at the value that the method declares.
+# With the flag "background", the call chain is empty. The text instead names, for metrics, the service whose durable
+# message, reminder, timer or background task makes the call.
+#
+# If the sender has a client or operator certificate, the server ignores the chain, its age, these flags, the origin
+# and the shedding priority, and caps the criticality at the value that the method declares.
 #
 # Replies
 #

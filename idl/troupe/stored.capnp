@@ -32,9 +32,20 @@ struct Actor {
   mayHaveEntries @10 :Bool;
   # False if the actor has had no reminder, collection or dead letter since it was created or deleted.
   logs @11 :List(Log);
-  suspects @12 :List(SuspectCall);
+  suspects @12 :List(Suspect);
   isPurging @13 :Bool;
   # True if the actor has been deleted, and its reminders, collections and dead letters are still being removed.
+  sweeps @14 :List(Sweep);
+
+  struct Sweep {
+    # A collection that has dropped many items at once.
+
+    collection @0 :UInt16;
+    generation @1 :UInt64;
+    # How often the map has been cleared. It is part of the names of its items.
+    hasGarbage @2 :Bool;
+    # True while dropped items are still being removed.
+  }
 
   struct Log {
     collection @0 :UInt16;
@@ -51,22 +62,25 @@ struct Actor {
     }
   }
 
-  struct SuspectCall {
-    # A request that was running when a node may have crashed.
+  struct Suspect {
+    # A call, message, reminder or hook that may be crashing nodes.
 
-    fingerprint @0 :UInt64;
-    method @1 :Text;
-    crashes @2 :UInt32;
-    runner @3 :Runner;
-    updatedAt @4 :UInt64;
+    work @0 :Text;
+    phase @1 :Phase;
+    deaths @2 :UInt32;
+    # The nodes that are known to have died while they ran it.
+    strikes @3 :UInt32;
+    # Those of them whose crash report named it, or that ran no other suspect.
+    limit @4 :UInt32;
+    # How many suspects could run at once during its last attempt, or 0 if there was no limit.
+    updatedAt @5 :UInt64;
+
+    enum Phase {
+      idle @0;
+      running @1;
+      crashed @2;
+    }
   }
-}
-
-struct Runner {
-  # The process that has started an attempt and has not finished it. Both fields are 0 if there is none.
-
-  node @0 :UInt64;
-  epoch @1 :UInt64;
 }
 
 struct LoggedCall {
@@ -106,6 +120,8 @@ struct Caller {
   olderBytes @5 :UInt64;
   olderSequence @6 :UInt64;
   # `olderBytes` of `bytes` belong to calls up to this sequence number.
+  window @7 :Data;
+  # For the 512 numbers up to `highestSequence`, bit `sequence % 512` is set if that call has had an entry.
 }
 
 struct Reminder {
@@ -125,7 +141,7 @@ struct Message {
   sender @1 :UInt64;
   # A hash of the service and key of the sending actor.
   number @2 :UInt64;
-  # Increases with each message of the sender, and follows the sender's clock.
+  # Increases with each message of the sender, and follows the store's clock.
   holdsSender @3 :Bool;
   # True if the sender's later messages wait for this one.
   retry @4 :Retry;
@@ -133,15 +149,13 @@ struct Message {
 
 struct Retry {
   attempts @0 :UInt32;
-  # The attempts that have started.
+  # Does not include attempts that were lost with their node or their commit.
   failures @1 :UInt32;
-  crashes @2 :UInt32;
-  runner @3 :Runner;
-  hasCommitted @4 :Bool;
+  hasCommitted @2 :Bool;
   # True if the unfinished attempt has committed changes, so that it must not be repeated.
-  notBefore @5 :UInt64;
-  isDead @6 :Bool;
-  lastError @7 :Text;
+  notBefore @3 :UInt64;
+  isDead @4 :Bool;
+  lastError @5 :Text;
 }
 
 struct MessageCall {
@@ -210,6 +224,11 @@ struct Directory {
     # How long a previous owner may still serve the shard after this row was written. 0 if it has released the shard.
     requiredMethod @4 :UInt64;
     # If not 0, the shard belongs on a replica that has the method with this key; see `Service.methods` in gossip.capnp.
+    settledTerm @5 :UInt64;
+    # A commit of an owner with a lower term may still be on its way to the store.
+    lastDeath @6 :UInt64;
+    previousDeath @7 :UInt64;
+    # When the last two owners that died were evicted, or 0.
   }
 }
 

@@ -34,6 +34,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto actor = actor_record::parse(bytes);
   if (!actor) return 0;
   (void)actor->next_cleanup();
+  for (const auto& sweep : actor->sweeps) (void)actor->live_items(sweep.id);
   (void)wire::catch_kj_errors(
       "", [&] { (void)actor->state.get().getAs<stored::Actor>().getCalls().totalSize(); });
   const auto written = actor->serialize();

@@ -38,6 +38,8 @@ void print_call(admin::RecentCall::Reader call, const std::string& caller) {
               format_micros(call.getElapsedMicros()).c_str(), format_micros(call.getTimeoutMicros()).c_str(),
               format_micros(call.getAgoMicros()).c_str(), call.getIdempotency().cStr(),
               call.getPolicy().cStr(), call.getRecordReason().cStr());
+  if (call.getActorKey().size() > 0) print_line("actor key: " + text_of(call.getActorKey()));
+  if (call.getUser().size() > 0) print_line("user: " + text_of(call.getUser()));
   if (call.getResumption().size() > 0)
     print_line("This call resumes the stream of " + text_of(call.getResumption()) + ".");
   if (call.getMessage().size() > 0) print_line(call.getMessage().cStr());

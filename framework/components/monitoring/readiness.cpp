@@ -26,9 +26,10 @@ result<void> node_readiness(const membership::gossip_actor::report& view, const 
     if (member.mode != membership::mode::ready)
       return error{code::unavailable, "node " + name + " is " + std::string(to_string(member.mode))};
     for (const auto& service : member.registration.services) {
-      if (const auto status = node.health.get(service.name).status; status.state != ready_state::ready)
+      const auto health = node.health.get(service.name);
+      if (health.status.state != ready_state::ready && !health.has_lost_store)
         return error{code::unavailable,
-                     "service " + service.name + " on node " + name + " is " + status.describe()};
+                     "service " + service.name + " on node " + name + " is " + health.status.describe()};
       if (service.stuck)
         return error{code::unavailable, "service " + service.name +
                                             " is stuck (it has work but makes no progress) on node " + name};

@@ -17,7 +17,8 @@ namespace troupe {
 std::vector<std::string> live_service_names(const std::vector<membership::member>& members);
 
 /// Succeeds if `node` has joined its cluster, is in `ready` mode and has no service that is stuck,
-/// starting or not ready.
+/// starting or not ready. A service that has lost its actor store does not count, because a store outage
+/// would then remove all nodes from a load balancer at once.
 result<void> node_readiness(const membership::gossip_actor::report& view, const managed_node& node);
 
 /// Succeeds if `service` has at least one replica on a live member in `ready` mode, not counting replicas

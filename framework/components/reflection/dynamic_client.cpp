@@ -76,6 +76,8 @@ router::call_ptr dynamic_client::prepare(const method_view& method,
                                          capnp::DynamicStruct::Reader params) const {
   auto outgoing = prepare(method.info);
   outgoing->spec.affinity = affinity_key(method, params);
+  // The key cannot be read on demand, because the call may outlive the schema.
+  if (method.info.policy == rpc::owner_policy) outgoing->key_text = affinity_text(method, params);
   if (!method.cost.empty())
     outgoing->spec.cost = rpc::cost_of(cost_amount(method, params), method.typical_cost);
   outgoing->params().setAs<capnp::DynamicStruct>(params);

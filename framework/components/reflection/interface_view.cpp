@@ -37,6 +37,29 @@ capnp::DynamicValue::Reader read_path(capnp::DynamicStruct::Reader parent,
   return parent.get(path.back());
 }
 
+/// Applies `convert` to the affinity key in `params`. Returns an empty result if there is no key.
+template <class Result>
+Result convert_affinity(const method_view& method, capnp::DynamicStruct::Reader params, const auto& convert) {
+  if (method.affinity.empty()) return {};
+  const auto value = read_path(params, method.affinity);
+  switch (value.getType()) {
+    case capnp::DynamicValue::BOOL:
+      return convert(value.as<bool>());
+    case capnp::DynamicValue::INT:
+      return convert(value.as<std::int64_t>());
+    case capnp::DynamicValue::UINT:
+      return convert(value.as<std::uint64_t>());
+    case capnp::DynamicValue::ENUM:
+      return convert(value.as<capnp::DynamicEnum>().getRaw());
+    case capnp::DynamicValue::TEXT:
+      return convert(value.as<capnp::Text>());
+    case capnp::DynamicValue::DATA:
+      return convert(value.as<capnp::Data>());
+    default:
+      return {};
+  }
+}
+
 /// Returns true if the field `key` can serve as the affinity key (the value that calls are routed by): it
 /// must be present in every message, and must not be a list or a capability. The code generator enforces this
 /// too, but a peer's schema is untrusted.
@@ -266,24 +289,12 @@ const method_view* interface_view::find(std::uint64_t interface_id, std::uint16_
 }
 
 std::optional<std::uint64_t> affinity_key(const method_view& method, capnp::DynamicStruct::Reader params) {
-  if (method.affinity.empty()) return std::nullopt;
-  const auto value = read_path(params, method.affinity);
-  switch (value.getType()) {
-    case capnp::DynamicValue::BOOL:
-      return affinity_of(value.as<bool>());
-    case capnp::DynamicValue::INT:
-      return affinity_of(value.as<std::int64_t>());
-    case capnp::DynamicValue::UINT:
-      return affinity_of(value.as<std::uint64_t>());
-    case capnp::DynamicValue::ENUM:
-      return affinity_of(value.as<capnp::DynamicEnum>().getRaw());
-    case capnp::DynamicValue::TEXT:
-      return affinity_of(value.as<capnp::Text>());
-    case capnp::DynamicValue::DATA:
-      return affinity_of(value.as<capnp::Data>());
-    default:
-      return std::nullopt;
-  }
+  return convert_affinity<std::optional<std::uint64_t>>(method, params,
+                                                        [](auto key) { return affinity_of(key); });
+}
+
+std::string affinity_text(const method_view& method, capnp::DynamicStruct::Reader params) {
+  return convert_affinity<std::string>(method, params, [](auto key) { return actor_key_of(key).text; });
 }
 
 std::string affinity_name(const method_view& method) { return wire::marked_field{method.affinity}.name(); }

@@ -19,7 +19,13 @@ void store_connection::run(store_operation operation) {
   auto* const caller = scheduler_.current;
   is_used_ = is_used_ || caller != nullptr;
   const auto active = caller != nullptr ? fault_of(*caller) : store_fault{};
-  if (active == store_fault{}) return operation.execute([](const auto& respond) { respond(); });
+  if (active == store_fault{}) {
+    scheduler_.current = nullptr;  // the store does not share the caller's clock
+    return operation.execute([this, caller](const auto& respond) {
+      scheduler_.current = caller;
+      respond();
+    });
+  }
 
   const auto random_part = [caller](duration limit) {
     return from_seconds(to_seconds(limit) * caller->random.uniform());

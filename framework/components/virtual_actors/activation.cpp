@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <exception>
-#include <span>
 #include <utility>
 
 #include <troupe/detail/api/exception_message.hpp>
@@ -39,6 +38,10 @@ bool is_about_messages(const storage::entry& due) {
 
 bool is_about_calls(const storage::entry& due) {
   return kind_of_entry(due.name) == entry_kind::call || kind_of_entry(due.name) == entry_kind::keyed_call;
+}
+
+std::string describe_reminder(const std::string& entry) {
+  return "reminder '" + escape_control_characters(entry.substr(1)) + "'";
 }
 
 /// Stages the next occurrence of a reminder that was fired or skipped at `now`.
@@ -91,7 +94,6 @@ void activation::require_turn(const char* operation) const {
 }
 
 void activation::on_sealed(const staged_changes& changes) {
-  has_saved_in_turn_ = true;
   if (!changes.inbox.empty()) messages();
   if (!cold_ && std::ranges::none_of(changes.own.puts(), [](const auto& put) { return put.second.due != 0; }))
     return;
@@ -103,7 +105,7 @@ void activation::on_sealed(const staged_changes& changes) {
 
 // A stream must check the lease before it sends what a commit has released.
 void activation::before_gates() {
-  if (end_reason() && cold_ && cold_->running_hook != nullptr) cold_->running_hook->cancel();
+  if (end_reason() && running_hook_ != nullptr) running_hook_->cancel();
   notify_update();
 }
 
@@ -113,25 +115,24 @@ void activation::after_gates() {
 
 // --- Hooks ---------------------------------------------------------------------------------------------
 
-task<> activation::run_hook(const char* subject, task_function hook) {
+task<> activation::run_hook(const char* subject, task_function hook, std::string work) {
   const auto limit = runtime().options.turn_timeout;
-  background_state hook_state{.deadline = time_after(limit)};
+  background_state hook_state{.name = work.empty() ? subject : std::move(work),
+                              .deadline = time_after(limit)};
+  if (const auto admitted = check_quarantine(storage_, hook_state.name); !admitted)
+    throw framework_error(code::internal,
+                          hook_state.name + " of " + name() + " was not run: " + admitted.error().message);
   const auto ctx = runtime().make_context(hook_state);
   detail::context_access::set_activation(*ctx, this);
-  if (cold_) cold_->running_hook = &hook_state;
-  KJ_DEFER(if (cold_) cold_->running_hook = nullptr);
+  running_hook_ = &hook_state;
+  KJ_DEFER(running_hook_ = nullptr);
   // The hook does not inherit the cancellation of a call, because `on_activate` also serves the calls that
   // are queued behind the first one.
   co_await use_context{ctx.get()};
   const auto* const outer = std::exchange(detail::handler_scope::current, ctx.get());
   KJ_DEFER(if (detail::handler_scope::current == ctx.get()) detail::handler_scope::current = outer);
   co_await run_within(limit, hook(*ctx), subject, "hosting.actors.turn_timeout");
-}
-
-task<result<void>> activation::load() {
-  auto loaded = co_await storage_.load();
-  is_loaded_ = static_cast<bool>(loaded);
-  co_return loaded;
+  clear_suspect(storage_, hook_state.name);
 }
 
 task<> activation::activate() {
@@ -170,6 +171,7 @@ task<> activation::deactivate() {
     }
   } catch (...) {
     thrown = std::current_exception();
+    roll_back();
   }
   co_await settle();
   if (thrown) std::rethrow_exception(thrown);
@@ -189,7 +191,7 @@ void activation::spawn(task_function work) {
   cold_fields().spawned.push_back(run_hook("a background task", std::move(work)));
 }
 
-// --- The state and the collections ---------------------------------------------------------------------
+// --- The state -----------------------------------------------------------------------------------------
 
 activation::transaction& activation::changes() {
   require_turn("change its state, reminders and messages");
@@ -237,73 +239,6 @@ void activation::delete_actor() {
   changes().deletes_actor = true;
 }
 
-task<std::optional<detail::stored_item>> activation::next_item(detail::item_scan& scan) {
-  const auto seen = view();
-  const auto own_changes = [&] {
-    return seen == read_view::current_turn && !scan.position ? transaction_.get() : nullptr;
-  };
-  const auto puts = own_changes() ? std::span(own_changes()->items.puts()) : std::span<const std::string>();
-  for (auto i = std::exchange(scan.known_puts, puts.size()).value_or(puts.size()); i < puts.size(); ++i)
-    if (names_of(scan.collection, scan.keys).contains(puts[i]))
-      throw framework_error(code::failed_precondition,
-                            name() +
-                                " has put a key ahead of a scan of the same map; use edit() for an existing "
-                                "item, and add new keys after the scan or to another map");
-  for (;;) {
-    // `refresh` does not know the changes that have been committed since the page was read.
-    if (own_changes() &&
-        std::exchange(scan.page_commits, own_changes()->early_commits) != own_changes()->early_commits)
-      scan.page.clear(), scan.is_exhausted = false;
-    if (scan.page.empty() && !scan.is_exhausted) {
-      if (own_changes()) own_changes()->items.flush(names_of(scan.collection, scan.keys));
-      co_await read_next_page(storage_, scan, seen);
-    }
-    if (scan.page.empty()) {
-      if (!scan.waits_at_end) co_return std::nullopt;
-      co_await wait_for_change();
-      continue;
-    }
-    auto item = std::move(scan.page.back());
-    scan.page.pop_back();
-    scan.skip_past(item.key);
-    if (!own_changes() || own_changes()->items.refresh(scan.collection, item)) co_return item;
-  }
-}
-
-task<std::uint64_t> activation::count_items(detail::collection_id collection, detail::key_range keys) {
-  const auto names = names_of(collection, keys);
-  if (transaction_ && view() == read_view::current_turn) transaction_->items.flush(names);
-  co_return co_await storage_.count(names, view());
-}
-
-task<std::shared_ptr<detail::state_value>> activation::edit_item(detail::collection_id collection,
-                                                                 std::string key,
-                                                                 detail::value_factory make_value) {
-  return changes().items.edit(collection, std::move(key), make_value);
-}
-
-void activation::put_item(detail::collection_id collection, std::string_view key,
-                          detail::write_function write) {
-  changes().items.put(collection, key, write);
-}
-
-void activation::erase_items(detail::collection_id collection, const detail::key_range& keys) {
-  changes().items.erase(names_of(collection, keys));
-}
-
-detail::log_bounds activation::bounds_of(detail::collection_id log) const {
-  return virtual_actors::bounds_of(storage_.head(view()), log);
-}
-
-std::uint64_t activation::append(detail::collection_id log, const log_retention& retention,
-                                 detail::write_function write) {
-  return changes().items.append(log, retention, write);
-}
-
-void activation::truncate(detail::collection_id log, std::uint64_t first) {
-  changes().items.truncate(log, first);
-}
-
 // --- Calls ---------------------------------------------------------------------------------------------
 
 wire::waiting_turn activation::identify_turn() {
@@ -323,34 +258,25 @@ task<result<std::optional<flat_struct>>> activation::find_earlier_attempt(const 
   co_return earlier;
 }
 
-void activation::review_suspects() {
-  for (const auto& suspect : storage_.stage().head.suspects.review(runtime().attempt_now())) {
-    const bool is_quarantined = suspect.crashes >= max_crashes;
-    storage_.counters().quarantined_calls += is_quarantined;
-    runtime().log_incident(std::to_string(suspect.crashes) +
-                           " nodes crashed while they ran the same call to " + suspect.method + "() of " +
-                           name() +
-                           (is_quarantined ? "; calls with these parameters are rejected for " +
-                                                 format_duration(suspect_calls::quarantine_time)
-                                           : "; it is not retried again"));
-  }
+crash_recorder activation::make_crash_recorder(const context& ctx, bool is_for_callback) {
+  const bool is_hook = !detail::context_access::has_request(ctx);
+  if (is_hook && running_hook_ == nullptr) return nullptr;
+  const bool is_message = is_delivery_ && detail::context_access::activation_of(ctx) != nullptr;
+  const auto work = is_hook      ? running_hook_->name
+                    : is_message ? messages().describe_delivery()
+                                 : name_of_call(ctx);
+  return crash_recorder_for(storage_, is_for_callback ? name_of_callback(work) : work);
 }
 
-task<result<void>> activation::watch_for_crash(std::uint64_t fingerprint, std::string_view method,
-                                               bool is_retry) {
-  review_suspects();
-  const auto is_noted =
-      storage_.stage().head.suspects.begin(fingerprint, method, is_retry, runtime().attempt_now());
-  const auto& before = storage_.head().suspects.calls;
-  const bool has_changed = (is_noted && *is_noted) || std::ranges::any_of(before, [](const auto& suspect) {
-                             return static_cast<bool>(suspect.runner.node);
-                           });
-  has_changed ? storage_.seal() : storage_.discard();
-  if (!is_noted) co_return is_noted.error();
-  if (!*is_noted) co_return result<void>();
-  suspect_ = fingerprint;
-  co_await storage_.wait_until_durable();
-  co_return result<void>();
+task<result<void>> activation::screen_call(std::string work, std::optional<duration> retry_age) {
+  auto age = retry_age.value_or(0s);
+  // A client may be repeating a call that has timed out during an earlier failover. Only the first retry is
+  // treated like that, so that the others can share commits.
+  if (retry_age && !std::exchange(has_seen_retry_, true)) age += suspect::quarantine_time;
+  const auto now = runtime().store_time();
+  const auto admitted = co_await screen_work(storage_, work, now - std::min(to_micros(age), now));
+  if (admitted && !storage_.head().suspects.empty()) cold_fields().suspect_call = std::move(work);
+  co_return admitted;
 }
 
 task<bool> activation::begin_delivery(std::uint64_t token) {
@@ -365,7 +291,7 @@ task<bool> activation::begin_delivery(std::uint64_t token) {
 
 task<> activation::complete_call(capnp::AnyPointer::Reader results) {
   if (is_delivery_) co_return messages().record_success();
-  if (suspect_ != 0) storage_.stage().head.suspects.finish(suspect_);
+  if (cold_) clear_suspect(storage_, cold_->suspect_call);
   if (call_ == nullptr) co_return;
   logged_call call{*call_, call_outcome::completed, flat_struct::copy_of(results)};
   if (!has_changes() && !call_->may_be_repetition()) co_return unsaved_.add(*call_, std::move(call.results));
@@ -377,7 +303,7 @@ task<> activation::complete_call(capnp::AnyPointer::Reader results) {
 task<> activation::fail_call() {
   roll_back();
   if (end_reason()) co_return;
-  if (suspect_ != 0) storage_.stage().head.suspects.finish(suspect_);
+  if (cold_) clear_suspect(storage_, cold_->suspect_call);
   if (call_ != nullptr && call_->may_be_repetition() && !has_committed_early_) {
     co_await record_call(storage_, {*call_, call_outcome::no_effect});
   }
@@ -404,7 +330,7 @@ task<> activation::commit() {
         code::failed_precondition,
         "on_migrate() of " + name() +
             " cannot commit early, because it could then migrate data twice; leave long work to a reminder");
-  ++changes().early_commits;
+  ++changes().items.revision;
   if (call_ != nullptr) {
     co_await record_call(storage_, {*call_, call_outcome::partial});
   }
@@ -459,7 +385,7 @@ void activation::seal_changes() {
   // If this node was paused for that long, the call may have run elsewhere, and the actor may have been
   // deleted since. The compare-and-set cannot distinguish that from an actor that never had a row.
   if (storage_.staged() != nullptr && storage_.is_new() && commit_deadline_ != 0 &&
-      runtime().reminder_time() > commit_deadline_)
+      runtime().store_time() > commit_deadline_)
     end("the call's deadline passed over 5 minutes ago, so another node may have executed it");
   storage_.seal();
   if (transaction_ && transaction_->deletes_actor) is_active_ = false;
@@ -469,8 +395,9 @@ void activation::end_turn() {
   roll_back();
   storage_.reap();
   call_ = nullptr;
-  commit_deadline_ = suspect_ = 0;
-  is_read_only_ = is_delivery_ = has_saved_in_turn_ = has_committed_early_ = false;
+  commit_deadline_ = 0;
+  if (cold_) cold_->suspect_call.clear();
+  is_read_only_ = is_delivery_ = has_committed_early_ = false;
   if (!is_active_) notify_update();
 }
 
@@ -478,7 +405,7 @@ void activation::end_turn() {
 
 void put_reminder(actor_storage& stored, std::string name, const scheduled_timer& timer) {
   const auto next_attempt =
-      std::clamp<std::uint64_t>(std::max(timer.due, timer.retry.not_before), 1, waiting_due - 1);
+      std::clamp<std::uint64_t>(std::max(timer.due, timer.retry.not_before), 1, held_due - 1);
   auto& changes = stored.stage();
   changes.own.put(std::move(name), {timer.retry.is_dead ? dead_letter_due : next_attempt, timer.serialize()});
   changes.head.may_have_entries = true;
@@ -504,7 +431,7 @@ void activation::set_reminder(std::string_view name, std::optional<schedule> tim
                               " bytes, and its payload " + format_bytes(max_value_bytes));
   const auto entry = entry_name(entry_kind::reminder, name);
   if (!timing) return if_absent.erase(entry), storage_.stage().own.erase(name_range::only(entry));
-  auto timer = scheduled_timer::starting(*timing, runtime().reminder_time(), payload);
+  auto timer = scheduled_timer::starting(*timing, runtime().store_time(), payload);
   // Ignore an attempt by `on_activate` to reschedule an existing reminder. If the actor was loaded in order
   // to fire that reminder, the reminder would be postponed every time and never fire.
   if (starting_ == start_step::on_activate)
@@ -515,7 +442,7 @@ void activation::set_reminder(std::string_view name, std::optional<schedule> tim
 
 void activation::send_message(router::outgoing_call& message, duration delay) {
   auto& receivers = changes().receivers;
-  const auto now = runtime().reminder_time();
+  const auto now = runtime().store_time();
   // The numbers follow the clock, so that they keep growing if the actor is deleted and created again.
   const auto number = std::max(storage_.head(read_view::current_turn).last_message_number + 1, now);
   const auto stored =
@@ -534,11 +461,11 @@ void activation::send_message(router::outgoing_call& message, duration delay) {
 
 void activation::set_expiry(std::optional<duration> delay) {
   changes();
-  storage_.stage().head.expires_at = delay ? runtime().reminder_time() + to_micros(*delay) : 0;
+  storage_.stage().head.expires_at = delay ? runtime().store_time() + to_micros(*delay) : 0;
 }
 
 bool activation::has_expired() const {
-  return storage_.head().expires_at != 0 && storage_.head().expires_at <= runtime().reminder_time();
+  return storage_.head().expires_at != 0 && storage_.head().expires_at <= runtime().store_time();
 }
 
 void activation::expect_entry(std::uint64_t due) {
@@ -560,9 +487,8 @@ time_point activation::alarm_of(work_source source) const {
   const auto* const next = cold_->due.front();
   const bool must_wait =
       next != nullptr && is_about_messages(*next) && cold_->messages && cold_->messages->is_delivering();
-  return must_wait || cold_->due.next_due() == 0
-             ? never
-             : alarm_for(cold_->due.next_due(), runtime().reminder_time());
+  return must_wait || cold_->due.next_due() == 0 ? never
+                                                 : alarm_for(cold_->due.next_due(), runtime().store_time());
 }
 
 time_point activation::next_alarm() const {
@@ -602,7 +528,9 @@ task<> activation::fire_timer() {
   const bool should_fire = timers.at(name).should_fire(now);
   if (!timers.at(name).advance(now)) timers.erase(name);
   if (!should_fire) co_return;
-  co_await run_hook("on_timer()", [&](context& ctx) { return object_->on_timer(ctx, name); });
+  co_await run_hook(
+      "on_timer()", [&](context& ctx) { return object_->on_timer(ctx, name); },
+      "timer '" + escape_control_characters(name) + "'");
 }
 
 task<> activation::run_due_entry() {
@@ -611,7 +539,7 @@ task<> activation::run_due_entry() {
   auto& due = cold_->due;
   if (due.front() == nullptr) co_await due.refill(storage_);
   if (due.front() == nullptr || alarm_of(work_source::due_entries) != time_point()) co_return;
-  const auto now = runtime().reminder_time();
+  const auto now = runtime().store_time();
   auto entry = due.take();
   const auto kind = kind_of_entry(entry.name);
   task<> work;
@@ -628,20 +556,10 @@ task<> activation::run_due_entry() {
   co_await std::move(work);
 }
 
-// One commit for all entries could take longer than the store's timeout, and would delay other actors.
 task<> activation::purge_page() {
-  constexpr std::uint32_t entries_per_page = 4096;
   bool has_more = false;
-  for (const auto kind : {entry_kind::dead_letter, entry_kind::reminder, entry_kind::item}) {
-    auto names = name_range::starting_with(entry_name(kind));
-    const storage::entry_query query{.range = {.first = names.first, .end = names.end},
-                                     .limit = entries_per_page};
-    const auto page = co_await storage_.read(query, 1);
-    if (page.entries.empty()) continue;
-    if (page.is_full) names.end = page.entries.back().name + '\0';
-    has_more |= page.is_full;
-    storage_.stage().own.erase(std::move(names));
-  }
+  for (const auto kind : {entry_kind::dead_letter, entry_kind::reminder, entry_kind::item})
+    has_more |= co_await erase_page(storage_, name_range::starting_with(entry_name(kind)));
   storage_.stage().head.is_purging = has_more;
   storage_.seal();
   co_await storage_.wait_until_durable();
@@ -663,16 +581,18 @@ task<> activation::clean_up(std::uint64_t now) {
     co_await storage_.wait_until_durable();
     storage::entry_query other_entries{.range = {.end = name}, .limit = 1};
     const auto page = co_await storage_.read(other_entries, 1);
-    action = page.entries.empty() ? row_action::remove : row_action::keep;
+    // The last page of garbage may leave nothing, and the row must then get another cleanup.
+    if (std::ranges::none_of(storage_.head().sweeps, &collection_sweep::has_garbage))
+      action = page.entries.empty() ? row_action::remove : row_action::keep;
   }
   auto& changes = storage_.stage();
   changes.action = action;
   changes.head.cleanup_at = 0;
   changes.own.erase(name_range::only(name));
-  drop_expired_items(storage_, now);
-  review_suspects();
+  std::erase_if(changes.head.suspects, [now](const suspect& known) { return known.expires_at() <= now; });
+  if (action != row_action::remove) co_await sweep_collections(storage_, now);
   storage_.seal();
-  if (action == row_action::remove) co_await storage_.wait_until_durable();
+  co_await storage_.wait_until_durable();
 }
 
 // --- Reminders -----------------------------------------------------------------------------------------
@@ -683,27 +603,24 @@ bool activation::is_firing_unchanged() const {
 }
 
 task<> activation::fire_reminder(storage::entry due, std::uint64_t now) {
-  const auto subject = "reminder '" + escape_control_characters(due.name.substr(1)) + "'";
+  const auto subject = describe_reminder(due.name);
   auto timer = scheduled_timer::parse(due.bytes);
   if (!timer) {
     storage_.stage().own.put(due.name, {dead_letter_due, due.bytes});
     co_return report_dead_letter(storage_, subject, {.last_error = timer.error().message});
   }
   auto& retry = timer->retry;
-  if (retry.attempts == 0 && !timer->should_fire(now))
+  if (retry == retry_state() && !timer->should_fire(now))
     co_return advance_reminder(storage_, due.name, *timer, now);
-  const bool was_interrupted = static_cast<bool>(retry.runner.node);
-  const auto permit = retry.begin_attempt(runtime().attempt_now(), hash_of(due.name, hash_of(key().text)));
-  put_reminder(storage_, due.name, *timer);
-  storage_.seal();
-  if (retry.is_dead) report_dead_letter(storage_, subject, retry);
-  if (!permit) co_return;
-  KJ_DEFER(storage_.keep_until_durable(permit));
-  co_await storage_.wait_until_durable();
-  // If the reminder crashes its node, this is the only line that names the cause.
-  if (was_interrupted)
-    runtime().log_error("starting attempt " + std::to_string(retry.attempts) + " of " + subject + " of " +
-                        name() + "; the previous attempt did not finish");
+  const auto save_retry_state = [&] {
+    put_reminder(storage_, due.name, *timer);
+    if (retry.is_dead) report_dead_letter(storage_, subject, retry);
+  };
+  const bool may_run = co_await retry.begin_attempt(storage_, subject, due.due);
+  if (!may_run && !retry.is_dead)
+    runtime().log_error(subject + " of " + name() + " is postponed: " + retry.last_error);
+  if (!may_run) co_return save_retry_state();
+  co_await storage_.wait_until_durable();  // A reminder that may still be lost must have no effect.
 
   cold_->firing_reminder = due.name;
   std::exception_ptr thrown;
@@ -715,27 +632,27 @@ task<> activation::fire_reminder(storage::entry due, std::uint64_t now) {
     reason = "the hook " + describe_current_exception();
   }
   roll_back();
-  if (!end_reason() && is_firing_unchanged()) {
-    retry.fail_attempt(reason, runtime().reminder_time(), runtime().options);
-    put_reminder(storage_, due.name, *timer);
-    storage_.seal();
-    if (retry.is_dead) report_dead_letter(storage_, subject, retry);
+  if (is_firing_unchanged()) {
+    retry.fail_attempt(reason, runtime().store_time(), runtime().options);
+    save_retry_state();
   }
+  clear_suspect(storage_, subject);
+  if (!end_reason()) storage_.seal();
   std::rethrow_exception(thrown);
 }
 
 task<> activation::run_reminder_hook(const std::string& name, scheduled_timer timer, std::uint64_t now) {
-  // The object is created only after the attempt has been committed, so that a crash in its constructor or in
-  // `on_activate` counts too.
+  const auto subject = describe_reminder(name);
   if (!object_) co_await activate();
-  if (!is_firing_unchanged()) co_return;  // `on_activate` has cancelled it
+  if (!is_firing_unchanged()) co_return clear_suspect(storage_, subject);  // `on_activate` has cancelled it
   auto& counters = storage_.counters();
   ++counters.reminders;
   if (timer.retry.attempts == 1)
     counters.reminder_lateness.record_duration(
-        std::chrono::microseconds(std::max(runtime().reminder_time(), timer.due) - timer.due));
+        std::chrono::microseconds(std::max(runtime().store_time(), timer.due) - timer.due));
   const reminder firing{name.substr(1), timer.payload, timer.retry.attempts};
-  co_await run_hook("on_reminder()", [&](context& ctx) { return object_->on_reminder(ctx, firing); });
+  co_await run_hook(
+      "on_reminder()", [&](context& ctx) { return object_->on_reminder(ctx, firing); }, subject);
   if (is_firing_unchanged()) advance_reminder(storage_, name, std::move(timer), now);
   co_await commit_turn();
 }
@@ -765,10 +682,6 @@ detail::permit_awaiter activation::wait_for_change() {
 
 task<> activation::changed(std::shared_ptr<const void> seen) {
   while (storage_.head().state.owner() == seen) co_await wait_for_change();
-}
-
-task<> activation::wait_for_item(detail::collection_id log, std::uint64_t position) {
-  while (bounds_of(log).end <= position) co_await wait_for_change();
 }
 
 }  // namespace troupe::virtual_actors

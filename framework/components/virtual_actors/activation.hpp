@@ -15,6 +15,7 @@
 #include <troupe/synchronization.hpp>
 
 #include "api/activation_interface.hpp"
+#include "virtual_actors/actor_collections.hpp"
 #include "virtual_actors/actor_storage.hpp"
 #include "virtual_actors/collection_edits.hpp"
 #include "virtual_actors/decoded_state.hpp"
@@ -44,14 +45,11 @@ class activation final : public activation_interface, private actor_storage::lis
   std::size_t state_bytes() const {
     return storage_.memory_bytes() + unsaved_.bytes() + state_.memory_bytes(storage_.head().state);
   }
-  bool is_loaded() const { return is_loaded_; }
   /// Returns the user's object, or null if `activate` has not created it yet.
   virtual_actor* object() const { return object_.get(); }
 
   // --- Operations within a turn (one call or timer, with exclusive access to the actor) ----------------
 
-  /// Fails as `actor_storage::load` does.
-  task<result<void>> load();
   /// Constructs the application's actor object, runs `on_migrate` and `on_activate`, and commits their
   /// changes. Exceptions from these steps propagate to the caller. If the actor has expired, deletes its
   /// state first.
@@ -65,17 +63,16 @@ class activation final : public activation_interface, private actor_storage::lis
   /// next step of the inbox. Propagates exceptions.
   task<> run_next_due();
 
-  /// Makes the rest of the turn belong to a read-only call, which may change nothing.
-  void begin_read_only_call() { is_read_only_ = true; }
   /// Returns nothing if the handler of the call `identity` must run, or else the call's results. Fails as
   /// `check_call` does.
   task<result<std::optional<flat_struct>>> find_earlier_attempt(const call_identity& identity);
-  /// Makes sure that the next owner notices if the call crashes this node. Fails as `suspect_calls::begin`
-  /// does.
-  task<result<void>> watch_for_crash(std::uint64_t fingerprint, std::string_view method, bool is_retry);
-  /// Makes the rest of the turn belong to the call `identity`, which must outlive the turn.
-  void begin_call(const call_identity& identity) {
-    call_ = &identity, commit_deadline_ = identity.keep_until;
+  /// Applies `screen_work` to the call of this turn. `retry_age` is its age if an earlier attempt was lost.
+  task<result<void>> screen_call(std::string work, std::optional<duration> retry_age);
+  /// Makes the rest of the turn belong to a call. `identity` must outlive the turn, and is null unless the
+  /// call is logged.
+  void begin_call(const call_identity* identity, bool is_read_only) {
+    call_ = identity, is_read_only_ = is_read_only;
+    if (identity != nullptr) commit_deadline_ = identity->keep_until;
   }
   /// Activates the actor, and makes the rest of the turn belong to the message that is being delivered with
   /// `token`. Returns false if there is no such message.
@@ -87,14 +84,11 @@ class activation final : public activation_interface, private actor_storage::lis
   /// Commits the failure of the message that this turn has accepted, if any. Call it if the activation is
   /// about to end, because the inbox can then no longer do that.
   task<> fail_delivery(error failure);
-  /// Discards the turn's uncommitted changes.
-  void roll_back();
 
   bool has_changes() const { return transaction_ || storage_.staged() != nullptr; }
   /// Seals the turn's changes, if there are any, and does not wait until they are durable. Throws
   /// `application_error` if they are invalid, or if the activation has ended.
   task<> commit_turn();
-  bool has_saved_in_turn() const { return has_saved_in_turn_; }
   /// Returns true if the actor has been deleted or has failed to activate, so that its object must not be
   /// used.
   bool has_unusable_object() const { return object_ && !is_active_; }
@@ -131,19 +125,10 @@ class activation final : public activation_interface, private actor_storage::lis
   detail::state_copy snapshot() override { return state_.snapshot(runtime().actors, storage_.head().state); }
   task<> changed(std::shared_ptr<const void> seen) override;
   task<> commit() override;
-  gate_ptr gate() const override { return storage_.gate(); }
-  task<std::optional<detail::stored_item>> next_item(detail::item_scan& scan) override;
-  task<std::uint64_t> count_items(detail::collection_id collection, detail::key_range keys) override;
-  task<std::shared_ptr<detail::state_value>> edit_item(detail::collection_id collection, std::string key,
-                                                       detail::value_factory make_value) override;
-  void put_item(detail::collection_id collection, std::string_view key,
-                detail::write_function write) override;
-  void erase_items(detail::collection_id collection, const detail::key_range& keys) override;
-  detail::log_bounds bounds_of(detail::collection_id log) const override;
-  std::uint64_t append(detail::collection_id log, const log_retention& retention,
-                       detail::write_function write) override;
-  void truncate(detail::collection_id log, std::uint64_t first) override;
-  task<> wait_for_item(detail::collection_id log, std::uint64_t position) override;
+  gate_ptr gate() override { return storage_.gate(); }
+  std::shared_ptr<runtime::gate_source> gates() override { return storage_.gates(); }
+  crash_recorder make_crash_recorder(const context& ctx, bool is_for_callback) override;
+  detail::collection_context& collections() override { return collections_; }
   void set_timer(std::string_view name, std::optional<schedule> timing) override;
   void set_reminder(std::string_view name, std::optional<schedule> timing,
                     std::string_view payload = {}) override;
@@ -180,6 +165,8 @@ class activation final : public activation_interface, private actor_storage::lis
   } scheduling;
 
  private:
+  friend class actor_collections;
+
   enum class work_source : std::uint8_t { timers, due_entries, inbox };
 
   /// State that most actors never need. It is allocated on first use, so that each actor in memory stays
@@ -190,9 +177,9 @@ class activation final : public activation_interface, private actor_storage::lis
     due_entries due;
     std::unique_ptr<inbox> messages;
     work_source last_source = work_source::inbox;
-    std::string firing_reminder;  // its entry's name; cleared if a sealed change touches the entry
-    background_state* running_hook = nullptr;  // cancelled if the activation ends
-    std::optional<async_event> updated;        // see `wait_for_update`
+    std::string firing_reminder;         // its entry's name; cleared if a sealed change touches the entry
+    std::string suspect_call;            // the name of this turn's call, if it may be a suspect
+    std::optional<async_event> updated;  // see `wait_for_update`
   };
 
   /// What the current turn has changed, but has not staged yet.
@@ -204,7 +191,6 @@ class activation final : public activation_interface, private actor_storage::lis
     std::map<std::string, scheduled_timer> reminders_if_absent;  // by the names of their entries
     std::set<std::string> receivers;                             // the services to which messages were sent
     bool deletes_actor = false;
-    std::uint64_t early_commits = 0;
   };
 
   void on_sealed(const staged_changes& changes) override;
@@ -224,9 +210,11 @@ class activation final : public activation_interface, private actor_storage::lis
   /// Stages the changes that depend on the contents of the store.
   task<> resolve_changes();
   void seal_changes();
-  void review_suspects();
+  /// Discards the turn's uncommitted changes.
+  void roll_back();
   /// Runs a hook or a spawned task with a context of its own, within `hosting.actors.turn_timeout`.
-  task<> run_hook(const char* subject, task_function hook);
+  /// A crash counts against `work`, or against `subject` if that is empty.
+  task<> run_hook(const char* subject, task_function hook, std::string work = {});
 
   task<> start_object(context& ctx);
 
@@ -249,20 +237,20 @@ class activation final : public activation_interface, private actor_storage::lis
   actor_storage storage_;
   decoded_state state_;
   unsaved_results unsaved_;
-  bool is_loaded_ = false;
+  actor_collections collections_{*this};
+  bool has_seen_retry_ = false;
   enum class start_step : std::uint8_t { none, constructor, on_migrate, on_activate } starting_{};
   bool is_active_ = false;  // `on_activate` has completed, and the actor has not been deleted since
 
   // The current turn.
   bool is_read_only_ = false;
   bool is_delivery_ = false;
-  bool has_saved_in_turn_ = false;
   bool has_committed_early_ = false;
   std::uint32_t identified_turns_ = 0;  // distinguishes turns that start in the same microsecond
   std::shared_ptr<transaction> transaction_;
-  const call_identity* call_ = nullptr;  // null unless the turn belongs to a call that is logged
-  std::uint64_t commit_deadline_ = 0;    // of that call or of a message; see `seal_changes`
-  std::uint64_t suspect_ = 0;            // the call's fingerprint, if `watch_for_crash` has noted it
+  const call_identity* call_ = nullptr;       // null unless the turn belongs to a call that is logged
+  std::uint64_t commit_deadline_ = 0;         // of that call or of a message; see `seal_changes`
+  background_state* running_hook_ = nullptr;  // cancelled if the activation ends
   std::uint64_t turn_id_ = 0;
 
   std::unique_ptr<virtual_actor> object_;

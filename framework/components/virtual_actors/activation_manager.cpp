@@ -11,6 +11,7 @@
 #include <troupe/detail/api/exception_message.hpp>
 
 #include "api/start_task.hpp"
+#include "server/incoming_request.hpp"
 #include "virtual_actors/turn_limits.hpp"
 
 namespace troupe::virtual_actors {
@@ -22,6 +23,8 @@ constexpr duration tick_interval = 50ms;
 constexpr duration busy_tick_interval = 5ms;
 constexpr std::size_t max_background_tasks = 4096;  // limits the tasks that are suspended at one time
 constexpr int background_batch_size = 256;          // the most tasks to start at once, so calls can still run
+/// Background work starts only while it has fewer store operations in flight, so calls find short queues.
+constexpr std::size_t background_window = 256;
 
 constexpr const char* expired_lease_reason = "the owner could not renew its lease with the store";
 
@@ -66,19 +69,6 @@ activation_manager::activation_manager(runtime_context actor_context)
       inbox_scanner_(make_scanner(due_scanner::target::inboxes)),
       hold_scanner_(make_scanner(due_scanner::target::held_messages)) {
   runtime_.receivers = &receivers_;
-  runtime_.attempt_now = [this] {
-    const auto& membership = leases().membership();
-    const auto* const self = membership.find(runtime_.self);
-    return attempt_context{{runtime_.self, self != nullptr ? self->epoch : epoch()},
-                           membership,
-                           runtime_.options,
-                           runtime_.reminder_time(),
-                           leases().current_directory(),
-                           runtime_.last_attempts};
-  };
-  runtime_.reminder_time = [this] {
-    return reminder_clock_.read(to_micros(runtime_.now().time_since_epoch()), runtime_.wall_micros());
-  };
   runtime_.on_alarm_changed = [this](activation& actor) { update_alarm(actor, runtime_.now()); };
   schedule_tick_by(runtime_.now());
   runtime_.group->attach(runtime_.instance, *this);
@@ -99,6 +89,7 @@ task<turn_outcome> activation_manager::run_turn(const turn& request, time_point 
     now = runtime_.now();
   }
   actor->scheduling.turn_started = now;
+  actor->storage().set_background(!request.has_response);
   if (request.is_awaited) table_.record_call(*actor, now);
 
   std::exception_ptr thrown;
@@ -136,38 +127,50 @@ task<turn_outcome> activation_manager::run_turn(const turn& request, time_point 
 // Error responses wait too, since they can also reveal state that is stale or not durable.
 task<turn_outcome> activation_manager::finish(const activation_ptr& actor, const turn& request,
                                               bool must_restart) {
-  const auto access = actor->has_saved_in_turn() ? sharding::access_mode::save : sharding::access_mode::read;
-  const bool is_last_turn = must_restart || !actor->is_loaded() || actor->has_unusable_object();
-  auto gate = actor->gate();
+  const bool is_last_turn = must_restart || !actor->storage().is_loaded() || actor->has_unusable_object();
+  auto gate = request.has_response ? actor->gate() : nullptr;
   if (is_last_turn)
     co_await actor->settle();
   else
     release(actor);
-  if (request.has_response) {
-    auto& responses = actor->scheduling.unsent_responses;
-    ++responses;
-    KJ_DEFER(if (--responses == 0 && actor->scheduling.is_busy) actor->notify_update());
-    if (gate) co_await wait_for_gate(std::move(gate));
-    actor->storage().reap();
-    // The lease must be valid after the commit, because another replica may own the actor by then.
-    while (leases().needs_lease(access) && !leases().may_respond(access, runtime_.now()) &&
-           !actor->end_reason()) {
-      if (!request.is_awaited(runtime_.now()))
-        actor->end("the owner could not renew its lease with the store");
-      co_await ownership_.wait_for_update();
-    }
-  }
-  const bool is_abandoned = actor->end_reason() != nullptr;
+  turn_outcome outcome;
+  if (gate || actor->end_reason() || (request.has_response && !leases().has_lease(runtime_.now())))
+    outcome = co_await confirm(*actor, request, std::move(gate));
   if (is_last_turn) {
     actor->end(actor->has_unusable_object() ? "the actor was deleted or failed to activate"
                                             : "the activation failed");
     release(actor);
-    if (request.is_delivery && !is_abandoned)
+    if (request.is_delivery && std::holds_alternative<done>(outcome))
       wake({actor->key().text, actor->shard()});  // for the next message
   }
-  if (!is_abandoned) co_return done{};
+  co_return outcome;
+}
+
+task<turn_outcome> activation_manager::confirm(activation& actor, const turn& request, gate_ptr gate) {
+  co_await detail::detach_from_cancellation();
+  auto& responses = actor.scheduling.unsent_responses;
+  ++responses;
+  KJ_DEFER(if (--responses == 0 && actor.scheduling.is_busy) actor.notify_update());
+  // The store is not the cause of a timeout if the call has spent most of its time elsewhere.
+  const auto* const ctx = request.call_context;
+  const bool blames_store =
+      ctx != nullptr && 2 * ctx->remaining() > detail::context_access::request(*ctx).timeout();
+  const auto patience = blames_store ? ctx->remaining() / 20 * 19 : duration(24h);
+  const auto give_up_at = runtime_.now() + patience;
+  if (gate) (void)co_await with_timeout(patience, wait_for_gate(gate)).result();
+  if (gate && gate->is_pending())
+    co_return abandoned{actor.name() + ": the actor store did not commit its state within " +
+                        format_duration(patience)};
+  actor.storage().reap();
+  // The lease must be valid after the commit, because another replica may own the actor by then.
+  while (!actor.end_reason()) {
+    if (leases().has_lease(runtime_.now())) co_return done{};
+    if (runtime_.now() + tick_interval >= give_up_at || !request.is_awaited(runtime_.now()))
+      co_return abandoned{actor.name() + ": " + expired_lease_reason};
+    co_await ownership_.wait_for_update();
+  }
   ownership_.refresh_directory();
-  co_return abandoned{actor->name() + ": " + *actor->end_reason()};
+  co_return abandoned{actor.name() + ": " + *actor.end_reason()};
 }
 
 task<std::variant<activation_ptr, redirection>> activation_manager::acquire(const turn& request,
@@ -236,9 +239,9 @@ task<bool> activation_manager::wait_for_turn(const activation_ptr& actor, const 
 }
 
 task<std::optional<redirection>> activation_manager::prepare(activation& actor, const turn& request) {
-  if (!actor.is_loaded()) {
+  if (!actor.storage().is_loaded()) {
     collect_idle(runtime_.now());
-    const auto loaded = co_await actor.load();
+    const auto loaded = co_await actor.storage().load();
     if (!loaded && loaded.error().code != code::unavailable)
       throw framework_error(loaded.error().code, actor.name() + ": " + loaded.error().message);
     if (!loaded) actor.end(loaded.error().message);
@@ -287,9 +290,12 @@ void activation_manager::tick() {
     }
   }
   collect_idle(now);
-  due_scanner_.tick(now);
-  inbox_scanner_.tick(now);
-  hold_scanner_.tick(now);
+  const auto changes = ownership_.revision() + table_.removals();
+  for (auto* const scanner : {&due_scanner_, &inbox_scanner_, &hold_scanner_}) {
+    if (changes != scanned_changes_) scanner->expect_work(now);
+    scanner->tick(now);
+  }
+  scanned_changes_ = changes;
   activate_resident(now);
   counters_.store = runtime_.store_metrics;
   counters_.inbox_messages = inbox_scanner_.found() + hold_scanner_.found();
@@ -306,10 +312,13 @@ void activation_manager::start_background_task(task<> work) {
   if (!work.done()) background_tasks_.push_back(std::move(work));
 }
 
-bool activation_manager::has_capacity() const { return background_tasks_.size() < max_background_tasks; }
+bool activation_manager::has_capacity() const {
+  return background_tasks_.size() < max_background_tasks &&
+         runtime_.background_operations < background_window;
+}
 
 void activation_manager::collect_idle(time_point now) {
-  for (int i = 0; i < background_batch_size && has_capacity(); ++i) {
+  for (int i = 0; i < background_batch_size && background_tasks_.size() < max_background_tasks; ++i) {
     auto victim = table_.next_to_deactivate(now);
     if (!victim) return;
     start_background_task(deactivate(std::move(victim)));
@@ -409,7 +418,7 @@ void activation_manager::activate_resident(time_point now) {
 
 due_scanner activation_manager::make_scanner(due_scanner::target scanned) {
   return {runtime_, ownership_, scanned, [this](const wakeup& target) { wake(target); },
-          [this] { return has_capacity(); }};
+          [this] { return table_.next_alarm() > runtime_.now() - 2 * tick_interval; }};
 }
 
 void activation_manager::wake(const wakeup& target) {
@@ -417,11 +426,11 @@ void activation_manager::wake(const wakeup& target) {
   if (const auto actor = table_.find(target.shard, target.key)) {
     actor->expect_entry(target.due);
     update_alarm(*actor, now);
-  } else if (ownership_.serves(target.shard, now) && background_tasks_.size() < 2 * max_background_tasks) {
+  } else if (ownership_.serves(target.shard, now)) {
     const auto added = table_.add({target.key}, target.shard, leases().term_of(target.shard), now);
     added->expect_entry(target.due);
-    added->scheduling.is_firing = true;
-    start_background_task(fire_timer(added->key(), target.shard));
+    table_.update(*added, now);  // loads it before the entry is due
+    schedule_tick_by(now);
   }
 }
 
@@ -431,14 +440,8 @@ void activation_manager::wake(const wakeup& target) {
 // Such a call shares ownership of the activation, and is abandoned when the activation ends. The caller's
 // router then resumes or retries it.
 
-// A stream needs the lease under `consistency::fence` too. Otherwise a former owner that has lost the store
-// would keep its streams open, and their readers would never see the new owner's changes.
-bool activation_manager::may_stream(time_point now) const {
-  return leases().may_respond(sharding::access_mode::save, now);
-}
-
 void activation_manager::check_stream_lease(time_point now) {
-  if (may_stream(now)) return;
+  if (leases().has_lease(now)) return;
   lease_expired_.set();
   lease_expired_.reset();
 }
@@ -446,7 +449,8 @@ void activation_manager::check_stream_lease(time_point now) {
 task<> activation_manager::wait_until_stale(activation& actor, bool is_stream) {
   co_await detail::detach_from_cancellation();  // the handler itself reacts to a cancellation
   // The lease is also checked after each commit, because a late commit may be unknown to the next owner.
-  while (!actor.end_reason() && (!is_stream || may_stream(runtime_.now()))) co_await actor.wait_for_update();
+  while (!actor.end_reason() && (!is_stream || leases().has_lease(runtime_.now())))
+    co_await actor.wait_for_update();
 }
 
 task<std::variant<activation_ptr, redirection>> activation_manager::find_active(const turn& request) {
@@ -479,7 +483,7 @@ task<std::variant<activation_ptr, redirection>> activation_manager::find_active(
 task<turn_outcome> activation_manager::run_interleaved(const turn& request, bool is_stream) {
   auto found = co_await find_active(request);
   if (auto* const redirect = std::get_if<redirection>(&found)) co_return std::move(*redirect);
-  if (is_stream && !may_stream(runtime_.now())) co_return redirection{{}, expired_lease_reason};
+  if (is_stream && !leases().has_lease(runtime_.now())) co_return redirection{{}, expired_lease_reason};
   const auto actor = std::get<activation_ptr>(std::move(found));
   ++actor->scheduling.interleaved_calls;
   KJ_DEFER(--actor->scheduling.interleaved_calls);
@@ -500,16 +504,10 @@ task<turn_outcome> activation_manager::run_interleaved(const turn& request, bool
     thrown = std::current_exception();
   }
 
-  // As in `run_turn`, a response needs a valid lease. A stream has no deadline that would end this wait, and
-  // its lease was checked while it ran.
-  while (!is_stream) {
-    if (actor->end_reason()) co_return abandoned{actor->name() + ": " + *actor->end_reason()};
-    if (leases().may_respond(sharding::access_mode::read, runtime_.now())) break;
-    if (!request.is_awaited(runtime_.now())) co_return abandoned{actor->name() + ": " + expired_lease_reason};
-    co_await ownership_.wait_for_update();
-  }
-  if (thrown) std::rethrow_exception(thrown);
-  co_return done{};
+  turn_outcome outcome;  // The lease of a stream was checked while it ran.
+  if (!is_stream) outcome = co_await confirm(*actor, request, nullptr);
+  if (thrown && std::holds_alternative<done>(outcome)) std::rethrow_exception(thrown);
+  co_return outcome;
 }
 
 }  // namespace troupe::virtual_actors

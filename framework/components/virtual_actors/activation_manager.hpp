@@ -19,7 +19,6 @@
 #include "virtual_actors/due_scanner.hpp"
 #include "virtual_actors/handoff_manager.hpp"
 #include "virtual_actors/receiver_directory.hpp"
-#include "virtual_actors/reminder_clock.hpp"
 #include "virtual_actors/shard_coordinator.hpp"
 #include "virtual_actors/shard_ownership.hpp"
 
@@ -113,6 +112,9 @@ class activation_manager {
   task<std::optional<redirection>> prepare(activation& actor, const turn& request);
   /// Releases the actor after a turn, and waits until the response may be sent.
   task<turn_outcome> finish(const activation_ptr& actor, const turn& request, bool must_restart);
+  /// Waits until `gate`, which may be null, is resolved and this replica has a lease. Gives up just before
+  /// the deadline, so that the caller learns the cause.
+  task<turn_outcome> confirm(activation& actor, const turn& request, gate_ptr gate);
   /// Gives up exclusive access to the actor and passes it to the next queued call, if there is one.
   void release(const activation_ptr& actor);
 
@@ -121,14 +123,12 @@ class activation_manager {
   task<std::variant<activation_ptr, redirection>> find_active(const turn& request);
   /// Completes when `actor` may no longer serve an interleaved call or a stream.
   task<> wait_until_stale(activation& actor, bool is_stream);
-  bool may_stream(time_point now) const;
   /// Ends the open streams if this replica's lease has expired.
   void check_stream_lease(time_point now);
 
   void schedule_tick_by(time_point deadline);
   void tick();
-  /// Returns true if fewer than `max_background_tasks` background tasks are running, so that another may
-  /// start.
+  /// Returns true if another timer, reminder or message may start.
   bool has_capacity() const;
   void collect_idle(time_point now);
   /// Runs the actor's `on_deactivate` hook and removes the actor from memory.
@@ -147,7 +147,6 @@ class activation_manager {
   due_scanner make_scanner(due_scanner::target scanned);
 
   runtime_context runtime_;
-  reminder_clock reminder_clock_;
   actor_totals counters_;
   receiver_directory receivers_;
   activation_table table_;
@@ -155,6 +154,7 @@ class activation_manager {
   shard_ownership ownership_;
   handoff_manager handoffs_;
   async_event lease_expired_;
+  std::uint64_t scanned_changes_ = 0;  // of the ownership and the table
   time_point next_tick_ = never;
   time_point next_resident_attempt_{};
   std::list<task<>> background_tasks_;

@@ -120,6 +120,7 @@ task<result<actor_location>> locate(activation_manager& manager, const interface
                            .owner = manager.leases().name_of(assignment.owner),
                            .previous_owner = manager.leases().name_of(assignment.previous_owner),
                            .owned_since = assignment.term,
+                           .now = manager.runtime().store_time(),
                            .is_live = actor != nullptr,
                            .turn_elapsed = actor && actor->scheduling.is_busy
                                                ? manager.runtime().now() - actor->scheduling.turn_started
@@ -136,7 +137,10 @@ task<result<item_page>> list_items(const runtime_context& runtime, const interfa
                                    item_query query) {
   const auto parsed = parse_actor_key(interface, query.key_text);
   if (!parsed) co_return parsed.error();
-  const auto names = name_range::starting_with(item_prefix(query.collection.slot));
+  storage::row head_query{runtime.service, parsed->first};
+  const auto head = co_await runtime.load(head_query);
+  if (!head) co_return head.error();
+  const auto names = examine_row(*head).record.live_items(query.collection.slot);
   storage::entry_query range{{runtime.service, parsed->first, std::max(names.first, query.cursor), names.end},
                              query.order,
                              0,

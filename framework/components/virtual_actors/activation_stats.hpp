@@ -49,6 +49,7 @@ struct actor_location {
   sharding::shard shard = 0;
   std::string owner, previous_owner;  // node names; empty if there is none
   std::uint64_t owned_since = 0;      // microseconds since the Unix epoch
+  std::uint64_t now = 0;              // on the store's clock
   bool is_live = false;               // the actor is active on this node
   duration turn_elapsed{0};           // how long its current call or timer has been running here
   std::size_t queued_calls = 0;

@@ -15,6 +15,12 @@ constexpr std::size_t exact_lru_limit = 4096;
 std::string_view key_of(std::string_view key) { return key; }
 std::string_view key_of(const activation_ptr& actor) { return actor->key().text; }
 
+/// Evicting such an actor would only start its work over.
+bool has_due_work(const activation& actor, time_point now) {
+  const auto* const messages = actor.messages_if_any();
+  return actor.scheduling.alarm <= now || (messages != nullptr && messages->is_delivering());
+}
+
 struct key_hash {
   std::size_t operator()(const auto& value) const { return std::hash<std::string_view>()(key_of(value)); }
 };
@@ -84,7 +90,8 @@ void activation_table::update(activation& actor, time_point alarm) {
   const auto bytes = sizeof(activation) + overhead_bytes + runtime_.actors.object_bytes +
                      runtime_.actors.state_bytes + actor.key().text.size() + actor.state_bytes();
   account_bytes(actor, bytes);
-  set_alarm(actor, alarm);
+  // An actor that is already waiting for its background turn keeps its place.
+  if (alarm <= actor.scheduling.alarm || alarm > runtime_.now()) set_alarm(actor, alarm);
 }
 
 void activation_table::account_bytes(activation& actor, std::size_t bytes) {
@@ -105,6 +112,7 @@ void activation_table::unlist(activation& actor) {
 }
 
 void activation_table::remove(const activation_ptr& actor) {
+  ++removals_;
   unlist(*actor);
   actor->scheduling.waiters.wake_all();
   if (find(actor->shard(), actor->key().text) == actor) shards_[actor->shard()].erase(actor);
@@ -133,6 +141,9 @@ activation_ptr activation_table::next_to_deactivate(time_point now) {
     if (actor.scheduling.interleaved_calls > 0) {
       if (skips_left-- == 0) break;
       actor.scheduling.last_used = now;
+      move_to_lru_back(actor);
+    } else if (is_full && has_due_work(actor, now)) {
+      if (skips_left-- == 0) break;
       move_to_lru_back(actor);
     } else if (is_full && actor.scheduling.last_used > actor.scheduling.lru_updated && second_chances-- > 0) {
       move_to_lru_back(actor);

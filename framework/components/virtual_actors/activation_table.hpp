@@ -47,6 +47,7 @@ class activation_table {
   /// actor up again.
   /// REQUIRES: `end` has been called on `actor`.
   void remove(const activation_ptr& actor);
+  std::uint64_t removals() const { return removals_; }
 
   /// Returns the least recently used virtual actor that is not busy, provided that it has exceeded the idle
   /// timeout or that the table must shrink to meet the node's limits. Otherwise returns null. An actor that
@@ -74,6 +75,7 @@ class activation_table {
 
   const runtime_context& runtime_;
   actor_totals& counters_;
+  std::uint64_t removals_ = 0;
   std::vector<shard_table> shards_;
   /// The actors, least recently used first. An actor's position may be out of date by up to `idle_timeout` /
   /// 8.

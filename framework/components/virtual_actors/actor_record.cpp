@@ -34,18 +34,29 @@ void write_log(stored::Actor::Log::Builder target, const log_index& log) {
   }
 }
 
-suspect_call read_suspect(stored::Actor::SuspectCall::Reader source) {
-  KJ_REQUIRE(source.hasMethod(), "a suspect call has no method");
-  return {source.getFingerprint(), wire::text_of(source.getMethod()), source.getCrashes(),
-          read_runner(source.getRunner()), source.getUpdatedAt()};
+suspect read_suspect(stored::Actor::Suspect::Reader source) {
+  KJ_REQUIRE(source.hasWork(), "a suspect has no name");
+  return {wire::text_of(source.getWork()),
+          source.getPhase(),
+          source.getDeaths(),
+          source.getStrikes(),
+          source.getLimit(),
+          source.getUpdatedAt()};
 }
 
-void write_suspect(stored::Actor::SuspectCall::Builder target, const suspect_call& suspect) {
-  target.setFingerprint(suspect.fingerprint);
-  wire::fill(target.initMethod(wire::size_of(suspect.method)), suspect.method);
-  target.setCrashes(suspect.crashes);
-  write_runner(target.initRunner(), suspect.runner);
-  target.setUpdatedAt(suspect.updated_at);
+void write_suspect(stored::Actor::Suspect::Builder target, const suspect& known) {
+  wire::fill(target.initWork(wire::size_of(known.work)), known.work);
+  target.setPhase(known.phase);
+  target.setDeaths(known.deaths);
+  target.setStrikes(known.strikes);
+  target.setLimit(known.limit);
+  target.setUpdatedAt(known.updated_at);
+}
+
+void write_sweep(stored::Actor::Sweep::Builder target, const collection_sweep& sweep) {
+  target.setCollection(sweep.id);
+  target.setGeneration(sweep.generation);
+  target.setHasGarbage(sweep.has_garbage);
 }
 
 }  // namespace
@@ -67,7 +78,9 @@ result<actor_record> actor_record::parse(std::string_view bytes) {
     for (const auto call : root.getCalls())
       record.calls.push_back(std::make_shared<const logged_call>(logged_call::read(call)));
     for (const auto log : root.getLogs()) record.logs.push_back(read_log(log));
-    for (const auto suspect : root.getSuspects()) record.suspects.calls.push_back(read_suspect(suspect));
+    for (const auto known : root.getSuspects()) record.suspects.push_back(read_suspect(known));
+    for (const auto sweep : root.getSweeps())
+      record.sweeps.push_back({sweep.getCollection(), sweep.getGeneration(), sweep.getHasGarbage()});
   });
   if (!status) return status.error();
   return record;
@@ -90,14 +103,15 @@ std::string actor_record::serialize() const {
     for (capnp::uint i = 0; i < calls.size(); ++i) calls[i]->write(root.getCalls()[i]);
     if (!logs.empty()) root.initLogs(count_of(logs));
     for (capnp::uint i = 0; i < logs.size(); ++i) write_log(root.getLogs()[i], logs[i]);
-    if (!suspects.calls.empty()) root.initSuspects(count_of(suspects.calls));
-    for (capnp::uint i = 0; i < suspects.calls.size(); ++i)
-      write_suspect(root.getSuspects()[i], suspects.calls[i]);
+    if (!sweeps.empty()) root.initSweeps(count_of(sweeps));
+    for (capnp::uint i = 0; i < sweeps.size(); ++i) write_sweep(root.getSweeps()[i], sweeps[i]);
+    if (!suspects.empty()) root.initSuspects(count_of(suspects));
+    for (capnp::uint i = 0; i < suspects.size(); ++i) write_suspect(root.getSuspects()[i], suspects[i]);
   });
 }
 
 std::size_t actor_record::memory_bytes() const {
-  auto bytes = state.bytes().size() + suspects.calls.size() * sizeof(suspect_call);
+  auto bytes = state.bytes().size() + suspects.size() * sizeof(suspect);
   for (const auto& call : calls) bytes += call->bytes();
   for (const auto& log : logs) bytes += sizeof(log) + log.segments.size() * sizeof(log_index::segment);
   return bytes;
@@ -106,25 +120,41 @@ std::size_t actor_record::memory_bytes() const {
 void actor_record::delete_contents() {
   state = {};
   logs.clear();
+  sweeps.clear();
   expires_at = 0;
   is_purging |= std::exchange(may_have_entries, false);
 }
 
 std::uint64_t actor_record::removal_time() const {
-  if (state || expires_at != 0 || !logs.empty() || !suspects.calls.empty()) return 0;
-  // The row outlives its last save by the clock skew, because the version and the message numbers of a new
-  // row start at the current time and must be higher.
-  auto time = saved_at + to_micros(max_clock_skew);
+  if (state || expires_at != 0 || !logs.empty() || !suspects.empty()) return 0;
+  // The row outlives its last save in order to fence late commits, and because the version and the message
+  // numbers of a new row start at the current time and must be higher.
+  auto time = saved_at + to_micros(max_lateness);
   for (const auto& call : calls) time = std::max(time, call->identity.keep_until);
   return time;
 }
 
 std::uint64_t actor_record::next_cleanup() const {
   if (is_purging) return 1;
-  auto time = earlier_of(expires_at, suspects.next_review());
+  auto time = expires_at;
+  for (const auto& known : suspects) time = earlier_of(time, known.expires_at());
   for (const auto& log : logs)
     for (const auto& segment : log.segments) time = earlier_of(time, segment.expires_at);
   return time;
+}
+
+std::string actor_record::item_prefix(detail::collection_id collection) const {
+  const auto sweep = std::ranges::find(sweeps, collection, &collection_sweep::id);
+  auto generation = encode_number(sweep != sweeps.end() ? sweep->generation : 0);
+  generation.erase(0, generation.find_first_not_of('\0'));
+  return collection_prefix(collection) + static_cast<char>(generation.size()) + generation;
+}
+
+name_range actor_record::live_items(detail::collection_id collection) const {
+  auto names = name_range::starting_with(item_prefix(collection));
+  if (const auto log = std::ranges::find(logs, collection, &log_index::id); log != logs.end())
+    names.first += encode_number(log->first);
+  return names;
 }
 
 }  // namespace troupe::virtual_actors

@@ -11,11 +11,18 @@
 #include <vector>
 
 #include "virtual_actors/call_log.hpp"
+#include "virtual_actors/entries.hpp"
 #include "virtual_actors/flat_struct.hpp"
 #include "virtual_actors/log_index.hpp"
-#include "virtual_actors/suspect_calls.hpp"
+#include "virtual_actors/suspects.hpp"
 
 namespace troupe::virtual_actors {
+
+struct collection_sweep {
+  detail::collection_id id = 0;
+  std::uint64_t generation = 0;
+  bool has_garbage = false;
+};
 
 /// A default-constructed record belongs to an actor that has no row.
 struct actor_record {
@@ -32,8 +39,12 @@ struct actor_record {
   void delete_contents();
   /// Returns when the row can be removed provided that the actor has no entries, or 0 if it cannot.
   std::uint64_t removal_time() const;
-  /// Returns when the actor expires, it has entries to drop or a suspect call needs a review, or 0.
+  /// Returns when the actor or a suspect expires or there are entries to drop, or 0.
   std::uint64_t next_cleanup() const;
+  /// Returns what precedes the key in the name of each current item of `collection`.
+  std::string item_prefix(detail::collection_id collection) const;
+  /// Returns the names of the current items. Items with lower names are garbage.
+  name_range live_items(detail::collection_id collection) const;
 
   flat_struct state;
   std::uint64_t term = 0;
@@ -48,7 +59,8 @@ struct actor_record {
   bool is_purging = false;
   std::vector<std::shared_ptr<const logged_call>> calls;  // shared, because each turn copies the record
   std::vector<log_index> logs;
-  suspect_calls suspects;
+  std::vector<collection_sweep> sweeps;
+  std::vector<suspect> suspects;
 };
 
 /// Returns the earlier of two times, where 0 means never.

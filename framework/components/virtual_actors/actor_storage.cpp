@@ -63,6 +63,20 @@ task<> wait_for_gate(gate_ptr gate) {
   co_await awaiter(gate.get());
 }
 
+// The entry is written only if it must become earlier, so a sliding expiry does not write it in every turn.
+void staged_changes::schedule_cleanup(std::uint64_t due) {
+  due = earlier_of(head.cleanup_at, due);
+  if (std::exchange(head.cleanup_at, due) != due) own.put(entry_name(entry_kind::cleanup), {due});
+}
+
+storage::row_update replace_head(const storage::row& row, actor_record head, sharding::shard shard,
+                                 std::uint64_t now) {
+  head.cleanup_at = head.saved_at = std::max(head.saved_at, now);
+  return {.new_row = {row.service, row.key, row.version != 0 ? row.version + 1 : now, head.serialize()},
+          .expected_version = row.version,
+          .entries = {{row.service, row.key, entry_name(entry_kind::cleanup), shard, head.cleanup_at}}};
+}
+
 actor_storage::actor_storage(const runtime_context& runtime, actor_totals& counters, listener& owner,
                              actor_key key, sharding::shard shard_id, sharding::term owner_term)
     : runtime_(runtime),
@@ -73,6 +87,14 @@ actor_storage::actor_storage(const runtime_context& runtime, actor_totals& count
       term_(owner_term) {}
 
 actor_storage::~actor_storage() {
+  if (!failure_) abandon_commits();
+}
+
+void actor_storage::abandon_commits() {
+  if (committing_) {
+    auto& unsettled_at = runtime_.group->report_of(shard_).unsettled_at;
+    unsettled_at = std::max({unsettled_at.load(), runtime_.store_time(), term_, head_.saved_at});
+  }
   for (const auto& pending : {committing_, waiting_})
     if (pending) pending->gate.resolve(false);
 }
@@ -85,8 +107,7 @@ void actor_storage::fail(std::string reason) {
   if (failure_) return;
   failure_ = std::make_unique<std::string>(std::move(reason));
   listener_.before_gates();
-  for (const auto& pending : {committing_, waiting_})
-    if (pending) pending->gate.resolve(false);
+  abandon_commits();
   listener_.after_gates();
 }
 
@@ -94,15 +115,23 @@ void actor_storage::require_usable() const {
   if (failure_) throw framework_error(code::unavailable, *failure_);
 }
 
+template <class Value>
+task<Value> actor_storage::track(task<Value> operation) const {
+  const bool is_background = is_background_;
+  runtime_.background_operations += is_background;
+  KJ_DEFER(runtime_.background_operations -= is_background);
+  co_return co_await std::move(operation);
+}
+
 // --- Reading -------------------------------------------------------------------------------------------
 
 task<result<void>> actor_storage::load() {
   storage::row query{runtime_.service, key_.text};
-  const auto stored_row = co_await runtime_.load(query);
+  const auto stored_row = co_await track(runtime_.load(query));
   if (!stored_row) co_return stored_row.error();
   auto parsed = stored_row->version != 0 ? actor_record::parse(stored_row->bytes) : actor_record();
   if (!parsed) co_return parsed.error();
-  if (runtime_.options.consistency != consistency::none && parsed->term > term_) {
+  if (parsed->term > term_) {
     runtime_.report_newer_term(shard_, parsed->term);
     co_return error{code::unavailable,
                     "this node no longer owns the actor: a newer owner has already saved the actor's state"};
@@ -115,7 +144,21 @@ task<result<void>> actor_storage::load() {
   head_ = std::move(*parsed);
   head_bytes_ = head_.memory_bytes();
   version_ = stored_row->version;
+  is_loaded_ = true;
+  if (failure_) co_return error{code::unavailable, *failure_};
+  if ((is_fence_waiting_ = needs_fence())) stage(), enqueue();
+  review_suspects(*this);
   co_return result<void>();
+}
+
+// Only a row can record that it has been fenced. Without a limit, every read of an unknown key would write
+// one.
+bool actor_storage::needs_fence() const {
+  const auto settled_term = runtime_.assignment_of(shard_).settled_term;
+  const std::uint64_t unsettled_at = runtime_.group->report_of(shard_).unsettled_at;
+  if (version_ != 0) return head_.term < settled_term || head_.saved_at <= unsettled_at;
+  const auto latest = std::max(settled_term, unsettled_at);
+  return latest != 0 && runtime_.store_time() < latest + to_micros(max_lateness);
 }
 
 std::optional<entry_cache::value> actor_storage::peek(const std::string& name, read_view view) const {
@@ -196,7 +239,7 @@ task<std::uint64_t> actor_storage::count(name_range names, read_view view) {
 
 task<storage::entry_page> actor_storage::fetch_page(storage::entry_query query, std::uint64_t oldest,
                                                     const batch_list& batches) {
-  auto page = co_await runtime_.read(query);
+  auto page = co_await track(runtime_.read(query));
   const auto is_shown = [&](const auto& pending) { return pending->version == page->version; };
   if (!page) {
     fail(page.error().message);
@@ -211,7 +254,7 @@ task<storage::entry_page> actor_storage::fetch_page(storage::entry_query query, 
 task<storage::entry_page> actor_storage::read_inbox(storage::entry_query query) {
   query.range.service = runtime_.service + std::string(inbox_suffix);
   query.range.key = key_.text;
-  auto page = co_await runtime_.read(query);
+  auto page = co_await track(runtime_.read(query));
   if (!page) fail(page.error().message);
   require_usable();
   co_return std::move(*page);
@@ -227,18 +270,21 @@ staged_changes& actor_storage::stage() {
   return *staged_;
 }
 
-// The entry is written only if it must become earlier, so a sliding expiry does not write it in every turn.
-void actor_storage::schedule_cleanup(staged_changes& changes) const {
-  auto& head = changes.head;
-  const auto removal = changes.action != staged_changes::row_action::keep ? head.removal_time() : 0;
-  const auto due = earlier_of(head.cleanup_at, earlier_of(head.next_cleanup(), removal));
-  if (std::exchange(head.cleanup_at, due) != due) changes.own.put(entry_name(entry_kind::cleanup), {due});
-}
-
 void actor_storage::seal() {
-  using row_action = staged_changes::row_action;
   if (!staged_) return;
   require_usable();
+  enqueue();
+  start_commits();
+}
+
+void actor_storage::start_commits() {
+  is_fence_waiting_ = false;
+  if (!committing_) (commits_ = commit_batches()).start();
+  if (gates_) gates_->set(gate());
+}
+
+void actor_storage::enqueue() {
+  using row_action = staged_changes::row_action;
   const auto bytes = size_of(*staged_);
   if (bytes > max_turn_bytes)
     throw framework_error(code::resource_exhausted, name() + " cannot commit " + format_bytes(bytes) +
@@ -250,11 +296,12 @@ void actor_storage::seal() {
   head.term = term_;
   if (head_.is_deleted()) head.state_version = runtime_.state_version;
   if (changes->action == row_action::save || head.saved_at == 0)
-    head.saved_at = std::max(head.saved_at, runtime_.reminder_time());
+    head.saved_at = std::max(head.saved_at, runtime_.store_time());
   if (changes->action == row_action::remove)
     head = {};
   else
-    schedule_cleanup(*changes);
+    changes->schedule_cleanup(
+        earlier_of(head.next_cleanup(), changes->action != row_action::keep ? head.removal_time() : 0));
   listener_.on_sealed(*changes);
   head_ = std::move(head);
   head_bytes_ = head_.memory_bytes();
@@ -271,10 +318,9 @@ void actor_storage::seal() {
   waiting_->own.merge(std::move(changes->own));
   waiting_->inbox.merge(std::move(changes->inbox));
   std::ranges::move(changes->sent, std::back_inserter(waiting_->sent));
-  waiting_->applied_messages += changes->applied_messages;
+  std::ranges::move(changes->on_durable, std::back_inserter(waiting_->on_durable));
   waiting_->bytes += bytes;
   waiting_->removes_row = changes->action == row_action::remove;
-  if (!committing_) (commits_ = commit_batches()).start();
 }
 
 storage::row_update actor_storage::prepare_update(batch& next) const {
@@ -294,7 +340,7 @@ task<> actor_storage::commit_batches() {
   while (waiting_ && !failure_) {
     committing_ = std::move(waiting_);
     auto update = prepare_update(*committing_);
-    const auto outcome = co_await runtime_.save(update);
+    const auto outcome = co_await track(runtime_.save(update));
     if (!outcome || *outcome == storage::save_result::conflict) {
       ++(outcome ? counters_.save_conflicts : counters_.failed_saves);
       if (outcome) co_await check_for_rollback();
@@ -303,7 +349,8 @@ task<> actor_storage::commit_batches() {
     const auto committed = std::move(committing_);
     version_ = *committed->version;
     ++counters_.saves;
-    counters_.messages_delivered += committed->applied_messages;
+    for (const auto& report : committed->on_durable) report();
+    if (gates_) gates_->set(gate());
     listener_.before_gates();
     committed->gate.resolve(true);
     listener_.after_gates();
@@ -316,19 +363,26 @@ task<> actor_storage::commit_batches() {
 task<> actor_storage::check_for_rollback() {
   const auto confirmed = version_;
   storage::row query{runtime_.service, key_.text};
-  const auto stored_row = co_await runtime_.load(query);
+  const auto stored_row = co_await track(runtime_.load(query));
   if (!failure_ && stored_row && stored_row->version != 0 && stored_row->version < confirmed)
     runtime_.report_rollback("the row of " + name() +
                              " is older than a version that the store had confirmed");
 }
 
-gate_ptr actor_storage::gate() const {
+gate_ptr actor_storage::gate() {
+  if (is_fence_waiting_) start_commits();
   const auto& newest = waiting_ ? waiting_ : committing_;
   return newest ? gate_ptr(newest, &newest->gate) : nullptr;
 }
 
-task<> actor_storage::wait_until_durable() const {
-  co_await wait_for_gate(gate());
+std::shared_ptr<runtime::gate_source> actor_storage::gates() {
+  if (!gates_) gates_ = std::make_shared<runtime::gate_source>();
+  gates_->set(gate());
+  return gates_;
+}
+
+task<> actor_storage::wait_until_durable() {
+  if (!is_fence_waiting_) co_await wait_for_gate(gate());
   require_usable();
 }
 

@@ -4,11 +4,13 @@
 // 1. A turn *stages* it. Only that turn sees it, and a failure of the turn discards it.
 // 2. The turn *seals* it. Later turns see it, and it joins the batch that is waiting to be committed.
 // 3. The batch is *committed* with a compare-and-set of the head row, as soon as the previous batch is
-// durable.
-//    Its gate (output_gate.hpp) then opens.
+//    durable. Its gate (output_gate.hpp) then opens.
 //
 // If a commit conflicts or its outcome is unknown, the data in memory may be stale. The storage then fails
 // for good, no further gate opens, and the next call creates a new activation.
+//
+// Such a commit, or one of an evicted owner, may still reach the store later. The next activation therefore
+// *fences* it: it saves the row before it reveals anything, so that one of the two commits conflicts.
 #pragma once
 
 #include <array>
@@ -38,8 +40,8 @@ task<> wait_for_gate(gate_ptr gate);
 
 struct entry_changes {
   change_set own, inbox;
-  std::vector<storage::entry> sent;  // messages for the receivers' entries
-  std::uint64_t applied_messages = 0;
+  std::vector<storage::entry> sent;               // messages for the receivers' entries
+  std::vector<std::function<void()>> on_durable;  // they count and log what has been committed
 };
 
 struct staged_changes : entry_changes {
@@ -50,9 +52,16 @@ struct staged_changes : entry_changes {
     remove,  // REQUIRES: all earlier changes are durable
   };
 
+  /// Makes the cleanup entry due at `due` or earlier. 0 means never.
+  void schedule_cleanup(std::uint64_t due);
+
   actor_record head;
   row_action action = row_action::save;
 };
+
+/// Returns the update that replaces `row` without an activation, and makes the actor's owner load it.
+storage::row_update replace_head(const storage::row& row, actor_record head, sharding::shard shard,
+                                 std::uint64_t now);
 
 /// Functions that read the store throw `application_error` if the storage has failed or fails meanwhile.
 class actor_storage {
@@ -79,7 +88,8 @@ class actor_storage {
   actor_totals& counters() const { return counters_; }
   const actor_key& key() const { return key_; }
   sharding::shard shard() const { return shard_; }
-  sharding::term term() const { return term_; }
+  /// Sets whether the next operations count as `runtime_context::background_operations`.
+  void set_background(bool is_background) { is_background_ = is_background; }
   /// Returns a name for messages, such as "bank.Account 'ann'".
   std::string name() const;
   std::size_t memory_bytes() const { return head_bytes_ + (cache_ ? cache_->bytes() : 0); }
@@ -90,6 +100,7 @@ class actor_storage {
   /// taken over the actor has saved it. Fails with `data_loss` if the row is corrupt, and with
   /// `failed_precondition` if a newer program has migrated the actor.
   task<result<void>> load();
+  bool is_loaded() const { return is_loaded_; }
   /// Returns true if the actor has no row, and none is being written.
   bool is_new() const { return version_ == 0 && !committing_; }
   const actor_record& head(read_view view = read_view::finished_turns) const {
@@ -119,13 +130,10 @@ class actor_storage {
   void seal();
 
   /// Returns the gate that opens when all sealed changes are durable, or null if they are.
-  gate_ptr gate() const;
-  /// Waits for `gate`. Throws `application_error` if the storage fails.
-  task<> wait_until_durable() const;
-  /// Keeps `object` alive until `gate` is resolved.
-  void keep_until_durable(std::shared_ptr<void> object) const {
-    if (const auto pending = gate()) pending->when_resolved([object = std::move(object)] {});
-  }
+  gate_ptr gate();
+  std::shared_ptr<runtime::gate_source> gates();
+  /// Waits until the changes of the turns are durable. Throws `application_error` if the storage fails.
+  task<> wait_until_durable();
   /// Returns the gate that a turn must wait for because too much is waiting to be committed, or null.
   gate_ptr backpressure() const;
   /// Frees the memory of finished commits. Must not be called by a `listener`.
@@ -151,7 +159,13 @@ class actor_storage {
   std::array<const entry_changes*, 3> pending_changes(read_view view) const {
     return {view == read_view::current_turn ? staged_.get() : nullptr, waiting_.get(), committing_.get()};
   }
-  void schedule_cleanup(staged_changes& changes) const;
+  template <class Value>
+  task<Value> track(task<Value> operation) const;
+  bool needs_fence() const;
+  void abandon_commits();
+  /// Moves the staged changes to the waiting batch.
+  void enqueue();
+  void start_commits();
   storage::row_update prepare_update(batch& next) const;
   task<> commit_batches();
   task<> check_for_rollback();
@@ -164,6 +178,8 @@ class actor_storage {
   listener& listener_;
   actor_key key_;
   sharding::shard shard_;
+  bool is_loaded_ = false, is_background_ = false;
+  bool is_fence_waiting_ = false;  // for the first change or the first use of `gate`, to save a commit
   sharding::term term_;
   std::uint64_t version_ = 0;  // of the last row that was loaded or committed
   actor_record head_;          // includes all sealed changes
@@ -172,6 +188,7 @@ class actor_storage {
   std::shared_ptr<batch> committing_, waiting_;
   /// For each read in progress, the batches that its pages may or may not show.
   std::list<batch_list*> reads_;
+  std::shared_ptr<runtime::gate_source> gates_;
   std::unique_ptr<entry_cache> cache_;
   std::unique_ptr<std::string> failure_;
   task<> commits_;

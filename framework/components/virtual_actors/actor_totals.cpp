@@ -45,7 +45,7 @@ constexpr auto actor_metrics = [] {
        {counter, "actor_messages_sent", &actor_totals::messages_delivered,
         "Durable messages that their receivers on this node have applied"},
        {counter, "actor_quarantined_calls", &actor_totals::quarantined_calls,
-        "Requests quarantined because nodes crashed while they ran them"},
+        "Calls, messages, reminders and hooks quarantined because they crash nodes"},
        {counter, "actor_store_rollbacks", &actor_totals::store_rollbacks,
         "Times that the actor store was found to have lost data"},
        {counter, "actor_store_foreign_writes", &actor_totals::store_foreign_writes,

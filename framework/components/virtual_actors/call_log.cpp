@@ -40,9 +40,11 @@ std::uint64_t removal_due(std::uint64_t keep_until) {
 /// See `Caller` in stored.capnp.
 struct caller_summary {
   static caller_summary read(stored::Caller::Reader source) {
-    return {source.getOldestOpen(),   source.getHighestSequence(), source.getKeepUntil(),
-            source.getAccount(),      source.getBytes(),           source.getOlderBytes(),
-            source.getOlderSequence()};
+    KJ_REQUIRE(source.getWindow().size() == window_size / 8, "a caller has no window");
+    return {source.getOldestOpen(),    source.getHighestSequence(),
+            source.getKeepUntil(),     source.getAccount(),
+            source.getBytes(),         source.getOlderBytes(),
+            source.getOlderSequence(), std::string(wire::bytes_of(source.getWindow()))};
   }
   void write(stored::Caller::Builder target) const {
     target.setOldestOpen(oldest_open);
@@ -52,6 +54,18 @@ struct caller_summary {
     target.setBytes(bytes);
     target.setOlderBytes(older_bytes);
     target.setOlderSequence(older_sequence);
+    target.setWindow(wire::data_of(window));
+  }
+  /// Retries arrive in any order. The sliding window, as in RFC 6479, saves each of them a read of the store.
+  bool may_have(std::uint64_t sequence) const {
+    return sequence <= highest_sequence && (highest_sequence - sequence >= window_size ||
+                                            (window[sequence % window_size / 8] >> sequence % 8 & 1) != 0);
+  }
+  void add(std::uint64_t sequence) {
+    for (auto skipped = sequence; skipped > highest_sequence && sequence - skipped < window_size; --skipped)
+      window[skipped % window_size / 8] &= static_cast<char>(~(1 << skipped % 8));
+    window[sequence % window_size / 8] |= static_cast<char>(1 << sequence % 8);
+    highest_sequence = std::max(highest_sequence, sequence);
   }
   /// Stops charging the calls below `first_open`, as far as the two groups of calls reveal their size.
   void acknowledge(std::uint64_t first_open) {
@@ -63,6 +77,8 @@ struct caller_summary {
 
   std::uint64_t oldest_open = 0, highest_sequence = 0, keep_until = 0;
   std::uint64_t account = 0, bytes = 0, older_bytes = 0, older_sequence = 0;
+  static constexpr std::uint64_t window_size = 512;
+  std::string window = std::string(window_size / 8, '\0');
 };
 
 std::string caller_name(const call_identity& identity) {
@@ -141,7 +157,7 @@ task<call_history> find_history(actor_storage& stored, const call_identity& atte
   if (has_entries) caller = co_await get_caller(stored, attempt);
   if (caller) {
     history.is_outdated |= attempt.sequence < caller->oldest_open;
-    if (!history.earlier && attempt.sequence <= caller->highest_sequence) {
+    if (!history.earlier && caller->may_have(attempt.sequence)) {
       history.earlier = co_await get_call(stored, call_name(attempt, attempt.sequence));
     }
     const auto charged = caller->bytes;
@@ -177,7 +193,7 @@ task<> update_caller(actor_storage& stored, const logged_call& call, bool is_in_
     changes.own.erase({call_name(identity, before.oldest_open), call_name(identity, caller.oldest_open)});
   if (!is_in_head) {
     put_call(stored, call_name(identity, identity.sequence), 0, call);
-    caller.highest_sequence = std::max(caller.highest_sequence, identity.sequence);
+    caller.add(identity.sequence);
     caller.bytes += call.bytes();
   }
   changes.head.call_entries_until = std::max(changes.head.call_entries_until, caller.keep_until);
@@ -190,7 +206,7 @@ task<> update_caller(actor_storage& stored, const logged_call& call, bool is_in_
 }  // namespace
 
 task<result<std::optional<flat_struct>>> check_call(actor_storage& stored, const call_identity& attempt) {
-  const auto now = stored.runtime().reminder_time();
+  const auto now = stored.runtime().store_time();
   const bool has_entries = now <= stored.head().call_entries_until,
              has_key = !attempt.idempotency_key.empty();
   auto history = co_await find_history(stored, attempt, has_entries);
@@ -227,7 +243,7 @@ task<> record_call(actor_storage& stored, logged_call call) {
   // A call that had no effect leaves its key unused, so that the client can repeat it.
   if (call.outcome == call_outcome::no_effect) identity.idempotency_key.clear();
   if (!identity.idempotency_key.empty()) co_return co_await record_keyed_call(stored, call);
-  const auto now = stored.runtime().reminder_time();
+  const auto now = stored.runtime().store_time();
   auto& head = stored.stage().head;
   auto bytes = call.bytes();
   std::erase_if(head.calls, [&](const auto& logged) {

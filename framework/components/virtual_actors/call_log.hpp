@@ -24,8 +24,8 @@ namespace troupe::virtual_actors {
 
 class actor_storage;
 
-/// How far the wall clocks of two nodes may differ. Whatever a retry needs is kept for this much longer.
-inline constexpr duration max_clock_skew = 5min;
+/// How late an attempt or an actor's first commit may arrive. Whatever rejects it is kept for this long.
+inline constexpr duration max_lateness = 5min;
 
 /// Identifies a call across its attempts. See also `Deduplication` in idl/troupe/call.capnp.
 struct call_identity {

@@ -1,4 +1,7 @@
 // The changes that one turn makes to `state_map`s and `state_log`s, and the reads of those collections.
+//
+// Clearing a map or dropping much of a log only changes the head row. The old items become *garbage*, which
+// the cleanup entry removes one page at a time.
 #pragma once
 
 #include <cstdint>
@@ -12,13 +15,18 @@
 namespace troupe::virtual_actors {
 
 /// Returns the names of the entries that hold `keys`. Throws `application_error` if a key is invalid.
-name_range names_of(detail::collection_id collection, const detail::key_range& keys);
+name_range names_of(const actor_record& head, detail::collection_id collection,
+                    const detail::key_range& keys);
 detail::log_bounds bounds_of(const actor_record& head, detail::collection_id log);
 /// Reads the next page of `scan`, which is empty at the end. Throws `application_error` if an item is corrupt
 /// or has been dropped from a log, or if `stored` fails.
 task<> read_next_page(actor_storage& stored, detail::item_scan& scan, read_view view);
-/// Stages the removal of the items that have reached the age limit of their log.
-void drop_expired_items(actor_storage& stored, std::uint64_t now);
+/// Stages the removal of the first page of `names`, and returns true if more may follow. One commit for all
+/// entries could take longer than the store's timeout, and would delay other actors.
+task<bool> erase_page(actor_storage& stored, name_range names);
+/// Drops the items that have reached the age limit of their log, and removes a page of each collection's
+/// garbage.
+task<> sweep_collections(actor_storage& stored, std::uint64_t now);
 
 /// Functions that take a key throw as `names_of` does.
 class collection_edits {
@@ -28,7 +36,7 @@ class collection_edits {
 
   /// `put` and `append` also throw `application_error` if the item is too large, and then change nothing.
   void put(detail::collection_id collection, std::string_view key, detail::write_function write);
-  void erase(const name_range& names);
+  void erase(detail::collection_id map, const detail::key_range& keys);
   /// Returns the item's position.
   std::uint64_t append(detail::collection_id log, const log_retention& retention,
                        detail::write_function write);
@@ -48,6 +56,9 @@ class collection_edits {
   /// Drops the items that the appended ones push out of their logs. Call it before each commit.
   void apply_retention();
 
+  /// Counts the events that `refresh` cannot see: early commits, and the clearing of a map.
+  std::uint64_t revision = 0;
+
  private:
   struct appended_item {
     detail::collection_id log;
@@ -55,6 +66,7 @@ class collection_edits {
     log_retention retention;
   };
 
+  std::string name_of(detail::collection_id collection, std::string_view key) const;
   flat_struct stage_item(const std::string& name, detail::write_function write);
   log_index& index_of(detail::collection_id log);
 

@@ -15,7 +15,7 @@ class due_entries {
  public:
   /// Records that the store has an entry that is due at `due`.
   void expect(std::uint64_t due) {
-    if (due < waiting_due) next_due_ = earlier_of(next_due_, due);
+    if (due < held_due) next_due_ = earlier_of(next_due_, due);
   }
   void on_sealed(const change_set& changes) {
     if (changes.empty()) return;
@@ -41,7 +41,7 @@ class due_entries {
                                .limit = is_behind_ ? long_page : short_page};
     next_due_ = 0;
     auto page = co_await stored.read(std::move(query), 1);
-    const auto now = stored.runtime().reminder_time();
+    const auto now = stored.runtime().store_time();
     is_behind_ = page.is_full && page.entries.back().due <= now;
     if (is_behind_) expect(now);
     for (auto& entry : page.entries)

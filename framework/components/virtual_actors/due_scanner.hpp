@@ -1,8 +1,8 @@
-// Scans the store about once a second for the entries of this instance's actors that need attention: either
-// those that are due soon, such as reminders, or the messages in the inboxes.
+// Scans the store for the entries of this instance's actors that need attention: either those that are due
+// soon, such as reminders, or the messages in the inboxes.
 //
-// An actor that is in memory keeps track of its own entries. The scan finds the other actors, and the entries
-// whose wakeup was lost.
+// An actor that is in memory sleeps until its next entry is due. The scan finds the other actors, and the
+// entries whose wakeup was lost. It runs once a second while there is work, and otherwise every 5 s.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +15,10 @@ namespace troupe::virtual_actors {
 
 class due_scanner {
  public:
-  /// Held messages wait behind one that has failed. They are only counted, and less often.
+  /// Held messages are those that have failed, and those that wait behind them. They are only counted.
   enum class target : std::uint8_t { due_entries, inboxes, held_messages };
 
-  static constexpr duration interval = 1s, lookahead = 2 * interval;
+  static constexpr duration interval = 1s, idle_interval = 5s;
 
   /// `on_found` is called for each actor that the scan finds. A scan pauses between pages while
   /// `has_capacity` returns false. `runtime` and `ownership` must outlive this object.
@@ -28,12 +28,14 @@ class due_scanner {
 
   /// Starts a scan if it is time for one and the previous scan has finished.
   void tick(time_point now);
+  /// Ends the idle period, because shards have moved or an actor has left memory.
+  void expect_work(time_point now) { busy_until_ = now + 3 * interval; }
   /// The number of entries that the last complete scan found, and the age of the oldest message among them.
   std::uint64_t found() const { return found_; }
   std::uint64_t oldest_micros() const { return oldest_micros_; }
 
  private:
-  task<> scan();
+  task<> scan(bool is_idle);
 
   const runtime_context& runtime_;
   shard_ownership& ownership_;
@@ -41,7 +43,9 @@ class due_scanner {
   std::function<void(const wakeup&)> on_found_;
   std::function<bool()> has_capacity_;
   std::uint64_t found_ = 0, oldest_micros_ = 0;
-  time_point last_scan_{};
+  time_point last_scan_{}, busy_until_{};
+  duration pause_ = interval;
+  bool was_idle_ = false;  // the last scan has looked ahead far enough for `idle_interval`
   task<> scanning_;
 };
 

@@ -41,6 +41,8 @@ router::call_ptr durable_message::to_call(std::uint64_t delivery) const {
       user.add_claim(wire::text_of(claim.getKey()), wire::text_of(claim.getValue()));
     outgoing->set_user(user);
   }
+  const auto sender_actor = wire::view_of(source.getSenderActor());
+  outgoing->envelope().set_background_caller(sender_actor.substr(0, sender_actor.find(' ')));
   outgoing->envelope().set_deduplication({.delivery = delivery,
                                           .sender_node = wire::view_of(source.getSenderNode()),
                                           .sender_principal = wire::view_of(source.getSenderPrincipal())});
@@ -104,7 +106,7 @@ std::string durable_message::serialize() const {
     root.setSender(sender);
     root.setNumber(number);
     root.setHoldsSender(holds_sender);
-    if (retry.attempts > 0) retry.write(root.initRetry());
+    if (retry != retry_state()) retry.write(root.initRetry());
   });
 }
 

@@ -21,13 +21,15 @@ enum class entry_kind : char {
   message = 'm',          // message id and number: a Message that is in the inbox, is delayed or is retried
   reminder = 'r',         // name: a Reminder
   usage = 'u',            // account: the bytes of results that are stored for it
-  item = 'v',             // a collection's id in 2 bytes, and a key: the application's struct
+  item = 'v',             // collection (2 bytes), generation (a length and digits), key: the user's struct
   waiting_message = 'w',  // sender and number: a Message that waits behind one that has failed
   cleanup = 'x',          // empty; it is due when the head row has work to do
 };
 
 /// Two due times that never come. They keep these entries in the index through which operators list them.
 inline constexpr std::uint64_t dead_letter_due = storage::entry::max_due, waiting_due = dead_letter_due - 1;
+/// No due time from this one on ever comes. A hold has this time plus the number of the message that failed.
+inline constexpr std::uint64_t held_due = std::uint64_t{1} << 62;
 
 inline constexpr std::string_view inbox_suffix = "/inbox";
 
@@ -36,9 +38,14 @@ inline entry_kind kind_of_entry(std::string_view name) { return static_cast<entr
 inline std::string entry_name(entry_kind kind, std::string_view rest = {}) {
   return static_cast<char>(kind) + std::string(rest);
 }
-inline std::string item_prefix(detail::collection_id collection) {
+inline std::string collection_prefix(detail::collection_id collection) {
   return {static_cast<char>(entry_kind::item), static_cast<char>(collection >> 8),
           static_cast<char>(collection)};
+}
+inline std::string key_of_item(const std::string& name) {
+  constexpr std::size_t fixed_bytes = 4;
+  if (name.size() < fixed_bytes) return {};
+  return name.substr(std::min(name.size(), fixed_bytes + static_cast<unsigned char>(name[fixed_bytes - 1])));
 }
 inline std::string encode_number(std::uint64_t number) { return detail::encode_key(number); }
 inline std::uint64_t decode_number(std::string_view bytes) {

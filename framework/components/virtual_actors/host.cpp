@@ -40,14 +40,6 @@ std::string original_principal(const context& ctx) {
   return user != nullptr ? join_unambiguously({origin, user->issuer(), user->subject()}) : origin;
 }
 
-/// Returns a hash of the request's method and parameters. It is never 0.
-std::uint64_t fingerprint_of(const server::incoming_request& request) {
-  const auto params = request.params().getAs<capnp::AnyStruct>().canonicalize();
-  return hash_of(params.begin(), params.asBytes().size(),
-                 mix(request.method().interface_id) + request.method().ordinal) |
-         1;
-}
-
 /// Adds the request's idempotency key, if it has one, to `identity`. The key is scoped to the original
 /// principal, so that no principal can get the results of another.
 void add_idempotency_key(call_identity& identity, const context& ctx, std::uint64_t keep_until) {
@@ -59,7 +51,7 @@ void add_idempotency_key(call_identity& identity, const context& ctx, std::uint6
                                                         std::to_string(max_idempotency_key_bytes));
   const auto principal = original_principal(ctx);
   identity.idempotency_key = join_unambiguously({principal, key});
-  identity.fingerprint = fingerprint_of(detail::context_access::request(ctx));
+  identity.fingerprint = fingerprint_of(ctx);
   identity.keep_until = std::max(identity.keep_until, keep_until);
   if (!principal.empty()) identity.account = hash_of(principal) | 1;
 }
@@ -68,7 +60,7 @@ void add_idempotency_key(call_identity& identity, const context& ctx, std::uint6
 call_identity identify_call(const context& ctx, const wire::deduplication& fields,
                             const method_descriptor& method, const runtime_context& runtime) {
   const auto& request = detail::context_access::request(ctx);
-  const auto now = runtime.reminder_time(), skew = to_micros(max_clock_skew);
+  const auto now = runtime.store_time(), margin = to_micros(max_lateness);
   const auto retention = std::max(runtime.options.idempotency_window, method.traits.timeout);
   if (fields.lost_attempts > 0 && fields.age > retention)
     throw framework_error(code::aborted, "the outcome of the call is unknown, and it is not retried after " +
@@ -81,10 +73,10 @@ call_identity identify_call(const context& ctx, const wire::deduplication& field
       .sequence = fields.sequence,
       .oldest_open = std::min(fields.oldest_open, fields.sequence),
       .lost_attempts = fields.lost_attempts,
-      .keep_until = now + to_micros(std::min(request.timeout(), retention)) + skew};
+      .keep_until = now + to_micros(std::min(request.timeout(), retention)) + margin};
   // A node, including a gateway, acknowledges its results. A client may choose not to.
   if (is_external_principal(peer)) identity.account = hash_of(identity.caller.substr(16)) | 1;
-  add_idempotency_key(identity, ctx, now + to_micros(runtime.options.idempotency_window) + skew);
+  add_idempotency_key(identity, ctx, now + to_micros(runtime.options.idempotency_window) + margin);
   return identity;
 }
 
@@ -93,7 +85,7 @@ struct attempt_identity {
   /// Unset for a read, also if only the caller's version of the schema declares the method as read-only.
   std::optional<call_identity> call;
   std::uint64_t delivery = 0;
-  bool is_retry = false;  // an earlier attempt was lost
+  std::optional<duration> retry_age;  // the age of the call, if an earlier attempt was lost
 };
 
 attempt_identity identify_attempt(const context& ctx, const method_descriptor& method,
@@ -103,7 +95,8 @@ attempt_identity identify_attempt(const context& ctx, const method_descriptor& m
   if (!fields || method.is_interleaved) return {};
   if (fields->delivery != 0 && !request.delivers_message())
     throw framework_error(code::permission_denied, "only an actor's owner may deliver its durable messages");
-  attempt_identity attempt{.delivery = fields->delivery, .is_retry = fields->lost_attempts > 0};
+  attempt_identity attempt{.delivery = fields->delivery};
+  if (fields->lost_attempts > 0) attempt.retry_age = fields->age;
   if (fields->sequence != 0 && !is_read_only(method))
     attempt.call = identify_call(ctx, *fields, method, runtime);
   return attempt;
@@ -124,11 +117,19 @@ task<> run_handler(activation& actor, context& ctx, const method_descriptor& met
   return run_read(actor, ctx, std::move(handler));
 }
 
-/// Returns true if the request may have crashed a node. A cache (`consistency::none`) must serve reads
-/// without the store.
-bool is_suspect(activation& actor, const attempt_identity& attempt) {
-  return (attempt.is_retry || !actor.storage().head().suspects.calls.empty()) &&
-         (attempt.call || actor.storage().runtime().options.consistency != consistency::none);
+bool may_be_suspect(activation& actor, const attempt_identity& attempt) {
+  return attempt.retry_age || !actor.storage().head().suspects.empty();
+}
+
+/// Returns true if the request is `admitted`, and otherwise sets its response.
+bool passes_screening(activation& actor, context& ctx, const result<void>& admitted) {
+  if (admitted) return true;
+  const auto message = "the request was not executed: " + admitted.error().message;
+  if (admitted.error().code == code::unavailable)
+    detail::context_access::request(ctx).redirect_to_owner(actor.storage().runtime().self, message);
+  else
+    ctx.fail(error{admitted.error().code, message});
+  return false;
 }
 
 /// Prepares the actor for the handler. Returns false after setting the response instead.
@@ -145,15 +146,13 @@ task<bool> begin_attempt(activation& actor, context& ctx, const method_descripto
     if (!earlier) co_return ctx.fail(earlier.error().code, earlier.error().message), false;
     if (*earlier) co_return request.results().set((*earlier)->get()), false;
   }
-  if (is_suspect(actor, attempt)) {
-    const auto admitted =
-        co_await actor.watch_for_crash(fingerprint_of(request), method.name, attempt.is_retry);
-    if (!admitted) co_return ctx.fail(admitted.error()), false;
+  if (may_be_suspect(actor, attempt)) {
+    const auto admitted = co_await actor.screen_call(name_of_call(ctx), attempt.retry_age);
+    if (!passes_screening(actor, ctx, admitted)) co_return false;
   }
   // The object is created only now, because `on_activate` could revive an actor that the call has deleted.
   if (actor.object() == nullptr) co_await actor.activate();
-  if (attempt.call) actor.begin_call(*attempt.call);
-  if (is_read_only(method)) actor.begin_read_only_call();
+  actor.begin_call(attempt.call ? &*attempt.call : nullptr, is_read_only(method));
   co_return true;
 }
 
@@ -221,12 +220,16 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
   const auto work = [&](activation& actor) {
     // An interceptor may have given up on the request while it waited for the actor.
     if (request.has_outcome()) return skip_handler();
-    if (!is_read_only(method) || attempt.delivery != 0 ||
-        (!method.is_interleaved && (attempt.is_retry || is_suspect(actor, attempt))))
+    const bool needs_screening = may_be_suspect(actor, attempt);
+    const bool has_own_turn = !method.is_interleaved && actor.scheduling.joined_reads == 0;
+    if (!is_read_only(method) || attempt.delivery != 0 || (needs_screening && has_own_turn))
       return run_handler_once(actor, ctx, method, attempt);
+    if (needs_screening &&
+        !passes_screening(actor, ctx, check_quarantine(actor.storage(), name_of_call(ctx))))
+      return skip_handler();
     if (method.is_streaming)
       detail::context_access::stream(ctx)->use_gates([&actor] { return actor.gate(); });
-    if (!method.is_interleaved) actor.begin_read_only_call();
+    if (!method.is_interleaved) actor.begin_call(nullptr, true);
     return run_handler(actor, ctx, method);
   };
   turn call{.key = method.key(request.params()),
@@ -235,11 +238,11 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
             .is_awaited = [&ctx](time_point now) { return !ctx.cancelled() && now < ctx.deadline(); },
             .mean_duration = &mean_durations_[static_cast<std::size_t>(&method - interface_.methods.data())],
             .chain_started = request.chain().empty() ? never : request.chain_start(),
-            .needs_object = !attempt.call && attempt.delivery == 0 && !attempt.is_retry,
+            .needs_object = !attempt.call && attempt.delivery == 0 && !attempt.retry_age,
             .ignores_queue_limit = attempt.delivery != 0,
             .is_delivery = attempt.delivery != 0,
             .has_response = attempt.delivery == 0,
-            .can_share = is_read_only(method) && attempt.delivery == 0 && !attempt.is_retry,
+            .can_share = is_read_only(method) && attempt.delivery == 0,
             .call_context = &ctx,
             .time_limit = std::max(manager_.runtime().options.turn_timeout, method.traits.timeout)};
   if (method.is_streaming) call.flush_output = [&ctx] { detail::context_access::stream(ctx)->flush(); };

@@ -16,10 +16,11 @@ constexpr std::uint32_t messages_per_page = 128;
 constexpr duration overload_backoff = 100ms, min_timeout = 1s;
 /// A message that this node refuses so often is postponed, in case other messages would be accepted.
 constexpr int max_refusals = 50;
-/// A message that has waited this long for a new activation may have ended the previous one.
-constexpr duration suspicious_age = 3s;
 
 std::string hold_name(std::uint64_t sender) { return entry_name(entry_kind::hold, encode_number(sender)); }
+
+/// A delayed message that has failed holds back no other. This entry only makes it count as stuck.
+std::string marker_name(const durable_message& message) { return message.name_as(entry_kind::hold); }
 
 /// Returns true if the error rejects the message itself, so that another attempt would fail too.
 bool is_permanent(code status) {
@@ -40,17 +41,19 @@ bool is_transient(const call_error& failure) {
 void remove_message(actor_storage& stored, const located_message& found) {
   auto& changes = stored.stage();
   (found.is_in_inbox ? changes.inbox : changes.own).erase(name_range::only(found.name));
+  if (found.message.retry.failures > 0) changes.own.erase(name_range::only(marker_name(found.message)));
   if (found.message.holds_sender)
     changes.own.put(hold_name(found.message.sender),
-                    {stored.runtime().reminder_time(), encode_number(found.message.number)});
+                    {stored.runtime().store_time(), encode_number(found.message.number)});
 }
 
 void report_dead_letter(actor_storage& stored, const std::string& subject, const retry_state& retry) {
-  const auto& runtime = stored.runtime();
-  ++stored.counters().dead_letters;
-  (retry.crashes >= max_crashes ? runtime.log_incident : runtime.log_error)(
-      subject + " of " + stored.name() + " is a dead letter after attempt " + std::to_string(retry.attempts) +
-      ": " + escape_control_characters(retry.last_error));
+  stored.stage().on_durable.emplace_back([&stored, subject, retry] {
+    ++stored.counters().dead_letters;
+    const auto attempt = retry.attempts > 0 ? " after attempt " + std::to_string(retry.attempts) : "";
+    stored.runtime().log_incident(subject + " of " + stored.name() + " is a dead letter" + attempt + ": " +
+                                  escape_control_characters(retry.last_error));
+  });
 }
 
 void inbox::on_sealed(const staged_changes& changes) {
@@ -76,7 +79,7 @@ task<> inbox::advance() {
     if (last_change_ && last_change_->is_pending()) co_return;
     last_change_ = nullptr;
     may_have_messages_ = false;
-    read_at_ = stored_.runtime().reminder_time();
+    read_at_ = stored_.runtime().store_time();
     storage::entry_query query{.order = storage::entry_order::by_due, .limit = messages_per_page};
     auto page = co_await stored_.read_inbox(std::move(query));
     may_have_messages_ |= page.is_full;
@@ -101,21 +104,13 @@ std::optional<located_message> inbox::parse(storage::entry entry, bool is_in_inb
 
 task<> inbox::start_next() {
   auto found = parse(std::move(page_.front()), true);
-  const bool is_first = !std::exchange(has_taken_message_, true);
   page_.pop_front();
   if (!found) co_return;
   const bool may_run = co_await passes_hold(*found);
   if (!may_run) co_return;
-  // An attempt is usually not committed before it starts, which halves the writes. If the message is older
-  // than this owner's term, it may therefore have crashed the previous owner without a trace.
-  auto& retry = found->message.retry;
-  const auto sent_at = found->message.number;
-  if (retry.attempts == 0 && pages_read_ == 1 && sent_at < stored_.term() &&
-      stored_.runtime().attempt_now().follows_crash(stored_.shard()))
-    retry.crashes = 1;
-  const bool commits_attempt =
-      retry.crashes > 0 || retry.attempts > 0 || (is_first && sent_at + to_micros(suspicious_age) < read_at_);
-  co_await start(std::move(*found), commits_attempt);
+  // No earlier activation can have started a message beyond the first page.
+  const auto due_since = pages_read_ == 1 ? found->message.number : read_at_;
+  co_await start(std::move(*found), due_since);
 }
 
 task<bool> inbox::passes_hold(const located_message& found) {
@@ -130,9 +125,10 @@ task<bool> inbox::passes_hold(const located_message& found) {
 
 task<> inbox::run_due(storage::entry due) {
   if (kind_of_entry(due.name) == entry_kind::hold) co_return co_await release_hold(due);
+  const auto due_since = due.due;
   auto found = parse(std::move(due), false);
   if (!found) co_return;
-  co_await start(std::move(*found), true);
+  co_await start(std::move(*found), due_since);
 }
 
 void inbox::update_in_place(const located_message& found) {
@@ -143,26 +139,22 @@ void inbox::update_in_place(const located_message& found) {
     stored_.stage().own.put(found.name, {message.retry.not_before, message.serialize()});
 }
 
-task<> inbox::start(located_message found, bool commits_attempt) {
+task<> inbox::start(located_message found, std::uint64_t due_since) {
   const auto& runtime = stored_.runtime();
-  auto permit = found.message.retry.begin_attempt(runtime.attempt_now(), found.message.id());
-  if (!permit) {
-    co_return co_await set_aside(std::move(found));
-  }
-  if (commits_attempt) {
-    update_in_place(found);
-    stored_.seal();
-  }
-  const auto seen_at = found.is_in_inbox ? read_at_ : runtime.reminder_time();
-  const auto deadline = seen_at + found.message.target().getTimeout() + to_micros(max_clock_skew);
+  const bool may_run =
+      co_await found.message.retry.begin_attempt(stored_, found.message.describe(), due_since);
+  if (!may_run) co_return co_await set_aside(std::move(found));
+  const auto seen_at = found.is_in_inbox ? read_at_ : runtime.store_time();
+  const auto deadline = seen_at + found.message.target().getTimeout() + to_micros(max_lateness);
   const auto token = mix(found.message.id() ^ mix(runtime.wall_micros())) | 1;
-  delivery_ = std::make_unique<delivery>(delivery{std::move(found), token, deadline, std::move(permit)});
-  (delivery_->call = run_call(*delivery_, commits_attempt ? stored_.gate() : nullptr)).start();
+  delivery_ = std::make_unique<delivery>(delivery{std::move(found), token, deadline});
+  (delivery_->call = run_call(*delivery_)).start();
 }
 
-task<> inbox::run_call(delivery& current, gate_ptr gate) {
+task<> inbox::run_call(delivery& current) {
   const auto& runtime = stored_.runtime();
-  co_await wait_for_gate(std::move(gate));
+  // Unlike the inbox, the actor's own entries can show a change that is not durable yet.
+  if (!current.is_in_inbox) co_await wait_for_gate(stored_.gate());
   for (int round = 1; !stored_.failure() && !current.is_removed; ++round) {
     router::call_ptr outgoing;
     const auto decoded = wire::catch_kj_errors("the stored message is corrupt",
@@ -172,6 +164,7 @@ task<> inbox::run_call(delivery& current, gate_ptr gate) {
       break;
     }
     outgoing->spec.pinned_node = runtime.self;
+    outgoing->key_text = stored_.key().text;
     outgoing->spec.traits.timeout = std::max(outgoing->spec.traits.timeout, min_timeout);
     call<capnp::AnyPointer> attempt({std::move(outgoing), runtime.channel});
     const auto reply = co_await std::move(attempt).result();
@@ -205,21 +198,28 @@ void inbox::record_early_commit() {
 
 void inbox::record_success() {
   remove_message(stored_, *delivery_);
-  ++stored_.stage().applied_messages;
+  clear_suspicion();
+  stored_.stage().on_durable.emplace_back(
+      [&counters = stored_.counters()] { ++counters.messages_delivered; });
 }
 
 // --- After a delivery ----------------------------------------------------------------------------------
+
+void inbox::clear_suspicion() {
+  if (!stored_.head().suspects.empty()) clear_suspect(stored_, describe_delivery());
+}
 
 task<> inbox::record_failure(const error& failure) {
   const auto& runtime = stored_.runtime();
   auto& retry = delivery_->message.retry;
   const auto reason = to_string(failure.code) + ": " + failure.message;
   if (delivery_->is_refused && !delivery_->has_started)
-    retry.postpone(reason, runtime.reminder_time());
+    retry.postpone(reason, runtime.store_time());
   else if (is_permanent(failure.code))
     retry.give_up(reason);
   else
-    retry.fail_attempt(reason, runtime.reminder_time(), runtime.options);
+    retry.fail_attempt(reason, runtime.store_time(), runtime.options);
+  clear_suspicion();
   co_await set_aside(*delivery_);
   stored_.seal();
   delivery_->is_removed = true;
@@ -229,8 +229,8 @@ task<> inbox::settle() {
   stored_.require_usable();
   if (!delivery_->is_removed && delivery_->failure) co_await record_failure(*delivery_->failure);
   if (!delivery_->is_removed) record_success();  // an interceptor has responded in place of the handler
+  clear_suspicion();                             // an operator may have removed the message
   stored_.seal();
-  stored_.keep_until_durable(delivery_->permit);
   delivery_.reset();
 }
 
@@ -239,7 +239,12 @@ task<> inbox::set_aside(located_message found) {
   if (!message.retry.is_dead)
     stored_.runtime().log_error(message.describe() + " of " + stored_.name() +
                                 " is retried later: " + escape_control_characters(message.retry.last_error));
-  if (!message.retry.is_dead && !found.is_in_inbox) co_return update_in_place(found);
+  if (!message.retry.is_dead && !found.is_in_inbox) {
+    if (!message.holds_sender && message.retry.failures == 1)
+      stored_.stage().own.put(marker_name(message),
+                              {held_due + stored_.runtime().store_time(), encode_number(0)});
+    co_return update_in_place(found);
+  }
   remove_message(stored_, found);
   message.holds_sender = !message.retry.is_dead;
   if (message.retry.is_dead) {
@@ -251,7 +256,7 @@ task<> inbox::set_aside(located_message found) {
   const auto hold = co_await stored_.get(name);
   auto& changes = stored_.stage();
   changes.head.held_senders += !hold;
-  changes.own.put(name, {0, encode_number(message.number)});
+  changes.own.put(name, {held_due + message.number, encode_number(message.number)});
   changes.own.put(found.name, {message.retry.not_before, message.serialize()});
 }
 
@@ -270,7 +275,7 @@ task<> inbox::release_hold(const storage::entry& hold) {
   }
   changes.own.erase(names);
   if (page.is_full) {
-    changes.own.put(hold.name, {stored_.runtime().reminder_time(), encode_number(released_number)});
+    changes.own.put(hold.name, {stored_.runtime().store_time(), encode_number(released_number)});
   } else {
     changes.own.erase(name_range::only(hold.name));
     changes.head.held_senders -= changes.head.held_senders > 0;

@@ -27,7 +27,7 @@ struct located_message {
 
 /// Stages the removal of `found`, and lets the messages that wait behind it continue.
 void remove_message(actor_storage& stored, const located_message& found);
-/// Logs and counts a reminder or message, named by `subject`, that has become a dead letter.
+/// Logs and counts a reminder or message, named by `subject`, once it is committed as a dead letter.
 void report_dead_letter(actor_storage& stored, const std::string& subject, const retry_state& retry);
 
 /// Except for the first group, the functions belong to a turn, and throw as those of `actor_storage` do.
@@ -55,6 +55,7 @@ class inbox {
 
   // The turn of a message's handler calls these functions.
 
+  std::string describe_delivery() const { return delivery_->message.describe(); }
   /// Returns the time by which the handler must commit, or 0 if `token` does not belong to the current
   /// delivery.
   std::uint64_t accept(std::uint64_t token);
@@ -67,7 +68,6 @@ class inbox {
  private:
   struct delivery : located_message {
     std::uint64_t token = 0, deadline = 0;
-    attempt_permit permit;
     bool has_started = false;  // the handler or `on_activate`
     bool is_removed = false;   // a sealed change has settled the attempt
     std::optional<error> failure;
@@ -79,8 +79,9 @@ class inbox {
   task<> start_next();
   /// Returns false after diverting `message`, if its sender is held.
   task<bool> passes_hold(const located_message& found);
-  task<> start(located_message found, bool commits_attempt);
-  task<> run_call(delivery& current, gate_ptr gate);
+  task<> start(located_message found, std::uint64_t due_since);
+  task<> run_call(delivery& current);
+  void clear_suspicion();
   task<> settle();
   /// Stages that `found` is retried later, or that it is a dead letter.
   task<> set_aside(located_message found);
@@ -94,7 +95,6 @@ class inbox {
   std::list<storage::entry> page_;
   std::uint64_t read_at_ = 0;  // when the next message was read from the store
   std::uint32_t pages_read_ = 0;
-  bool has_taken_message_ = false;
   bool may_have_messages_ = false;
   bool has_changed_ = false;  // the inbox has changed since `last_change_` was set
   gate_ptr last_change_;      // the store shows the inbox as it is once this gate has opened

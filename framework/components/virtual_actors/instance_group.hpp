@@ -36,6 +36,8 @@ class instance_group {
     /// The instance has no actor of the shard, and will start none, during this period of ownership (see
     /// `ownership_revisions::tenures`). The promise also binds the instance after a restart.
     std::atomic<std::uint64_t> drained_tenure = 0;
+    /// The time of the last commit whose outcome is unknown, and at least its term and its `saved_at`.
+    std::atomic<std::uint64_t> unsettled_at = 0;
   };
 
   /// The active actors of all instances and their memory, to which the node's limits apply.
@@ -70,6 +72,8 @@ class instance_group {
   void set_counters(std::size_t instance, const actor_totals& totals);
   /// Returns the sum of the instances' statistics, which each of them refreshes at least every 50 ms.
   actor_totals counters() const;
+
+  std::atomic<std::int64_t> clock_offset = 0;  // see `store_clock::offset`
 
  private:
   struct member {

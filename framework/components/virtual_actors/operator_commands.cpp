@@ -85,7 +85,7 @@ std::optional<pending_item> to_pending_item(const storage::entry& stored) {
 
 /// Makes the next attempt due. Throws `application_error` if there has been no attempt.
 void prepare_retry(retry_state& retry, const std::string& subject, std::uint64_t now) {
-  if (retry.attempts == 0 && !retry.is_dead)
+  if (retry.last_error.empty() && retry.attempts == 0)
     throw framework_error(code::failed_precondition,
                           subject + " has had no attempt, so it cannot be retried");
   if (retry.is_dead) retry = {};
@@ -145,7 +145,6 @@ task<> apply_command(const runtime_context& runtime, activation& actor, const op
       co_await actor.deactivate();
     } catch (...) {
       runtime.log_error("on_deactivate() of " + actor.name() + " " + describe_current_exception());
-      actor.roll_back();
     }
     actor.end("an operator deactivated the actor");
     has_deactivated = true;
@@ -154,9 +153,9 @@ task<> apply_command(const runtime_context& runtime, activation& actor, const op
       throw framework_error(code::not_found, actor.name() + " has no saved state, reminders or dead letters");
     actor.delete_actor();
   } else if (command.message != 0) {
-    co_await change_message(actor.storage(), command, runtime.reminder_time());
+    co_await change_message(actor.storage(), command, runtime.store_time());
   } else {
-    co_await change_reminder(actor.storage(), command, runtime.reminder_time());
+    co_await change_reminder(actor.storage(), command, runtime.store_time());
   }
 }
 
@@ -169,17 +168,9 @@ task<result<void>> delete_damaged_actor(const runtime_context& runtime, key_and_
   if (!stored_row) co_return stored_row.error();
   auto examined = examine_row(*stored_row);
   if (!examined.damage) co_return turn_error;
-  staged_changes changes;
-  changes.head = std::move(examined.record);
-  changes.head.delete_contents();
-  changes.head.is_purging = true;
-  changes.head.saved_at = std::max(changes.head.saved_at, runtime.reminder_time());
-  changes.head.cleanup_at = changes.head.saved_at;
-  changes.own.put(entry_name(entry_kind::cleanup), {changes.head.cleanup_at});
-  storage::row_update update{
-      {runtime.service, target.first, stored_row->version + 1, changes.head.serialize()},
-      stored_row->version};
-  changes.own.write_to(update, {.service = runtime.service, .key = target.first, .shard = target.second});
+  examined.record.delete_contents();
+  examined.record.is_purging = true;
+  auto update = replace_head(*stored_row, std::move(examined.record), target.second, runtime.store_time());
   const auto saved = co_await runtime.save(update);
   if (!saved) co_return saved.error();
   if (*saved == storage::save_result::conflict)
@@ -191,7 +182,7 @@ task<result<void>> delete_damaged_actor(const runtime_context& runtime, key_and_
 
 task<result<actor_page>> list_actors(const runtime_context& runtime, const interface_descriptor& interface,
                                      std::string cursor) {
-  actor_page page{.now = runtime.reminder_time()};
+  actor_page page{.now = runtime.store_time()};
   storage::scan_range range{.service = runtime.service, .limit = rows_per_page};
   if (!cursor.empty()) range.after = {runtime.service, cursor.substr(1)};
   const auto rows = co_await runtime.scan(range);
@@ -200,7 +191,7 @@ task<result<actor_page>> list_actors(const runtime_context& runtime, const inter
     if (const auto [record, damage] = examine_row(row); damage || !record.is_deleted())
       page.actors.push_back(
           {format_actor_key(interface, row.key), row.bytes.size(), record.saved_at, damage});
-  if (rows->size() == rows_per_page) page.cursor = cursor_prefix + rows->back().key;
+  if (!rows->empty()) page.cursor = cursor_prefix + rows->back().key;
   co_return page;
 }
 
@@ -214,7 +205,7 @@ task<result<pending_page>> list_pending(const runtime_context& runtime, const in
   }
   auto cursor = pending_cursor::parse(query.cursor);
   if (query.is_dead_only && query.cursor.empty()) cursor.after.due = dead_letter_due;
-  pending_page page{.now = runtime.reminder_time()};
+  pending_page page{.now = runtime.store_time()};
   for (std::size_t reads = 0; reads < max_reads && page.items.size() < enough_items; ++reads) {
     const auto found = co_await read_due_page(runtime, cursor, query.only_key);
     if (!found) co_return found.error();

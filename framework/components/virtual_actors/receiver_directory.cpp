@@ -18,7 +18,8 @@ task<result<bool>> receiver_directory::shares_store(std::string service) {
 
 void receiver_directory::wake(const std::vector<storage::entry>& messages) {
   if (messages.empty()) return;
-  const auto next_scan = runtime_.reminder_time() + to_micros(due_scanner::lookahead);
+  const auto next_scan =
+      runtime_.store_time() + to_micros(due_scanner::idle_interval + due_scanner::interval);
   for (const auto& message : messages) {
     const auto suffix = message.service.find(inbox_suffix);
     const auto due = suffix != std::string::npos ? 0 : message.due;

@@ -2,7 +2,7 @@
 // same store, and which nodes own their actors.
 //
 // A commit puts a message into the store. A wakeup then saves the receiver's owner the wait for its next
-// scan. A wakeup that is lost or goes to a former owner therefore only delays the message by about a second.
+// scan. A wakeup that is lost or goes to a former owner therefore only delays the message by a few seconds.
 #pragma once
 
 #include <cstdint>

@@ -45,6 +45,9 @@ std::string serialize_directory(const sharding::directory& shard_directory) {
     entry.setPreviousOwner(source.previous_owner.value);
     entry.setTerm(source.term);
     entry.setRequiredMethod(source.required_method);
+    entry.setSettledTerm(source.settled_term);
+    entry.setLastDeath(source.last_death);
+    entry.setPreviousDeath(source.previous_death);
     entry.setLeaseRemaining(ceil_micros(source.lease_remaining));
   }
   return std::string(flat_struct(root.asReader()).bytes());
@@ -74,7 +77,10 @@ result<sharding::directory> parse_directory(std::string_view bytes, std::uint32_
                                {entry.getPreviousOwner()},
                                entry.getTerm(),
                                microseconds(entry.getLeaseRemaining()),
-                               entry.getRequiredMethod()});
+                               entry.getRequiredMethod(),
+                               entry.getSettledTerm(),
+                               entry.getLastDeath(),
+                               entry.getPreviousDeath()});
   });
   if (!status) return status.error();
   const auto has_valid_owner = [&](const auto& assignment) {

@@ -1,17 +1,25 @@
 #include "virtual_actors/retry_state.hpp"
 
 #include <algorithm>
-#include <utility>
 
 #include <troupe/ids.hpp>
 
+#include "virtual_actors/actor_storage.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::virtual_actors {
 
 namespace {
 
-constexpr duration postponement = 10s;
+/// Returns true at every third start of work that is older than a failed commit of its shard. Its own commits
+/// may be the ones that fail, and it would then block the actor's other work.
+bool keeps_losing_commits(const actor_storage& stored, const std::string& work, std::uint64_t since) {
+  constexpr std::size_t max_counters = 4096;
+  if (since > stored.runtime().group->report_of(stored.shard()).unsettled_at) return false;
+  auto& restarts = stored.runtime().restarts;
+  if (restarts.size() >= max_counters) restarts.clear();
+  return ++restarts[hash_of(work, hash_of(stored.key().text, since))] % 3 == 0;
+}
 
 std::uint64_t backoff(std::uint32_t attempts, const actor_options& options) {
   duration delay = 1s;
@@ -21,62 +29,48 @@ std::uint64_t backoff(std::uint32_t attempts, const actor_options& options) {
 
 }  // namespace
 
-bool attempt_context::has_crashed(const identity& runner) const {
-  const auto* const member = membership.find(runner.node);
-  return runner != self && (member == nullptr || member->epoch != runner.epoch ||
-                            member->state == member_state::suspect || member->state == member_state::dead);
-}
-
-attempt_permit retry_state::begin_attempt(const attempt_context& replica, std::uint64_t seed) {
-  constexpr std::uint32_t max_interruptions = 3;
-  if (const auto previous = std::exchange(runner, {}); has_committed) {
-    give_up("an attempt committed changes, but did not finish");
-  } else if (previous.node && replica.has_crashed(previous) && replica.options.max_attempts != 0) {
-    last_error = std::to_string(++crashes) + " nodes crashed while they ran it";
-    is_dead = crashes >= max_crashes;
-  } else if (previous.node && attempts - failures >= max_interruptions) {
-    postpone("its attempts keep being interrupted, probably because their commits fail", replica.now);
-    return nullptr;
+task<bool> retry_state::begin_attempt(actor_storage& stored, std::string work, std::uint64_t since) {
+  const auto now = stored.runtime().store_time();
+  if (has_committed) co_return give_up("an attempt committed changes, but did not finish"), false;
+  if (keeps_losing_commits(stored, work, since))
+    co_return postpone("its attempts keep being interrupted, probably because their commits fail", now, 2s),
+        false;
+  const auto admitted = co_await screen_work(stored, work, since);
+  if (admitted) co_return ++attempts, true;
+  if (admitted.error().code == code::unavailable) {
+    postpone(admitted.error().message, now, 1s);
+  } else if (stored.runtime().options.max_attempts == 0) {
+    postpone(admitted.error().message, now, suspect::quarantine_time);
+  } else {
+    give_up(admitted.error().message);
+    clear_suspect(stored, work);  // so that an operator can retry it
+    clear_suspect(stored, name_of_callback(work));
   }
-  if (is_dead) return nullptr;
-  // All work of a crashed node resumes together, so healthy work shares the first crashes with their cause.
-  auto permit = std::make_shared<runtime::permit>(replica.last_attempts);
-  if (crashes == max_crashes - 1 && !permit->try_resize(1)) {
-    not_before = replica.now + mix(seed ^ replica.now) % to_micros(postponement) + 1;
-    return nullptr;
-  }
-  ++attempts;
-  runner = replica.self;
-  not_before = replica.now + backoff(failures + 1, replica.options);
-  return permit;
+  co_return false;
 }
 
 void retry_state::fail_attempt(std::string_view reason, std::uint64_t now, const actor_options& options) {
   give_up(reason);
   ++failures;
-  crashes = 0;
   is_dead = has_committed || (options.max_attempts != 0 && failures >= options.max_attempts);
   not_before = now + backoff(failures, options);
 }
 
-void retry_state::postpone(std::string_view reason, std::uint64_t now) {
+void retry_state::postpone(std::string_view reason, std::uint64_t now, duration delay) {
   give_up(reason);
   is_dead = false;
-  not_before = now + to_micros(postponement);
+  not_before = now + to_micros(delay);
 }
 
 void retry_state::give_up(std::string_view reason) {
   constexpr std::size_t max_error_bytes = 256;
   last_error = reason.substr(0, max_error_bytes);
-  runner = {};
   is_dead = true;
 }
 
 retry_state retry_state::read(stored::Retry::Reader source) {
   return {.attempts = source.getAttempts(),
           .failures = source.getFailures(),
-          .crashes = source.getCrashes(),
-          .runner = read_runner(source.getRunner()),
           .has_committed = source.getHasCommitted(),
           .is_dead = source.getIsDead(),
           .not_before = source.getNotBefore(),
@@ -86,8 +80,6 @@ retry_state retry_state::read(stored::Retry::Reader source) {
 void retry_state::write(stored::Retry::Builder target) const {
   target.setAttempts(attempts);
   target.setFailures(failures);
-  target.setCrashes(crashes);
-  if (runner.node) write_runner(target.initRunner(), runner);
   target.setHasCommitted(has_committed);
   target.setIsDead(is_dead);
   target.setNotBefore(not_before);

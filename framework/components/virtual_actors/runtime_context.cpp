@@ -11,7 +11,13 @@ task<result<Value>> run_store_operation(const runtime_context& runtime, store_op
                                         Start start) {
   const auto started = runtime.now();
   auto outcome = co_await await_callback<result<Value>>(std::move(start));
-  totals.latency.record_duration(runtime.now() - started);
+  const auto elapsed = runtime.now() - started;
+  totals.latency.record_duration(elapsed);
+  if (outcome && elapsed > runtime.options.lease)
+    runtime.log_error("calls are delayed, because the actor store took " + format_duration(elapsed) +
+                      " to respond, which is longer than hosting.actors.lease; unless this node was paused, "
+                      "check the database's load "
+                      "and locks, or raise that option");
   if (outcome) co_return std::move(outcome);
   ++totals.errors;
   runtime.last_store_error = outcome.error().message;

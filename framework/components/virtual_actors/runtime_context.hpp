@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -12,13 +13,13 @@
 #include <troupe/store.hpp>
 #include <troupe/virtual_actor.hpp>
 
-#include "actors/budget.hpp"
 #include "api/callback_awaiter.hpp"
 #include "router/calls/shard_placement.hpp"
 #include "virtual_actors/actor_totals.hpp"
 #include "virtual_actors/instance_group.hpp"
 #include "virtual_actors/sharding/directory.hpp"
 #include "virtual_actors/sharding/membership_snapshot.hpp"
+#include "virtual_actors/suspects.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -28,7 +29,6 @@ inline constexpr const char* store_unavailable_message = "the actor store is una
 
 class activation;
 class receiver_directory;
-struct attempt_context;
 
 /// Tells the owner of an actor that the store has a new entry for it. See `Wakeup` in actor_admin.capnp.
 struct wakeup {
@@ -48,9 +48,8 @@ struct runtime_context {
   std::uint32_t shards = sharding::shard_count;
   std::string cluster;
   std::shared_ptr<instance_group> group;
-  std::size_t instance = 0;  // the index in `group`
-  /// Shared by all services of the node; see `attempt_context`.
-  std::shared_ptr<runtime::budget> last_attempts = std::make_shared<runtime::budget>(1);
+  std::size_t instance = 0;                                                         // the index in `group`
+  std::shared_ptr<suspect_limiter> suspects = std::make_shared<suspect_limiter>();  // one for the whole node
   /// The limit on the results that one actor stores for one client or end user. Above it, further calls of
   /// that principal with an idempotency key fail with `resource_exhausted`.
   std::uint64_t max_result_bytes = 256 << 20;
@@ -61,7 +60,7 @@ struct runtime_context {
   std::string node_principal;  // such as "node:bank-1"; empty if this node has no certificate
 
   std::function<time_point()> now;
-  std::function<std::uint64_t()> wall_micros;  // microseconds since the Unix epoch
+  std::function<std::uint64_t()> wall_micros;  // this node's own clock; see also `store_time`
   /// Runs a callback after a delay, on the run queue of the service that hosts the actors.
   std::function<void(duration, std::function<void()>)> run_after;
   /// Requests a membership snapshot. The callback may run on any thread.
@@ -81,21 +80,20 @@ struct runtime_context {
   std::function<void(const std::string&)> log_incident;
   /// Sets the readiness of the service on this node. `reason` is empty if the service is ready.
   std::function<void(const std::string& reason)> set_unready_reason;
+  /// Applies `excuse_replica` to all services of the node. May be null.
+  crash_recorder excuse_node;
   /// Sets the id of the store that the other replicas see for this one.
   std::function<void(std::uint64_t)> announce_store;
 
-  // The `activation_manager` sets the next four members.
+  // The `activation_manager` sets the next two members.
 
   receiver_directory* receivers = nullptr;
-  /// Returns a value that is valid until the caller suspends.
-  std::function<attempt_context()> attempt_now;
-  /// Returns the time of the `reminder_clock`, in microseconds since the Unix epoch.
-  std::function<std::uint64_t()> reminder_time;
   /// Called if an actor's `next_alarm` has changed outside a turn.
   std::function<void(activation&)> on_alarm_changed;
 
-  // The `shard_ownership` sets the next three functions.
+  // The `shard_ownership` sets the next four functions.
 
+  std::function<sharding::shard_assignment(sharding::shard)> assignment_of;
   /// Called after a store operation has failed.
   std::function<void()> on_store_error;
   /// Reports that an actor's row has a higher term than the one under which this replica owns the shard.
@@ -103,6 +101,11 @@ struct runtime_context {
   /// Reports proof that the store has lost committed data. Logs `detail`, and makes all replicas drop their
   /// actors. This instance's actors have ended when the function returns.
   std::function<void(const std::string& detail)> report_rollback;
+
+  /// Returns the time of the `store_clock`, in microseconds since the Unix epoch.
+  std::uint64_t store_time() const {
+    return to_micros(now().time_since_epoch()) + static_cast<std::uint64_t>(group->clock_offset.load());
+  }
 
   // The store's operations. They move from their argument when they are awaited, and record metrics. A
   // failure is logged, and is then returned with the message `store_unavailable_message`, which is safe for
@@ -113,6 +116,8 @@ struct runtime_context {
   task<result<std::vector<storage::row>>> scan(const storage::scan_range& range) const;
   task<result<storage::entry_page>> scan_due(const storage::due_query& query) const;
 
+  mutable std::size_t background_operations = 0;            // those in flight for work that has no caller
+  mutable std::map<std::uint64_t, std::uint32_t> restarts;  // see `keeps_losing_commits` in retry_state.cpp
   mutable store_totals store_metrics;
   mutable std::string last_store_error;  // the store's own message, which only operators may see
 };

@@ -18,6 +18,7 @@ shard_coordinator::shard_coordinator(const runtime_context& runtime, std::functi
            .on_rollback = [this](const std::string& detail) { handle_rollback(detail, revisions_.current); },
            .is_store_confirmed = [this] { return catalog_.is_confirmed(); }}) {
   const auto previous = runtime.group->fetch_snapshot(runtime.instance);
+  if (!previous) runtime.group->clock_offset = clock_.offset();
   const auto first = previous ? previous->revisions.current + 1 : 1;
   revisions_ = {first, first, "the service restarted", std::vector<std::uint64_t>(runtime.shards, first)};
   publish();
@@ -123,7 +124,9 @@ void shard_coordinator::pace_handoffs(time_point now) {
 
 void shard_coordinator::release_drained_shards() {
   for (sharding::shard shard = 0; shard < runtime_.shards; ++shard)
-    if (runtime_.group->report_of(shard).drained_tenure == revisions_.tenures[shard]) leases_.release(shard);
+    if (const auto& report = runtime_.group->report_of(shard);
+        report.drained_tenure == revisions_.tenures[shard])
+      leases_.release(shard, report.unsettled_at < leases_.term_of(shard));
   refresh_directory();
 }
 
@@ -153,12 +156,8 @@ task<> shard_coordinator::refresh_while_needed() {
     // that it becomes unready and loses its shards.
     if (!status)
       monitor_.record_failure(status.error().message);
-    else if (leases_.may_respond(sharding::access_mode::save, runtime_.now()))
+    else if (leases_.has_lease(runtime_.now()))
       monitor_.start_due_work(runtime_.now());
-    else if (monitor_.has_lost_store(runtime_.now()))
-      runtime_.log_error("reading from the actor store takes longer than hosting.actors.lease (" +
-                         format_duration(runtime_.options.lease) +
-                         "); speed up the store, or raise that option");
     // `runtime_context` has already logged the failures of the store itself.
     if (!status && status.error().code != code::unavailable) runtime_.log_error(status.error().message);
     // Do not await the write. Reading the shard directory renews this replica's lease on its shards, so the
@@ -181,9 +180,12 @@ void shard_coordinator::adopt_directory(sharding::directory stored, time_point r
 task<result<void>> shard_coordinator::read_directory() {
   const auto started = runtime_.now();
   const auto version_before = version_;
-  result<storage::row> stored_row = directory_row();
-  if (runtime_.options.consistency != consistency::none) stored_row = co_await runtime_.load(*stored_row);
+  auto query = directory_row();
+  const auto stored_row = co_await runtime_.load(query);
   if (!stored_row) co_return stored_row.error();
+  const auto reading = stored_row->store_time != 0 ? stored_row->store_time : runtime_.wall_micros();
+  clock_.observe(reading, started, runtime_.now());
+  runtime_.group->clock_offset = clock_.offset();
   // This replica wrote the directory during the read, so discard the result. The write triggers a new read.
   if (version_before != version_) co_return result<void>();
   if (stored_row->version != version_) {
@@ -215,24 +217,22 @@ task<result<void>> shard_coordinator::read_directory() {
 
 task<> shard_coordinator::write_directory() {
   const auto started = runtime_.now();
-  auto proposed = leases_.propose_directory(started, runtime_.wall_micros());
+  auto proposed = leases_.propose_directory(started, runtime_.store_time());
   if (!proposed) co_return write_error_.clear();
   proposed->cluster = runtime_.cluster;
-  if (runtime_.options.consistency != consistency::none) {
-    const auto expected_version = version_;
-    storage::row_update update{directory_row(), expected_version};
-    // After a rollback, the clock keeps a version from being reused for different contents.
-    const auto new_version = update.new_row.version = std::max(expected_version + 1, runtime_.wall_micros());
-    update.new_row.bytes = serialize_directory(*proposed);
-    is_writing_ = true;
-    const auto outcome = co_await runtime_.save(update);
-    is_writing_ = false;
-    write_error_ = outcome ? "" : outcome.error().message;
-    if (!outcome) co_return publish();
-    if (*outcome == storage::save_result::conflict || version_ != expected_version)
-      co_return refresh_directory();
-    version_ = new_version;
-  }
+  const auto expected_version = version_;
+  storage::row_update update{directory_row(), expected_version};
+  // After a rollback, the clock keeps a version from being reused for different contents.
+  const auto new_version = update.new_row.version = std::max(expected_version + 1, runtime_.store_time());
+  update.new_row.bytes = serialize_directory(*proposed);
+  is_writing_ = true;
+  const auto outcome = co_await runtime_.save(update);
+  is_writing_ = false;
+  write_error_ = outcome ? "" : outcome.error().message;
+  if (!outcome) co_return publish();
+  if (*outcome == storage::save_result::conflict || version_ != expected_version)
+    co_return refresh_directory();
+  version_ = new_version;
   adopt_directory(std::move(*proposed), started);
   publish();
   refresh_directory();  // the new directory may require a further change

@@ -13,6 +13,7 @@
 #include "virtual_actors/runtime_context.hpp"
 #include "virtual_actors/sharding/shard_lease_manager.hpp"
 #include "virtual_actors/store_catalog.hpp"
+#include "virtual_actors/store_clock.hpp"
 #include "virtual_actors/store_monitor.hpp"
 
 namespace troupe::virtual_actors {
@@ -80,6 +81,7 @@ class shard_coordinator {
   sharding::shard_lease_manager leases_;
   store_monitor monitor_;
   store_catalog catalog_{runtime_, leases_.membership()};
+  store_clock clock_{runtime_.wall_micros(), runtime_.now()};
   ownership_revisions revisions_;
   std::shared_ptr<const ownership_snapshot> published_;
   std::uint64_t rollbacks_ = 0;

@@ -24,6 +24,9 @@ shard_ownership::shard_ownership(runtime_context& runtime, change_listener on_ch
     if (group.report_of(shard).drained_tenure == snapshot_->revisions.tenures[shard])
       states_[shard].final_phase = phase::released;
   }
+  runtime.assignment_of = [this](sharding::shard shard) {
+    return leases().current_directory().shards[shard];
+  };
   runtime.on_store_error = [&group] { group.post_to_coordinator(&shard_coordinator::request_heartbeat); };
   runtime.report_newer_term = [&group](sharding::shard shard, sharding::term saved_term) {
     group.post_to_coordinator(
@@ -69,8 +72,7 @@ void shard_ownership::report_redirect(sharding::shard shard) {
 bool shard_ownership::require_method(sharding::shard shard, std::uint64_t method) {
   const auto& assignment = leases().current_directory().shards[shard];
   if (assignment.owner == runtime_.self || !leases().lacks_method(assignment.owner, method)) return true;
-  if (runtime_.options.consistency == consistency::none || leases().lacks_method(runtime_.self, method))
-    return false;
+  if (leases().lacks_method(runtime_.self, method)) return false;
   if (assignment.required_method != method)
     runtime_.group->post_to_coordinator(
         [=](shard_coordinator& coordinator) { coordinator.require_method(shard, method); });
@@ -107,10 +109,6 @@ void shard_ownership::confirm_drained(const std::vector<sharding::shard>& draine
 
 // --- Calls ---------------------------------------------------------------------------------------------
 
-bool shard_ownership::is_heartbeat_overdue(time_point now) const {
-  return now >= snapshot_->writable_until && leases().needs_lease(sharding::access_mode::save);
-}
-
 shard_status shard_ownership::status_of(sharding::shard shard, time_point now, call_origin origin) const {
   const auto& state = states_[shard];
   const bool is_for_handoff = origin == call_origin::handoff;
@@ -133,9 +131,7 @@ task<std::optional<redirection>> shard_ownership::admit(sharding::shard shard, c
       // The shard's previous owner may have just sent the caller here, so this replica's copy of the shard
       // directory may be stale. Send the caller elsewhere only if the directory was read again after the call
       // arrived.
-      if ((snapshot_->last_read_started >= arrived && !snapshot_->is_writing) ||
-          runtime_.options.consistency == consistency::none)
-        co_return redirect(shard, now);
+      if (snapshot_->last_read_started >= arrived && !snapshot_->is_writing) co_return redirect(shard, now);
       if (snapshot_->last_read_started < arrived) refresh_directory();
     }
     co_await wait_for_update();
@@ -155,7 +151,7 @@ redirection shard_ownership::redirect(sharding::shard shard, time_point now) con
     return {owner, "moved: the key is owned by " + leases().name_of(owner) + remark};
   }
   if (status == shard_status::uncertain) return {{}, uncertain_prefix + leases().uncertainty_reason()};
-  if (!leases().may_respond(sharding::access_mode::read, now) || is_heartbeat_overdue(now))
+  if (!leases().has_lease(now) || is_heartbeat_overdue(now))
     return {{}, uncertain_prefix + "this node could not renew its lease with the store"};
   return {owner, "the key is being handed off"};
 }

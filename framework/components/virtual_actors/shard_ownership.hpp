@@ -83,7 +83,7 @@ class shard_ownership {
   /// REQUIRES: their phase is `emptying`, and they have no actors.
   void confirm_drained(const std::vector<sharding::shard>& drained);
   /// If another replica owns `shard` and lacks `method`, a `method_set` key, asks it to hand the shard off.
-  /// Returns false if that is impossible, because this replica lacks it too or shares no directory with it.
+  /// Returns false if that is impossible, because this replica lacks it too.
   bool require_method(sharding::shard shard, std::uint64_t method);
 
  private:
@@ -95,7 +95,7 @@ class shard_ownership {
 
   sharding::shard_status status_of(sharding::shard shard, time_point now, call_origin origin) const;
   /// Returns true if the store's health is unknown or bad, for example because the coordinator is stuck.
-  bool is_heartbeat_overdue(time_point now) const;
+  bool is_heartbeat_overdue(time_point now) const { return now >= snapshot_->writable_until; }
   void apply_changes(const ownership_revisions& previous);
   /// Makes the coordinator check that the owner of `shard` accepts connections.
   void report_redirect(sharding::shard shard);

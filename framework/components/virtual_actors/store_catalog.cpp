@@ -14,7 +14,7 @@ task<result<std::vector<storage::row>>> load_schemas(const runtime_context& runt
     auto page = co_await runtime.scan(range);
     if (!page) co_return page;
     rows.insert(rows.end(), page->begin(), page->end());
-    if (page->size() < range.limit) co_return rows;
+    if (page->empty()) co_return rows;
   }
 }
 
@@ -75,7 +75,6 @@ task<result<void>> store_catalog::read_id() {
 
 // A replica counts only after it has passed this check, so new ones that see the old cannot displace them.
 result<void> store_catalog::compare_with_replicas() const {
-  if (runtime_.options.consistency == consistency::none) return {};  // each replica may have its own store
   std::map<std::uint64_t, std::vector<const sharding::peer*>> users{{id_, {}}};
   for (const auto& [node, member] : membership_.members)
     if (member.state <= member_state::suspect)

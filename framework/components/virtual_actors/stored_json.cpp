@@ -39,7 +39,7 @@ result<std::string> item_to_json(const storage::entry& item, const wire::collect
     const auto value = collection.value.isStruct()
                            ? parsed->get()
                            : detail::pointer_at(parsed->get().getAs<capnp::AnyStruct>(), 0);
-    text = key_to_json(item.name.substr(item_prefix(collection.slot).size()), collection) +
+    text = key_to_json(key_of_item(item.name), collection) +
            ", \"value\": " + json_or_throw(value, collection.value);
     for (const auto type : message_types) {
       const auto message = value.getAs<topics::zero_copy::RetainedMessage>().getMessage();

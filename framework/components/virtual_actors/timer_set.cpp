@@ -29,7 +29,7 @@ std::string scheduled_timer::serialize() const {
     target.setPeriod(period);
     target.setMissedPolicy(static_cast<std::uint8_t>(missed));
     if (!payload.empty()) target.setPayload(wire::data_of(payload));
-    if (retry.attempts > 0) retry.write(target.initRetry());
+    if (retry != retry_state()) retry.write(target.initRetry());
   });
 }
 

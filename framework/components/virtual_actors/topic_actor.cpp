@@ -10,7 +10,6 @@
 
 #include <troupe/topics.troupe.hpp>
 
-#include "actors/clock.hpp"
 #include "virtual_actors/activation_manager.hpp"
 
 namespace troupe::virtual_actors {
@@ -55,7 +54,7 @@ class topic_actor final : public topics::TopicService {
     topics::Message message{.text = std::move(text), .data = std::move(data), .type_id = type_id};
     if (const auto valid = topic_log::check_message(state_, message, options_); !valid)
       throw application_error(valid.error().code, valid.error().message);
-    messages_.append(topic_log::append(state_.edit(), std::move(message), runtime::wall_micros()));
+    messages_.append(topic_log::append(state_.edit(), std::move(message), runtime_.store_time()));
     set_expiry(options_.idle_expiry);
     co_return state_->last_position;
   }
@@ -91,7 +90,7 @@ class topic_actor final : public topics::TopicService {
   }
 
   topic_report make_report(const std::string& name) const {
-    const auto now = runtime::wall_micros();
+    const auto now = runtime_.store_time();
     const auto count_from = [this](std::uint64_t next) {
       return static_cast<std::uint32_t>(messages_.end() - std::max(next, messages_.first()));
     };
@@ -118,7 +117,7 @@ class topic_actor final : public topics::TopicService {
   /// Like `topic_log::position_of`, but throws `application_error`.
   std::uint64_t position_of(std::uint64_t cursor) const {
     const auto topic = state_.snapshot();
-    const auto position = topic_log::position_of(*topic, cursor, runtime::wall_micros(), options_);
+    const auto position = topic_log::position_of(*topic, cursor, runtime_.store_time(), options_);
     if (!position) throw application_error(position.error().code, position.error().message);
     return *position;
   }
@@ -126,7 +125,7 @@ class topic_actor final : public topics::TopicService {
   task<std::uint64_t> start_cursor(bool from_oldest) const {
     const auto topic = state_.snapshot();
     const auto oldest = co_await messages_.read(messages_.first(), from_oldest ? 1 : 0);
-    co_return oldest.empty() ? topic_log::newest_cursor(*topic, runtime::wall_micros())
+    co_return oldest.empty() ? topic_log::newest_cursor(*topic, runtime_.store_time())
                              : oldest.front().value.previous_position;
   }
 
@@ -151,6 +150,8 @@ class topic_actor final : public topics::TopicService {
     throw_gap(cursor, low <= messages_.first());
   }
 
+  const runtime_context& runtime_ =
+      static_cast<activation&>(activation_context::current()).storage().runtime();
   topic_options options_;
   std::shared_ptr<const std::set<std::uint64_t>> type_ids_;
   const std::shared_ptr<subscriber_list> subscribers_ = std::make_shared<subscriber_list>();

@@ -70,7 +70,7 @@ result<std::uint64_t> position_of(const topics::Topic::State& topic, std::uint64
   // A topic lives for at least `idle_expiry`, so within that time it cannot have been created and deleted.
   const auto empty_until = topic.last_position != 0 ? topic.created_micros : now;
   if (empty_until >
-      cursor * micros_per_second + to_micros(options.idle_expiry - virtual_actors::max_clock_skew))
+      cursor * micros_per_second + to_micros(options.idle_expiry - virtual_actors::max_lateness))
     return out_of_range_error("position " + std::to_string(cursor) + " has expired");
   return topic.created_micros;
 }

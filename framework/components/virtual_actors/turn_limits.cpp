@@ -42,12 +42,12 @@ task<> run_read(activation& actor, const context& ctx, task<> handler) {
   auto running = std::move(handler);  // unlike a parameter, it is destroyed when this coroutine finishes
   co_await start_with_same_cancellation{running};
   if (running.done()) co_return void(detail::take_value(running));
-  // A read that has overtaken a waiting turn invites no others, so that reads cannot starve that turn. While
-  // a call is suspected of a crash, each read needs a commit of its own.
+  // A read that has overtaken a waiting turn invites no others, so that reads cannot starve that turn. A
+  // read that is suspected of a crash needs a turn of its own.
   auto& state = actor.scheduling;
   const bool invites = detail::context_access::activation_of(ctx) != nullptr &&
                        (state.joined_reads == 0 || state.waiters.waiter_count() == 0) &&
-                       actor.storage().head().suspects.calls.empty();
+                       std::ranges::all_of(actor.storage().head().suspects, &suspect::is_idle);
   state.inviting_reads += invites;
   KJ_DEFER(state.inviting_reads -= invites);
   if (invites) state.joined_reads += state.waiters.wake_sharers();

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <utility>
 #include <vector>
@@ -40,6 +41,24 @@ class output_gate {
   std::atomic<state> state_ = state::pending;
   std::mutex mutex_;
   std::vector<std::function<void()>> callbacks_;
+};
+
+/// The newest gate of one actor, for code that may run on another thread or outlive the actor. Thread-safe.
+class gate_source {
+ public:
+  /// Returns null if all of the actor's state is durable.
+  std::shared_ptr<output_gate> get() const {
+    const std::lock_guard lock(mutex_);
+    return newest_;
+  }
+  void set(std::shared_ptr<output_gate> newest) {
+    const std::lock_guard lock(mutex_);
+    newest_.swap(newest);
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  std::shared_ptr<output_gate> newest_;
 };
 
 }  // namespace troupe::runtime

@@ -6,18 +6,18 @@
 #include <troupe/detail/api/activation_context.hpp>
 #include <troupe/timer.hpp>
 
+#include "api/running_call.hpp"
 #include "wire/call.hpp"
 
 namespace troupe {
 
-namespace runtime {
-class output_gate;
-}
-
 class activation_interface : public activation_context {
  public:
   /// Returns the gate that opens when all finished turns are durable, or null if they already are.
-  virtual std::shared_ptr<runtime::output_gate> gate() const = 0;
+  virtual std::shared_ptr<runtime::output_gate> gate() = 0;
+  virtual std::shared_ptr<runtime::gate_source> gates() = 0;
+  /// Returns the recorder for the handler or hook that runs with `ctx`.
+  virtual crash_recorder make_crash_recorder(const context& ctx, bool is_for_callback) = 0;
   virtual void spawn(task<> background_task) = 0;
   virtual void spawn(task_function background_task) = 0;
   /// Identifies the running handler or hook in the calls that it makes, so that a call cycle is detected.

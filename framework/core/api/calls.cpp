@@ -6,6 +6,7 @@
 
 #include "api/blocking_rule.hpp"
 #include "api/decoding.hpp"
+#include "api/running_call.hpp"
 #include "router/channel.hpp"
 #include "router/outgoing_call.hpp"
 #include "wire/reader_guard.hpp"
@@ -82,6 +83,7 @@ call_ptr unsent_call::wait() {
 void unsent_call::then(std::function<void(call_ptr)> callback) {
   get().completion_queue = runtime::run_queue::current();
   call->envelope().set_waiting_turns({});  // no handler waits for this call, so it cannot deadlock
+  inherit_origin(callback);
   call->on_done = std::move(callback);
   channel->submit(std::move(call));
 }

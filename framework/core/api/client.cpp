@@ -6,6 +6,7 @@
 #include <troupe/client.hpp>
 
 #include "api/activation_interface.hpp"
+#include "api/service_hooks.hpp"
 #include "api/waiting_turns.hpp"
 #include "base/rpc/call_chain.hpp"
 #include "router/incoming_stream.hpp"
@@ -63,6 +64,8 @@ void inherit_context(const router::call_ptr& call, const context& ctx, const det
     router::set_metadata(outgoing.metadata, rpc::trace_state_key, std::string(trace_state));
   if (detail::context_access::has_request(ctx))
     extend_call_chain(outgoing, detail::context_access::request(ctx));
+  else if (const auto* const hooks = detail::context_access::host(ctx).hooks())
+    outgoing.envelope().set_background_caller(hooks->service_name());
   add_waiting_turns(outgoing, ctx);
   inherit_metadata(outgoing.metadata, ctx, channel->inherited_metadata);
   if (const auto* const user = ctx.user()) outgoing.envelope().set_user(*user);
@@ -98,11 +101,11 @@ detail::unsent_call client_base::make_call(const interface_descriptor& interface
   call->spec.traits = method.traits;
   channel_->policies.apply_to(call->spec);
   call->key_of = method.key;
-  if (const auto* const running = ctx != nullptr ? ctx : detail::handler_scope::current) {
-    if (auto* const actor = detail::context_access::any_activation_of(*running)) call->gate = actor->gate();
-    if (detail::context_access::has_request(*running))
-      call->failed_after_retry = detail::context_access::request(*running).nested_retry_flag();
-  }
+  auto* const actor = ctx != nullptr ? detail::context_access::any_activation_of(*ctx) : nullptr;
+  call->gate = actor != nullptr ? actor->gate() : running_gate();
+  if (const auto* const running = ctx != nullptr ? ctx : detail::handler_scope::current;
+      running != nullptr && detail::context_access::has_request(*running))
+    call->failed_after_retry = detail::context_access::request(*running).nested_retry_flag();
   if (ctx != nullptr) inherit_context(call, *ctx, channel_);
 
   const auto params = call->params();

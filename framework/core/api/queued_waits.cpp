@@ -129,9 +129,10 @@ task<> detail::start_job(pool_kind pool, offloaded_job job) {
   const auto target = pool == pool_kind::worker ? queue.worker_pool : queue.blocking_pool;
   if (!target) co_return job(nullptr);
   permit_consumer start = [target, job = std::move(job),
-                           label = running_call()](runtime::semaphore::permit thread) {
-    const auto submitted = target->submit([job, label, thread = std::move(thread)] {
-      const job_scope scope(label);
+                           origin = job_origin{running_call(), running_gates(), running_crash_recorder()}](
+                              runtime::semaphore::permit thread) {
+    const auto submitted = target->submit([job, origin, thread = std::move(thread)] {
+      const job_scope scope(origin);
       job(nullptr);
     });
     if (!submitted)

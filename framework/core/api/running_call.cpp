@@ -2,26 +2,48 @@
 
 #include <troupe/context.hpp>
 
+#include "api/activation_interface.hpp"
 #include "api/handler_host.hpp"
 
 namespace troupe {
 
 namespace {
 
-constinit thread_local const call_label* job_label = nullptr;
+constinit thread_local const job_origin* running_job = nullptr;
+
+activation_interface* running_actor() {
+  const auto* const ctx = detail::handler_scope::current;
+  return ctx != nullptr ? detail::context_access::any_activation_of(*ctx) : nullptr;
+}
 
 }  // namespace
 
 constinit thread_local const context* detail::handler_scope::current = nullptr;
 
 call_label running_call() {
-  if (job_label != nullptr) return *job_label;
+  if (running_job != nullptr) return running_job->label;
   const auto* const ctx = detail::handler_scope::current;
   if (ctx == nullptr || !detail::context_access::has_request(*ctx)) return {};
   return detail::context_access::host(*ctx).label_of(detail::context_access::request(*ctx));
 }
 
-job_scope::job_scope(const call_label& label) { job_label = &label; }
-job_scope::~job_scope() { job_label = nullptr; }
+crash_recorder running_crash_recorder(bool is_for_callback) {
+  if (auto* const actor = running_actor())
+    return actor->make_crash_recorder(*detail::handler_scope::current, is_for_callback);
+  return running_job != nullptr ? running_job->record_crash : nullptr;
+}
+
+std::shared_ptr<runtime::gate_source> running_gates() {
+  if (auto* const actor = running_actor()) return actor->gates();
+  return running_job != nullptr ? running_job->gates : nullptr;
+}
+
+std::shared_ptr<runtime::output_gate> running_gate() {
+  if (auto* const actor = running_actor()) return actor->gate();
+  return running_job != nullptr && running_job->gates ? running_job->gates->get() : nullptr;
+}
+
+job_scope::job_scope(const job_origin& origin) : previous_(std::exchange(running_job, &origin)) {}
+job_scope::~job_scope() { running_job = previous_; }
 
 }  // namespace troupe

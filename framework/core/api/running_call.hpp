@@ -1,10 +1,16 @@
-// Records which call the current thread is working on, for crash reports.
+// Records which call and which virtual actor the current thread is working for. Crash reports need that, and
+// so do outgoing calls, which must not reveal state that the actor has not committed yet.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string_view>
+#include <utility>
 
 #include <troupe/ids.hpp>
+
+#include "actors/output_gate.hpp"
 
 namespace troupe {
 
@@ -19,12 +25,45 @@ struct call_label {
 /// allocate or lock.
 call_label running_call();
 
-/// Attributes this thread to a call while it runs one of the call's jobs. `label` must outlive this object.
+/// Writes to the actor store that one piece of work has crashed this process, and then calls `on_done`.
+/// Thread-safe, and independent of the actor's lifetime.
+using crash_recorder = std::function<void(std::function<void()> on_done)>;
+
+// These three functions return null unless this thread is working for a virtual actor.
+
+/// `is_for_callback` blames a callback of the running work, which can crash after that work has succeeded.
+crash_recorder running_crash_recorder(bool is_for_callback = false);
+std::shared_ptr<runtime::gate_source> running_gates();
+/// Also returns null if the actor's state is durable.
+std::shared_ptr<runtime::output_gate> running_gate();
+
+/// What a job or a callback inherits from the handler that has started it.
+struct job_origin {
+  call_label label{};
+  std::shared_ptr<runtime::gate_source> gates;
+  crash_recorder record_crash{};
+};
+
+/// Attributes this thread to `origin`, which must outlive this object.
 class job_scope {
  public:
-  explicit job_scope(const call_label& label);
+  explicit job_scope(const job_origin& origin);
   job_scope(const job_scope&) = delete;
   ~job_scope();
+
+ private:
+  const job_origin* previous_;
 };
+
+/// Attributes `callback` to the running virtual actor, if there is one.
+template <class... Arguments>
+void inherit_origin(std::function<void(Arguments...)>& callback) {
+  if (auto gates = running_gates())
+    callback = [origin = job_origin{running_call(), std::move(gates), running_crash_recorder(true)},
+                inner = std::move(callback)](Arguments... arguments) {
+      const job_scope scope(origin);
+      inner(std::move(arguments)...);
+    };
+}
 
 }  // namespace troupe

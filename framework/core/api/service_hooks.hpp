@@ -33,6 +33,7 @@ class service_hooks {
   void set_ready(bool is_ready, std::string_view reason);
   /// REQUIRES: `start` has been called.
   server::load_metric_table& load_metrics() const { return *options_.load_metrics; }
+  const std::string& service_name() const { return service_name_; }
 
  private:
   task<> run_start_hook(context& ctx);

@@ -11,6 +11,7 @@
 #include "actors/blocking.hpp"
 #include "api/blocking_rule.hpp"
 #include "api/decoding.hpp"
+#include "api/running_call.hpp"
 #include "router/client_stream_writer.hpp"
 #include "router/incoming_stream.hpp"
 #include "router/outgoing_call.hpp"
@@ -153,6 +154,7 @@ template class input_awaiter<handler_input>;
 void block_until_ready(caller_input& stream) { block_on_stream(stream); }
 
 void post_when_ready(caller_input& stream, std::function<void()> callback) {
+  inherit_origin(callback);
   stream.when_ready(
       [queue = runtime::run_queue::current(), channel = stream.router_channel(),
        callback = std::move(callback)] { queue ? queue->post(callback) : channel->post(callback); });
@@ -268,7 +270,8 @@ void sink_awaiter::send(write_function write) const {
 
 bool output_awaiter::await_ready() const {
   if (stream_->is_awaited) throw_concurrent_use();
-  return stream_->has_credit() || stream_->is_closed();
+  stream_->gate = running_gate();
+  return !stream_->gate && (stream_->has_credit() || stream_->is_closed());
 }
 
 void output_awaiter::await_suspend(awaiting_coroutine handler) {
@@ -286,6 +289,9 @@ bool output_awaiter::send(write_function write) {
 result<void> output_awaiter::try_send(write_function write) {
   wait_.end();
   throw_if_interrupted();
+  if (const auto gate = std::exchange(stream_->gate, nullptr); gate && !gate->is_open())
+    throw framework_error(code::unavailable,
+                          "the item was not sent, because the calling actor could not commit its state");
   if (stream_->is_closed())
     return stream_->failure() ? error(*stream_->failure())
                               : error{code::failed_precondition, "the service has stopped reading"};

@@ -3,6 +3,8 @@
 #include <cinttypes>
 #include <cstdint>
 #include <cstring>
+#include <future>
+#include <memory>
 
 #include <backtrace.h>
 #include <cxxabi.h>
@@ -53,6 +55,16 @@ int print_frame(void* argument, std::uintptr_t address, const char* file, int li
   return ++printer.printed_frames == max_stack_frames ? 1 : 0;
 }
 
+/// Lets the next owner of the running virtual actor know what has crashed. The store's threads still run.
+void record_crash() {
+  const auto record = running_crash_recorder();
+  if (!record) return;
+  const auto recorded = std::make_shared<std::promise<void>>();
+  const auto completion = recorded->get_future();
+  record([recorded] { recorded->set_value(); });
+  completion.wait_for(std::chrono::seconds(2));
+}
+
 }  // namespace
 
 void write_crash_report(int signal_number) {
@@ -67,6 +79,7 @@ void write_crash_report(int signal_number) {
   constexpr int own_frames = 2;  // this function and the signal handler
   if (printer.state != nullptr)
     ::backtrace_full(printer.state, own_frames, print_frame, ignore_trace_error, &printer);
+  record_crash();
 }
 
 }  // namespace troupe

@@ -25,6 +25,12 @@ attempt_id client_stream_writer::attempt() const {
 }
 
 void client_stream_writer::when_ready(std::function<void()> on_ready) {
+  if (!gate) return when_writable(std::move(on_ready));
+  gate->when_resolved(
+      [self = shared_from_this(), on_ready = std::move(on_ready)] { self->when_writable(on_ready); });
+}
+
+void client_stream_writer::when_writable(std::function<void()> on_ready) {
   {
     const std::lock_guard lock(mutex_);
     if (!is_closed_ && sent_bytes_ >= credited_bytes_) {

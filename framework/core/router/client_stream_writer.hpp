@@ -10,6 +10,7 @@
 #include <troupe/ids.hpp>
 
 #include "actors/adaptive_mutex.hpp"
+#include "actors/output_gate.hpp"
 #include "router/channel.hpp"
 #include "wire/stream.hpp"
 
@@ -40,7 +41,8 @@ class client_stream_writer final : public std::enable_shared_from_this<client_st
   std::size_t last_item_words() const { return last_item_words_; }
   /// Sends the end-of-stream marker.
   void write_end();
-  bool is_awaited = false;  // true while a coroutine waits; see `detail::exclusive_wait`
+  bool is_awaited = false;                     // true while a coroutine waits; see `detail::exclusive_wait`
+  std::shared_ptr<runtime::output_gate> gate;  // if set, `when_ready` waits for it first
 
   const std::shared_ptr<channel>& router_channel() const { return channel_; }
 
@@ -57,6 +59,7 @@ class client_stream_writer final : public std::enable_shared_from_this<client_st
   void close(std::unique_ptr<call_error> call_failure);
 
  private:
+  void when_writable(std::function<void()> on_ready);
   void send(std::vector<std::byte> frame);
   void notify_if_ready();
 

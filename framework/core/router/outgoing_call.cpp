@@ -3,6 +3,10 @@
 #include <memory>
 #include <utility>
 
+#include <troupe/actor_key.hpp>
+
+#include "base/escape.hpp"
+#include "base/utf8.hpp"
 #include "net/os_interface.hpp"
 #include "router/incoming_stream.hpp"
 
@@ -54,7 +58,20 @@ class stream_delivery final : public runtime::completed_call {
   call_ptr call_;
 };
 
+std::string summarize_user_data(std::string_view text) {
+  constexpr std::size_t max_bytes = 128;
+  auto summary = to_printable_utf8(escape_control_characters(text.substr(0, 2 * max_bytes)), 2 * max_bytes);
+  if (summary.size() > max_bytes) summary = to_printable_utf8(summary, max_bytes) + "...";
+  return summary;
+}
+
 }  // namespace
+
+call_subject outgoing_call::read_subject() {
+  const auto user = envelope_.user();
+  return {summarize_user_data(key_of != nullptr ? key_of(params().asReader()).text : key_text),
+          user ? summarize_user_data(user->subject()) : ""};
+}
 
 void outgoing_call::receive_final_metadata(rpc::response_metadata received) {
   if (response_stream) return response_stream->receive_final_metadata(std::move(received));
@@ -91,6 +108,8 @@ call_ptr outgoing_call::clone() {
   auto copy = make();
   copy->envelope_.begin_copy(envelope_);
   copy->spec = spec;
+  copy->key_of = key_of;
+  copy->key_text = key_text;
   copy->metadata = metadata;
   copy->client_deadline = client_deadline;
   copy->name_storage = name_storage;

@@ -48,7 +48,7 @@ class incoming_stream;
 class outgoing_call;
 using call_ptr = std::shared_ptr<outgoing_call>;
 
-class outgoing_call final : public runtime::completed_call {
+class outgoing_call final : public runtime::completed_call, public subject_source {
  public:
   /// Creates a call, reusing the memory of an earlier call if possible.
   static call_ptr make() {
@@ -79,6 +79,7 @@ class outgoing_call final : public runtime::completed_call {
   /// cancelled.
   std::atomic<std::uint8_t> router_number{0};
   actor_key (*key_of)(capnp::AnyPointer::Reader params) = nullptr;  // see `method_descriptor::key`
+  std::string key_text;  // the virtual actor's key for `read_subject`, if `key_of` is null
   metadata_list metadata;
   time_point client_deadline = never;        // see `context::client_deadline`
   std::shared_ptr<const void> name_storage;  // owns the strings of `spec`, unless they are static
@@ -110,6 +111,7 @@ class outgoing_call final : public runtime::completed_call {
   result<void> admit_partial(std::size_t bytes) const {
     return admission ? (*admission)(bytes) : result<void>();
   }
+  call_subject read_subject() override;
   /// Stores the metadata of the reply that ends the call. Call it before `succeed` or `fail`.
   void receive_final_metadata(rpc::response_metadata received);
   /// The router calls either `succeed` or `fail`, once, and then `finish`. If the response opens a stream,

@@ -243,6 +243,7 @@ void router_actor::start_call(call_ptr call, time_point now) {
   spec.bytes = words * sizeof(capnp::word);
   if (request.response_stream) spec.resumption = streams_.resume_reason(request);
   spec.origin = envelope.origin_hash();
+  spec.request = &request;
   request.id = core_.begin(spec, now, actions_);
   // All calls that `core_` rejects immediately get slot 0. That is safe because each of them completes before
   // the next call starts.
@@ -551,6 +552,7 @@ void router_actor::stop() {
       if (!call) continue;
       call->fail(
           build_call_error(*call, {code::cancelled, "this node is stopping"}, rpc::retry_advice::may_retry));
+      core_.cancel(call->id, runtime::now(), actions_);  // The core must not refer to a completed call.
       complete_call(std::exchange(call, nullptr));
     }
     for (auto& pending : inbox_.close()) {

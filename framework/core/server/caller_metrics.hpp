@@ -14,10 +14,11 @@
 namespace troupe::server {
 
 struct caller_metrics {
-  std::string service;  // Empty for calls that were not made by a service's handler.
+  std::string service;  // Empty for calls that were not made by a service.
   std::uint64_t completed = 0, failed = 0;
-  std::uint64_t cancelled = 0;  // Included in `failed`.
-  duration total_duration{0};   // From arrival to completion, summed over executed requests.
+  std::uint64_t cancelled = 0;      // Included in `failed`.
+  duration total_duration{0};       // From arrival to completion, summed over executed requests.
+  duration background_duration{0};  // The part of `total_duration` for which no request of the caller waited.
 };
 
 class caller_metrics_table {

@@ -98,7 +98,7 @@ service_report make_report(const hosted_service& service, time_point now) {
           .limit = service.spec.config.max_in_flight,
           .queued = unfinished - std::min(unfinished, running) + service.shared_state.stream_waits,
           .congested = now <= service.shared_state.congested_until.load(std::memory_order_relaxed),
-          .timeout_warning = service.timeout_warning.text_at(now),
+          .timeout_warning = service.timeout_warning.text_at(now, service.spec.choose_instance != nullptr),
           .counters = service.admission.counters(),
           .restarts = restarts,
           .queue_delay = recent.queue_delay,

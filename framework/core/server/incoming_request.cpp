@@ -112,7 +112,7 @@ void incoming_request::reset_priority(rpc::criticality declared, rpc::assigned_p
   head_.attempt.criticality = std::min(head_.attempt.criticality, declared);
   head_.attempt.admit_cycle = false;
   head_.attempt.chain_age = duration::zero();
-  head_.chain = {};
+  head_.chain = head_.background_caller = {};
   head_.origin_hash = 0;
   head_.cost = rpc::no_cost;
   head_.shedding_priority = priority;

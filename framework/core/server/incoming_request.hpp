@@ -288,6 +288,7 @@ class incoming_request final : public runtime::queued_request, public detail::po
   dispatch_state dispatch;                      // Used only by the server actor.
   admission::request_queue::start queue_start;  // Used only by the `service_queue`.
   bool shows_persistent_timeouts = false;       // The result of `request_queue::finish`.
+  std::uint64_t fingerprint = 0;                // Caches `virtual_actors::fingerprint_of`.
   /// The attributes that the handler has set on the server span, or null. They must not change after
   /// `begin_stream`.
   std::unique_ptr<rpc::span_attributes> span_attributes;

@@ -18,12 +18,12 @@ namespace troupe::server {
 
 namespace {
 
-/// Returns the name of the service whose handler made the call, for use as a metrics label. Returns an empty
+/// Returns the name of the service that made the call, for use as a metrics label. Returns an empty
 /// name if the caller's certificate is not a node's, because only nodes host services.
 std::string_view calling_service(const incoming_request& request) {
   const auto* const certificate = request.peer_identity();
   if (certificate != nullptr && certificate->kind != principal_kind::node) return {};
-  return rpc::last_in_chain(request.chain());
+  return request.chain().empty() ? request.head().background_caller : rpc::last_in_chain(request.chain());
 }
 
 /// Returns the name under which the rate limit counts an authorized request from `connection_peer`. That is
@@ -51,6 +51,7 @@ void record_metrics(const incoming_request& request, hosted_service& service, co
   const auto elapsed = request.completed() - request.arrived();  // For a stream, the time until it opened.
   method.record_duration(elapsed);
   caller.total_duration += elapsed;
+  if (!request.head().background_caller.empty()) caller.background_duration += elapsed;
 }
 
 /// Returns true if a handler completed the request and did not send it back unexecuted for a retry. While a
@@ -299,7 +300,8 @@ void request_dispatcher::record_completion(incoming_request& request) {
   if (const auto* const rejected = request.rejection()) service->admission.count_rejection(*rejected);
   if (request.shows_persistent_timeouts &&
       service->timeout_warning.record(request.method().full_name, runtime::now()))
-    shared_.log->warn("{}", service->timeout_warning.text_at(runtime::now()));
+    shared_.log->warn(
+        "{}", service->timeout_warning.text_at(runtime::now(), service->spec.choose_instance != nullptr));
   // Write the load report while this request still counts as in flight, so that the report includes it.
   auto* const session = request.dispatch.session;
   auto* const session_load = session != nullptr ? &session->load_of(service) : nullptr;
@@ -371,9 +373,12 @@ void request_dispatcher::release_if_overdue(incoming_request& request, time_poin
   if (state.session != nullptr) state.session->load_of(state.service) -= state.ticket.work;
   if (state.service->admission.overdue() == 1)
     shared_.log->warn(
-        "service {} is still running a handler more than {} after the request's deadline; the request no "
-        "longer counts toward hosting.max_in_flight. Long-running handlers should check ctx.cancelled()",
-        state.service->spec.name, format_duration(grace_period));
+        "service {} is still {} more than {} after the request's deadline; the request no longer counts "
+        "toward hosting.max_in_flight. Long-running handlers should check ctx.cancelled()",
+        state.service->spec.name,
+        state.service->spec.choose_instance ? "waiting for the actor store or a busy actor"
+                                            : "running a handler",
+        format_duration(grace_period));
 }
 
 void request_dispatcher::send(std::unique_ptr<incoming_request> request, const client_session& session) {

@@ -13,11 +13,6 @@ constexpr std::array placement_choices = {
     option_choice{"thread", placement::thread},
     option_choice{"per_loop", placement::per_loop},
 };
-constexpr std::array consistency_choices = {
-    option_choice{"none", consistency::none},
-    option_choice{"fence", consistency::fence},
-    option_choice{"lease", consistency::lease},
-};
 
 constexpr std::array hosting_option_table = {
     option_of<&service_config::runs_on>(
@@ -52,10 +47,6 @@ constexpr std::array hosting_option_table = {
     option_of<&service_config::start_timeout>(
         "start_timeout", between(1ms, 24h),
         "The time limit of the service's on_start hook. An instance that exceeds it is restarted."),
-    option_of<&service_config::actors, &actor_options::consistency>(
-        "actors.consistency", one_of(consistency_choices),
-        "Which calls to a virtual actor are linearizable: no calls ('none'), calls that save state "
-        "('fence'), or all calls ('lease')."),
     option_of<&service_config::actors, &actor_options::lease>(
         "actors.lease", between(500ms, 1min),
         "How long a replica may keep serving its virtual actors without confirmation from the store. Raising "

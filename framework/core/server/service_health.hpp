@@ -30,6 +30,7 @@ struct service_health {
   readiness_status status;
   bool stuck = false;  // no running instance is making progress
   std::uint64_t store_id = 0;
+  bool has_lost_store = false;  // the service has been ready, and only its actor store makes it unready
   friend bool operator==(const service_health&, const service_health&) = default;
 };
 
@@ -77,8 +78,10 @@ class service_health_table {
  private:
   service_health with_store_status(const std::string& service, service_health health) const {
     const auto found = store_statuses_.find(service);
-    if (found != store_statuses_.end() && health.status.state == ready_state::ready)
+    if (found != store_statuses_.end() && health.status.state == ready_state::ready) {
       health.status = found->second;
+      health.has_lost_store = health.status.state == ready_state::not_ready;
+    }
     if (store_ids_.contains(service)) health.store_id = store_ids_.at(service);
     return health;
   }

@@ -20,16 +20,19 @@ class timeout_warning {
   }
 
   /// Returns the methods and the remedy, or an empty string if the timeouts ended over a minute ago.
-  std::string text_at(time_point now) const {
+  std::string text_at(time_point now, bool has_actors) const {
     std::string methods;
     for (const auto& [method, end] : ends_)
       if (now < end) methods += (methods.empty() ? "" : ", ") + method;
     if (methods.empty()) return {};
+    if (has_actors)
+      return "over 10% of the calls to " + methods +
+             " keep timing out. Run `troupe actor stats` to see whether the store is slow or an actor is "
+             "busy";
     return "over 10% of the handlers of " + methods +
            " keep timing out. If they wait for an overloaded dependency, set hosting.max_concurrency. If "
-           "they "
-           "wait for events, declare $Troupe.longPoll. Otherwise, check their dependencies or raise the "
-           "timeout";
+           "they wait for events, declare $Troupe.longPoll. Otherwise, check their dependencies or raise "
+           "the timeout";
   }
 
  private:

@@ -194,9 +194,15 @@ std::string_view request_envelope::set_chain(std::string_view parent_chain, std:
   return chain_.append(service);
 }
 
+void request_envelope::set_background_caller(std::string_view service) {
+  header_.common.flags |= common_header::is_background;
+  chain_ = service;
+}
+
 void request_envelope::stamp(const attempt_head& head, const rpc::trace_context& trace) {
   header_.common.id = head.attempt.value;
-  header_.common.flags = head.admit_cycle ? common_header::admit_cycle : 0;
+  header_.common.flags &= common_header::is_background;
+  if (head.admit_cycle) header_.common.flags |= common_header::admit_cycle;
   header_.call = head.call.value;
   header_.attempt_number = head.number;
   header_.criticality = static_cast<std::uint8_t>(head.criticality);
@@ -240,6 +246,8 @@ request_head read_request_head(const message& source) {
       .shedding_priority = {header.shedding_priority},
       .trace = {header.trace_high, header.trace_low, header.span, header.trace_flags},
       .params = source.defect() == message_defect::none ? source.payload() : capnp::AnyPointer::Reader()};
+  if ((header.common.flags & common_header::is_background) != 0)
+    head.background_caller = std::exchange(head.chain, {});
   if (!source.has_extension()) return head;
   const auto extension = extension_of(source);
   if (extension.getCost() != rpc::no_cost) head.cost = rpc::cost_of(extension.getCost());

@@ -99,8 +99,9 @@ struct request_head {
   std::uint64_t service_key = 0;
   method_id method;
   attempt_head attempt;
-  std::string_view chain;         // The services waiting for this call; see base/rpc/call_chain.hpp.
-  std::uint16_t origin_hash = 0;  // Identifies the top-level caller and method. 0 in a top-level call.
+  std::string_view chain;              // The services waiting for this call; see base/rpc/call_chain.hpp.
+  std::string_view background_caller;  // See `request_envelope::set_background_caller`.
+  std::uint16_t origin_hash = 0;       // Identifies the top-level caller and method. 0 in a top-level call.
   rpc::assigned_priority shedding_priority;
   float cost = rpc::no_cost;  // As the sender has stated it, within the bounds.
   bool has_user = false;      // If true, decode the user with `read_user`.
@@ -129,6 +130,9 @@ class request_envelope {
   /// `service`, and returns the new chain. `origin` is a hash that identifies the original caller; the
   /// receiver reads it as `request_head::origin_hash`. May be called at most once.
   std::string_view set_chain(std::string_view parent_chain, std::string_view service, std::uint16_t origin);
+  /// Names the calling service, for metrics, if none of its requests waits for this call. The call chain
+  /// stays empty, so do not also call `set_chain`.
+  void set_background_caller(std::string_view service);
   /// Marks the request as forwarded by a gateway on behalf of `principal`. May be called at most once.
   void set_on_behalf_of(std::string_view principal);
   /// States the cost of the call, which overrides that of an annotated parameter.

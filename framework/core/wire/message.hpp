@@ -61,7 +61,7 @@ enum class frame_kind : std::uint8_t {
 /// The start of every header, and the whole header of most kinds of frames.
 struct common_header {
   static constexpr std::uint16_t has_extension = 1, admit_cycle = 2, opens_stream = 4, is_last_item = 8,
-                                 headers_follow = 16;
+                                 headers_follow = 16, is_background = 32;
 
   frame_kind kind = frame_kind::unknown;
   std::uint8_t words = 0;  // The size of the whole header, to which a later release may append fields.

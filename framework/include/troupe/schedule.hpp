@@ -28,8 +28,10 @@ struct schedule {
 /// One firing of a reminder, as passed to `virtual_actor::on_reminder`.
 struct reminder {
   std::string name;
-  std::string payload;        // the bytes that were passed to `set_reminder`
-  std::uint32_t attempt = 1;  // counts the attempts of this firing, starting at 1
+  std::string payload;  // the bytes that were passed to `set_reminder`
+  /// One more than the failed attempts of this firing. An attempt that lost its node is not counted, so even
+  /// attempt 1 can be a repetition.
+  std::uint32_t attempt = 1;
 };
 
 }  // namespace troupe

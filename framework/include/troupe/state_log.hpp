@@ -41,7 +41,7 @@ class state_log {
 
   /// For internal use.
   state_log(activation_context& activation, std::uint16_t slot, log_retention retention = {})
-      : activation_(activation), slot_(slot), retention_(retention) {}
+      : collections_(activation.collections()), slot_(slot), retention_(retention) {}
   state_log(const state_log&) = delete;
 
   /// Replaces the limits of `$Troupe.retention`. They are not stored, so call this in the actor's
@@ -49,37 +49,37 @@ class state_log {
   void set_retention(const log_retention& retention) { retention_ = retention; }
 
   /// Returns the position of the oldest item, which equals `end` if the log is empty.
-  std::uint64_t first() const { return activation_.bounds_of(slot_).first; }
+  std::uint64_t first() const { return collections_.bounds_of(slot_).first; }
   /// Returns the position that the next item will get.
-  std::uint64_t end() const { return activation_.bounds_of(slot_).end; }
+  std::uint64_t end() const { return collections_.bounds_of(slot_).end; }
 
   /// Returns a cursor over the items from `position` on, or from the oldest if it is 0. If the next item has
   /// been dropped, the cursor throws `application_error` with OUT_OF_RANGE.
   cursor scan(std::uint64_t position = 0) const {
-    return {activation_, {.collection = slot_, .position = position}};
+    return {collections_, {.collection = slot_, .position = position}};
   }
   /// Like `scan`, but at the end of the log, the cursor waits for the next item as `wait_for` does.
   cursor follow(std::uint64_t position = 0) const {
-    return {activation_, {.collection = slot_, .position = position, .waits_at_end = true}};
+    return {collections_, {.collection = slot_, .position = position, .waits_at_end = true}};
   }
   /// Yields the first `limit` items that are still retained and whose position is at least `position`.
   task<std::vector<item>> read(std::uint64_t position, std::uint32_t limit) const {
     return detail::collect_items<item, std::uint64_t>(
-        activation_, {.collection = slot_, .position = position, .skips_dropped = true}, limit);
+        collections_, {.collection = slot_, .position = position, .skips_dropped = true}, limit);
   }
   /// Waits until the item at `position` has been appended, which may already be the case. Throws as
   /// `state::changed` does.
-  task<> wait_for(std::uint64_t position) const { return activation_.wait_for_item(slot_, position); }
+  task<> wait_for(std::uint64_t position) const { return collections_.wait_for_item(slot_, position); }
 
   /// Appends an item, and returns its position. Throws `application_error` if it is too large.
   std::uint64_t append(const T& value) {
-    return activation_.append(slot_, retention_, [&](auto target) { detail::write_item(target, value); });
+    return collections_.append(slot_, retention_, [&](auto target) { detail::write_item(target, value); });
   }
   /// Drops the items before `position`. The positions of the others do not change.
-  void drop_before(std::uint64_t position) { activation_.truncate(slot_, position); }
+  void drop_before(std::uint64_t position) { collections_.truncate(slot_, position); }
 
  private:
-  activation_context& activation_;
+  detail::collection_context& collections_;
   detail::collection_id slot_;
   log_retention retention_;
 };

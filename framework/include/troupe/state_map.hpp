@@ -27,9 +27,8 @@ namespace troupe {
 ///
 /// Changes commit with the turn, and throw `application_error` wherever `state::edit` does. A read sees the
 /// changes of its own turn. In a streaming or interleaved handler, it sees only those of finished turns, and
-/// turns can run between two pages of a `scan`, `list` or `count`. A
-/// read that misses the cache waits for the store. If the store fails, the read throws `application_error`
-/// and the call is retried.
+/// turns can run between two pages of a `scan`, `list` or `count`. A read that misses the cache waits for the
+/// store. If the store fails, the read throws `application_error` and the call is retried.
 template <class Key, class T>
 requires std::same_as<Key, std::string> || std::integral<Key>
 class state_map {
@@ -47,45 +46,48 @@ class state_map {
   };
 
   /// For internal use.
-  state_map(activation_context& activation, std::uint16_t slot) : activation_(activation), slot_(slot) {}
+  state_map(activation_context& activation, std::uint16_t slot)
+      : collections_(activation.collections()), slot_(slot) {}
   state_map(const state_map&) = delete;
 
   /// Yields the value of `key`, or an empty handle.
   task<state_ref<const T>> get(Key key) const {
     detail::item_scan lookup{.collection = slot_, .keys = only(std::move(key))};
-    const auto found = co_await activation_.next_item(lookup);
+    const auto found = co_await collections_.next_item(lookup);
     co_return state_ref<const T>(found ? std::make_shared<T>(detail::read_item<T>(found->value)) : nullptr);
   }
   /// Returns a cursor over all items of the range.
   state_cursor<item, Key> scan(const range& selected = range()) const {
-    return {activation_, scan_of(selected)};
+    return {collections_, scan_of(selected)};
   }
-  /// Yields the first `limit` items of the range, or all of them if there are fewer.
+  /// Yields the first `limit` items of the range, or all of them if there are fewer. Throws
+  /// `application_error` if they exceed 64 MiB; use `scan` for more.
   task<std::vector<item>> list(std::uint32_t limit, const range& selected = range()) const {
-    return detail::collect_items<item, Key>(activation_, scan_of(selected), limit);
+    return detail::collect_items<item, Key>(collections_, scan_of(selected), limit);
   }
   /// Yields the number of items in the range. The store counts them in its index, in linear time.
   task<std::uint64_t> count(const range& selected = range()) const {
-    return activation_.count_items(slot_, scan_of(selected).keys);
+    return collections_.count_items(slot_, scan_of(selected).keys);
   }
 
   /// Yields the value of `key` for editing in place. If the key does not exist, adds it with a default value.
   task<state_ref<T>> edit(Key key) {
-    const auto value = co_await activation_.edit_item(slot_, encode(std::move(key)), typed_value::make);
+    const auto value = co_await collections_.edit_item(slot_, encode(std::move(key)), typed_value::make);
     co_return state_ref<T>(typed_value::of(value));
   }
   /// Adds or replaces the value of `key`. Throws `application_error` if the key or the value is too large.
   void put(Key key, const T& value) {
-    activation_.put_item(slot_, encode(std::move(key)),
-                         [&](auto target) { detail::write_item(target, value); });
+    collections_.put_item(slot_, encode(std::move(key)),
+                          [&](auto target) { detail::write_item(target, value); });
   }
   /// Removes `key`. Does nothing if it does not exist.
-  void erase(Key key) { activation_.erase_items(slot_, only(std::move(key))); }
-  /// Removes the keys that are at least `first` and lower than `end`.
+  void erase(Key key) { collections_.erase_items(slot_, only(std::move(key))); }
+  /// Removes the keys that are at least `first` and lower than `end`. The commit takes linear time.
   void erase(Key first, Key end) {
-    activation_.erase_items(slot_, {encode(std::move(first)), encode(std::move(end))});
+    collections_.erase_items(slot_, {encode(std::move(first)), encode(std::move(end))});
   }
-  void clear() { activation_.erase_items(slot_, {}); }
+  /// Removes all keys in constant time. The store frees their space in the background.
+  void clear() { collections_.erase_items(slot_, {}); }
 
  private:
   using typed_value = detail::typed_value<T>;
@@ -103,7 +105,7 @@ class state_map {
     return planned;
   }
 
-  activation_context& activation_;
+  detail::collection_context& collections_;
   detail::collection_id slot_;
 };
 

@@ -22,6 +22,9 @@ struct row {
   std::string key;            // arbitrary bytes
   std::uint64_t version = 0;  // grows with each save, up to 2^63 - 1; 0 if the row does not exist
   std::string bytes;
+  /// Set by `store::load`, also if the row does not exist: the store's clock at some moment during the load,
+  /// in Unix microseconds. 0 if the store has no clock of its own, because it serves only one machine.
+  std::uint64_t store_time = 0;
 };
 
 /// A value that is identified by `service`, `key` and `name`, such as a reminder or an item of a collection.
@@ -132,7 +135,8 @@ class store {
 
   // The two scans may return a commit that a database failover can still undo.
 
-  /// Returns one page of rows. A page with fewer than `range.limit` rows is the last one.
+  /// Returns one page of rows. Like a page of entries, it ends early at `entry_page::max_bytes`, so only an
+  /// empty page marks the end.
   virtual void scan(scan_range range, callback<std::vector<row>> on_done) = 0;
   /// Returns one page of entries, ordered by due time, key and name.
   virtual void scan_due(due_query query, callback<entry_page> on_done) = 0;
@@ -141,7 +145,7 @@ class store {
 /// What `open` does if the database file or Troupe's tables do not exist.
 enum class if_missing : bool { fail, create };
 
-/// Opens a store. It blocks, but makes only one attempt. `location` is one of:
+/// Opens a store. It blocks, and unlike `open_store` makes only one attempt. `location` is one of:
 ///
 ///   memory                          In memory. The data is lost when the store is destroyed.
 ///   bank.db, sqlite:bank.db         SQLite, for the processes of one machine.
@@ -151,7 +155,6 @@ enum class if_missing : bool { fail, create };
 /// - `durability=full`: an acknowledged save survives a power failure. `relaxed` does not wait for the disk.
 /// - `pool_size=4`: the number of PostgreSQL connections for actors, from 2 to 64. The store opens two more.
 /// - `request_timeout=5s`: the limit on waiting in the queue, and then for the database. 10 ms to 1 h.
-/// - `startup_timeout=60s`: how long `open_when_available` waits. 0 s to 24 h.
 ///
 /// Errors, which never contain the password:
 /// - `invalid_argument` if `location` has none of these forms.
@@ -163,10 +166,5 @@ enum class if_missing : bool { fail, create };
 ///   file is unusable, or PostgreSQL runs with fsync=off.
 /// - `unimplemented` if the program does not link troupe::sqlite or troupe::postgres, as required.
 result<std::shared_ptr<store>> open(std::string_view location, if_missing on_missing = if_missing::create);
-
-/// Like `open` with `if_missing::create`, but retries `unavailable` errors until the location's
-/// `startup_timeout` has passed. While it waits, it passes the reason to `log` every 10 seconds.
-result<std::shared_ptr<store>> open_when_available(std::string_view location,
-                                                   const std::function<void(const std::string&)>& log);
 
 }  // namespace troupe::storage

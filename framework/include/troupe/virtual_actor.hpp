@@ -56,9 +56,9 @@ class virtual_actor : public service {
   /// Runs when a timer set with `set_timer` fires.
   virtual task<> on_timer(context&, const std::string& /*name*/) { co_return; }
   /// Runs when a reminder fires. The firing's completion commits with the hook's changes, so they take effect
-  /// once. If the hook throws or the node dies, it runs again after a backoff, up to
-  /// `hosting.actors.max_attempts` times in total, or until three nodes have crashed while they ran it. The
-  /// reminder is then a dead letter, and no longer fires.
+  /// once. If the node dies, the hook runs again on the next owner. If it throws, it runs again after a
+  /// backoff. The reminder becomes a dead letter, which no longer fires, after `hosting.actors.max_attempts`
+  /// failures or once it has crashed two nodes.
   virtual task<> on_reminder(context&, const reminder&) { co_return; }
 
  protected:
@@ -71,7 +71,7 @@ class virtual_actor : public service {
   void set_timer(std::string_view name, const schedule& timing) { troupe_activation.set_timer(name, timing); }
   void cancel_timer(std::string_view name) { troupe_activation.set_timer(name, std::nullopt); }
   /// Sets a persistent reminder, which survives deactivation and node failures. The node that owns the actor
-  /// fires it according to that node's wall clock. `name` can have 1,024 bytes. `payload` is a
+  /// fires it according to the store's clock. `name` can have 1,024 bytes. `payload` is a
   /// string of up to 16 MiB for `on_reminder`. Keep structured data in a `state_map`, which has a schema.
   ///
   /// If called from `on_activate`, leaves an existing reminder unchanged, because each activation would

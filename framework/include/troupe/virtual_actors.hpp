@@ -42,8 +42,8 @@ void host_topics(node& host, const std::shared_ptr<storage::store>& store, const
 
 /// Opens a state store for `host_virtual`. `location` is a SQLite file ("bank.db"), a PostgreSQL URL
 /// ("postgresql://db/bank") or "memory". Link `troupe::sqlite` or `troupe::postgres` to use a database.
-/// `storage::open` lists the parameters that can follow. If the database is unavailable, this function waits
-/// for up to `startup_timeout` (60 s) and prints the reason to stderr. Throws `start_error` on failure.
+/// `storage::open` lists the parameters that can follow. Throws `start_error` if a setting is wrong.
+/// If the database is unavailable, the store connects in the background, and its operations fail until then.
 std::shared_ptr<storage::store> open_store(std::string_view location);
 
 /// Hosts a virtual actor service, whose interface is annotated with `$Troupe.virtualActor`. Serving starts

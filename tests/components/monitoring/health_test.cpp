@@ -1,6 +1,7 @@
 // Tests that readiness probes and the member list report a service as stuck if its handlers block for longer
 // than `stuck_timeout`, and not if it is merely idle or busy. The probes also follow a service's readiness.
 #include <atomic>
+#include <filesystem>
 #include <list>
 #include <memory>
 #include <string>
@@ -10,11 +11,14 @@
 #include <doctest/doctest.h>
 
 #include <troupe/admin.troupe.hpp>
+#include <troupe/virtual_actors.hpp>
 
 #include "core/api/lab.hpp"
 #include "membership/swim/member.hpp"
+#include "metadata.troupe.hpp"
 #include "monitoring/readiness.hpp"
 #include "support/raw_http.hpp"
+#include "support/scratch_directory.hpp"
 
 using namespace troupe;
 using lab::eventually;
@@ -103,6 +107,30 @@ TEST_CASE("the readiness probes fail with the reason while a service is starting
   CHECK(fails_with("/ready/lab.Aide", "is not ready"));
   phase = 2;
   CHECK(eventually([&] { return probed.is_ready(); }));
+}
+
+TEST_CASE("a node needs its actor store to become ready, but not to stay ready" *
+          doctest::test_suite("slow")) {
+  struct loans final : guides::metadata::LoansService {
+    task<> borrow(context&) override { co_return; }
+  };
+  const scratch_directory directory;
+  const std::string file = directory.path() / "a.db", moved_file = file + ".moved";
+  const auto store = open_store(file);
+  std::filesystem::rename(file, moved_file);
+  probed_node probed({});
+  host_virtual<loans>(probed.server, {}, store);
+  const auto actor_probe = "/ready/" + std::string(loans::descriptor().service);
+  CHECK(eventually(
+      [&] { return probed.get("/ready").body.find("store is unavailable") != std::string::npos; }));
+  CHECK(probed.get("/ready/lab.Bench").status == 200);
+  CHECK(probed.bench.echo("x").result().wait());
+
+  std::filesystem::rename(moved_file, file);
+  CHECK(eventually([&] { return probed.is_ready() && probed.get(actor_probe).status == 200; }));
+  std::filesystem::rename(file, moved_file);
+  CHECK(eventually([&] { return probed.get(actor_probe).status == 503; }));
+  CHECK(probed.is_ready());
 }
 
 TEST_CASE("a stuck service is not ready under any placement and recovers when its handler returns") {

@@ -122,22 +122,20 @@ TEST_CASE("a failed commit abandons every turn that has seen its changes") {
 }
 
 TEST_CASE("an owner that cannot reach the store serves no calls and reports the cause") {
-  for (const auto mode : {consistency::fence, consistency::lease}) {
-    manager_fixture world({.consistency = mode});
-    world.value();
-    world.machines[0].store_failure_rate = 1;
-    world.advance(2s);
-    CHECK(world.run([](auto&) { return do_nothing(); }, 1, world.machines.data()) ==
-          "cannot confirm ownership of the key: the actor store is unavailable");
-    const auto stats = world.machines[0].stats();
-    CHECK(stats.health_problem == "the actor store is unavailable");
-    CHECK(stats.store_error.ends_with("the store is out of reach"));
-    CHECK((stats.store.load.errors > 0 && stats.store.save.latency.total_duration > 0s));
-  }
+  manager_fixture world;
+  world.value();
+  world.machines[0].store_failure_rate = 1;
+  world.advance(2s);
+  CHECK(world.run([](auto&) { return do_nothing(); }, 1, world.machines.data()) ==
+        "cannot confirm ownership of the key: the actor store is unavailable");
+  const auto stats = world.machines[0].stats();
+  CHECK(stats.health_problem == "the actor store is unavailable");
+  CHECK(stats.store_error.ends_with("the store is out of reach"));
+  CHECK((stats.store.load.errors > 0 && stats.store.save.latency.total_duration > 0s));
 }
 
 TEST_CASE("leases are renewed while the eviction of a dead replica hangs in the store") {
-  manager_fixture world({.consistency = consistency::lease}, 3);
+  manager_fixture world({}, 3);
   world.advance(10s);
   auto& dying = world.machines[&world.owner() == &world.machines[0] ? 1 : 0];
   world.kill(dying);

@@ -133,7 +133,7 @@ task<> check_outside_turn(virtual_actors::activation_ptr actor, const model_map&
   }
 }
 
-TEST_CASE("a state_map behaves like std::map across turns, rollbacks, pending commits and deactivations") {
+TEST_CASE("a state_map behaves like std::map across clears, rollbacks, pending commits and deactivations") {
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
     INFO("seed ", seed);
     manager_fixture world({.idle_timeout = 50ms});
@@ -147,6 +147,10 @@ TEST_CASE("a state_map behaves like std::map across turns, rollbacks, pending co
       auto changed = model;
       for (auto steps = random.below(4); steps > 0; --steps)
         co_await change_randomly(map, changed, random, 30);
+      if (random.below(20) == 0) {
+        map.clear(), changed.clear();
+        co_await change_randomly(map, changed, random, 30);
+      }
       if (random.below(8) == 0) throw std::runtime_error("rolled back");
       model = std::move(changed);
     };
@@ -291,6 +295,47 @@ TEST_CASE("deleting an actor deletes its collections, and then its row") {
                     [](const auto& page) { CHECK(page->entries.empty()); });
 }
 
+TEST_CASE("clear ends a running scan, and the items and then the row leave the store despite a restart") {
+  manager_fixture world;
+  world.run([](activation& actor) {
+    for (int key = 0; key < 10'000; ++key) map_of(actor).put(key, {});
+    return do_nothing();
+  });
+  const auto clear_during_scan = [](activation& actor) -> task<> {
+    auto map = map_of(actor);
+    int visited = 0;
+    auto cursor = map.scan();
+    while (const auto item = co_await cursor.next()) ++visited, map.clear();
+    CHECK(visited == 1);
+  };
+  CHECK(world.run(clear_during_scan) == "");
+  world.restart();
+  world.store->read({.range = {world.service, "1", "v", "w"}},
+                    [](const auto& page) { CHECK(page->entries.empty()); });
+  world.advance(12min);
+  world.store->load({world.service, "1"}, [](const auto& row) { CHECK(row->version == 0); });
+}
+
+TEST_CASE("list fails above 64 MiB, and a scan of the same items does not") {
+  manager_fixture world;
+  for (int key = 0; key < 9; ++key)
+    world.run([&](activation& actor) {
+      return map_of(actor).put(key, {.note = std::string(7'500'000, 'x')}), do_nothing();
+    });
+  const auto list = [&](std::uint32_t limit) {
+    return world.run([&](activation& actor) -> task<> {
+      const auto map = map_of(actor);
+      (void)co_await map.list(limit);
+    });
+  };
+  CHECK(list(8) == "");
+  CHECK(list(9).ends_with("lower the limit, or use scan()"));
+  CHECK(world.run([](activation& actor) -> task<> {
+    auto cursor = map_of(actor).scan();
+    while (const auto item = co_await cursor.next()) continue;
+  }) == "");
+}
+
 TEST_CASE("a collection rejects a key or an item that is too large, and a read-only turn") {
   manager_fixture world;
   const auto put_text = [&](std::size_t key_bytes, std::size_t value_bytes) {
@@ -305,7 +350,7 @@ TEST_CASE("a collection rejects a key or an item that is too large, and a read-o
   CHECK(put_text(1, 17 << 20).find("cannot commit an item") != std::string::npos);
   CHECK(world
             .run([](activation& actor) {
-              return actor.begin_read_only_call(), map_of(actor).erase(1), do_nothing();
+              return actor.begin_call(nullptr, /*is_read_only=*/true), map_of(actor).erase(1), do_nothing();
             })
             .starts_with("a readOnly method"));
 }

@@ -77,16 +77,12 @@ std::uint64_t value_of(const client<cells::Cell>& cell_client, std::int64_t key)
 TEST_CASE("a rolling replacement of all nodes fails no call and neither loses nor repeats a write" *
           doctest::test_suite("slow")) {
   host_fixture cluster;
-  SUBCASE("actors run on the worker pool with fencing") {}
-  SUBCASE("actors run on four threads with leases") {
+  SUBCASE("actors run on the worker pool") {}
+  SUBCASE("actors run on four threads") {
     cluster.config.runs_on = placement::thread;
     cluster.config.instances = 4;
-    cluster.config.actors.consistency = consistency::lease;
   }
-  SUBCASE("actors run on the event loop with leases") {
-    cluster.config.runs_on = placement::event_loop;
-    cluster.config.actors.consistency = consistency::lease;
-  }
+  SUBCASE("actors run on the event loop") { cluster.config.runs_on = placement::event_loop; }
   cluster.add_node();
   const auto caller = node::join(to_string(cluster.add_node().address()), {.log = {.level = "error"}});
   const auto cell_client = caller.client<cells::Cell>();
@@ -141,17 +137,6 @@ TEST_CASE("a reminder survives a restart of the whole cluster") {
     const auto reply = admin.inspect("test.Cell", "5").result().wait();
     return reply && std::string(reply->getJson()).find("42") != std::string::npos;
   }));
-}
-
-TEST_CASE("actors with consistency::none do not need a shared store") {
-  host_fixture cluster;
-  cluster.store_location = "memory";
-  cluster.config.actors.consistency = consistency::none;
-  cluster.add_node();
-  const auto cell_client = cluster.add_node().client<cells::Cell>();
-  CHECK(eventually([&] { return count_owners(cell_client) == 2; }));
-  cluster.nodes.pop_front();
-  CHECK(count_owners(cell_client) == 1);
 }
 
 TEST_CASE("the admin service locates an actor without activating it and lists the busiest actors") {

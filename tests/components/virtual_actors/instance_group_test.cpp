@@ -28,7 +28,7 @@ TEST_CASE("a shard is not handed off until its instance has deactivated its acto
 }
 
 TEST_CASE("an instance that restarts does not serve a shard that it has given up") {
-  manager_fixture world({.consistency = consistency::lease}, 2, instance_count);
+  manager_fixture world({}, 2, instance_count);
   world.run(increment);
   auto& old_owner = world.owner();
   world.deactivation_delay = [&] { return sleep_for(world, 100ms); };
@@ -58,7 +58,7 @@ TEST_CASE("the restart of an instance affects other instances only if it runs th
     CHECK(world.event_count("+2") == (restarted == 0 ? 2 : 1));
     world.advance(100ms);
     CHECK(machine.stats().live == 4);
-    CHECK(machine.stats().saves == 4);
+    CHECK(machine.stats().saves == (restarted == 0 ? 8 : 4));  // a new coordinator fences late commits
   }
 }
 

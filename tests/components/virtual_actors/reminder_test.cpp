@@ -100,25 +100,27 @@ TEST_CASE("a reminder that keeps failing becomes a dead letter until it is set a
   CHECK(world.event_count("bad") == 4);
 }
 
-TEST_CASE("a reminder that crashes its node becomes a dead letter after three crashes") {
+TEST_CASE("a reminder that kills the only node without a report becomes a dead letter after five deaths") {
   manager_fixture world;
   world.hanging_events = {"poison"};
   world.set_reminder("poison", {{1s}});
   for (int crashes = 0, second = 0; second < 120; ++second, world.advance(1s))
     if (world.event_count("poison") > crashes) ++crashes, world.restart();
-  CHECK(world.event_count("poison") == 3);
-  CHECK(was_logged(world, "starting attempt 2 of reminder 'poison' of test.Cell '1'"));
-  CHECK(was_logged(world, "3 nodes crashed while they ran it"));
+  CHECK(world.event_count("poison") == 5);
+  CHECK(was_logged(world, "reminder 'poison' of test.Cell '1' was the only suspect on a node that died"));
+  CHECK(was_logged(world, "is a dead letter: it is quarantined"));
 }
 
-TEST_CASE("a reminder does not fire while the store rejects writes") {
+TEST_CASE("a reminder does not fire once the store is known to reject writes, and none fires twice") {
   manager_fixture world;
-  world.set_reminder("mail", {{2s}});
+  world.set_reminder("early", {{100ms}}, 2);
+  world.set_reminder("mail", {{4s}});
   world.machines[0].saves_hang_until = world.now + 30s;
   world.advance(29s);
   CHECK(world.event_count("mail") == 0);
   world.advance(30s);
   CHECK(world.event_count("mail") == 1);
+  CHECK(world.event_count("early") == 1);
 }
 
 TEST_CASE("reminders ignore a short jump of the wall clock and follow a lasting one") {

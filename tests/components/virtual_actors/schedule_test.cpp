@@ -29,9 +29,8 @@ constexpr bool is_sanitized = false;
 
 struct schedule_plan {
   std::uint64_t seed = 0;
-  consistency mode = consistency::lease;
-  bool checks_reads = mode == consistency::lease;
-  double max_clock_rate = mode == consistency::lease ? 1.099 : 3;
+  double max_clock_rate = 1.099;  // leases tolerate up to 1.1
+  bool checks_owners = true, checks_reads = true;
   std::shared_ptr<storage::store> store;  // null selects an in-memory store
   std::size_t instances = 1;
 };
@@ -41,8 +40,7 @@ class random_schedule {
   explicit random_schedule(const schedule_plan& plan)
       : plan_(plan),
         world_(node_count,
-               {.consistency = plan.mode,
-                .rebalance_window = 1s,
+               {.rebalance_window = 1s,
                 .idle_timeout = plan.seed % 5 == 0 ? 100ms : 1h,
                 .has_separate_data = true},  // each seed has its own service in a shared store
                actor_class::of<cell>(std::string()), plan.seed) {
@@ -61,16 +59,13 @@ class random_schedule {
       if (plan_.instances > 1 && world_.random.below(10) == 0)
         disturb_instance(world_.random.below(node_count));
       const auto key = world_.random.below(key_count);
-      if (plan_.mode == consistency::lease && world_.owners_of(key).size() > 1)
-        return "two owners serve the same key";
+      if (plan_.checks_owners && world_.owners_of(key).size() > 1) return "two owners serve the same key";
       begin_operation(key, world_.random.below(2) == 0);
       advance(10ms);
     }
     advance(14s);  // lets all faults end and the cluster settle
     for (std::uint32_t key = 0; key < key_count; ++key) {
-      // Write twice, and require only the second write to succeed. The first may fail with a version conflict
-      // if the key's previous owner saved after the current owner loaded the state.
-      for (int i = 0; i < 2; ++i) begin_operation(key, true), advance(50ms);
+      for (const bool is_write : {false, true}) begin_operation(key, is_write), advance(50ms);
       if (histories_[key].back().ended == never)
         return "key " + std::to_string(key) + " is still unavailable after all faults ended";
       if (!plan_.checks_reads)
@@ -223,16 +218,13 @@ std::uint64_t env_number(const char* variable, std::uint64_t default_value) {
   return text != nullptr ? std::stoull(text) : default_value;
 }
 
-void run_schedules(std::uint64_t default_count, const std::shared_ptr<storage::store>& store = nullptr,
-                   std::size_t instances = 1) {
+void run_schedules(std::uint64_t default_count, schedule_plan plan = {}) {
   const auto first = env_number("TROUPE_FIRST_SCHEDULE", 1),
              count = env_number("TROUPE_SCHEDULES", default_count);
   std::uint64_t completed = 0;
   for (auto seed = first; seed < first + count; ++seed) {
-    random_schedule scenario({.seed = seed,
-                              .mode = seed % 2 == 0 ? consistency::lease : consistency::fence,
-                              .store = store,
-                              .instances = instances});
+    plan.seed = seed;
+    random_schedule scenario(plan);
     INFO("to reproduce: TROUPE_SCHEDULES=1 TROUPE_FIRST_SCHEDULE=", seed);
     REQUIRE(scenario.run() == "");
     completed += scenario.completed;
@@ -248,30 +240,36 @@ bool some_schedule_fails(schedule_plan plan) {
 
 }  // namespace
 
-TEST_CASE("random faults keep writes and leased reads linearizable and all keys recover" *
+TEST_CASE("random faults keep reads and writes linearizable and all keys recover" *
           doctest::test_suite("slow")) {
-  run_schedules(is_sanitized ? 50 : 1000);
+  run_schedules(is_sanitized ? 40 : 800);
+}
+
+TEST_CASE("random faults keep writes linearizable even if clocks drift further than leases allow" *
+          doctest::test_suite("slow")) {
+  run_schedules(is_sanitized ? 10 : 200,
+                {.max_clock_rate = 3, .checks_owners = false, .checks_reads = false});
 }
 
 TEST_CASE("random faults keep histories linearizable with instances that pause and restart independently" *
           doctest::test_suite("slow")) {
-  run_schedules(is_sanitized ? 15 : 200, nullptr, 3);
+  run_schedules(is_sanitized ? 15 : 200, {.instances = 3});
 }
 
 TEST_CASE("random faults keep histories linearizable on SQLite" * doctest::test_suite("slow")) {
   const scratch_directory directory;
-  run_schedules(6, *storage::open((directory.path() / "cells.db?durability=relaxed").string()));
+  run_schedules(6, {.store = *storage::open((directory.path() / "cells.db?durability=relaxed").string())});
 }
 
 TEST_CASE("random faults keep histories linearizable on PostgreSQL" * doctest::test_suite("postgres")) {
   SKIP_UNLESS(postgres_fixture::is_available(), "PostgreSQL");
   const postgres_fixture server;
-  run_schedules(4, *storage::open(server.uri() + "&durability=relaxed"));
+  run_schedules(4, {.store = *storage::open(server.uri() + "&durability=relaxed")});
 }
 
 // This case tests the checker, and needs hundreds of schedules, which take minutes with a sanitizer.
-TEST_CASE("random schedules detect stale reads without leases and two owners under extreme clock drift" *
+TEST_CASE("random schedules detect stale reads and two owners under extreme clock drift" *
           doctest::test_suite("slow") * doctest::skip(is_sanitized)) {
-  CHECK(some_schedule_fails({.mode = consistency::fence, .checks_reads = true}));
+  CHECK(some_schedule_fails({.max_clock_rate = 5, .checks_owners = false}));
   CHECK(some_schedule_fails({.max_clock_rate = 3}));
 }

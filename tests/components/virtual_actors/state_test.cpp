@@ -167,7 +167,10 @@ TEST_CASE("the edits of a failed turn vanish") {
             .ends_with("items of a state_map or state_log"));
   CHECK(world.names() == expected);
 
-  CHECK(world.run([](activation& actor) { return actor.begin_read_only_call(), add(actor, "read"); })
+  CHECK(world
+            .run([](activation& actor) {
+              return actor.begin_call(nullptr, /*is_read_only=*/true), add(actor, "read");
+            })
             .starts_with("a readOnly method"));
   world.check_names(expected);
 }

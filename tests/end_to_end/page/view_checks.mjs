@@ -169,6 +169,15 @@ async function checkActors(page) {
       subscriber.kill("SIGKILL");
     }
   });
+  await check("calls: shows the actor's key, and filters by it", async () => {
+    const traceparent = `00-${"5".repeat(32)}-b7ad6b7169203331-01`;
+    await call("library.Book/borrow", {title: `traced ${hostileText}`, reader: "ann"}, {traceparent});
+    await openView(page, "calls");
+    await page.locator("#calls-filter").fill("traced");
+    await waitForText(page, "#calls-table td", `traced ${hostileText}`);
+    await page.locator("#calls-filter").fill("");
+    await screenshot(page, "calls");
+  });
 }
 
 export async function checkViews(browser) {

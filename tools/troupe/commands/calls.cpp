@@ -14,6 +14,7 @@
 #include "../output.hpp"
 #include "../parameters.hpp"
 #include "../until_interrupted.hpp"
+#include "base/escape.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::command {
@@ -72,7 +73,9 @@ void list_recent_calls(const common_options& common, const calls_options& option
                 {"ATTEMPTS", align::right},
                 {"DURATION", align::right},
                 {"RESULT"},
-                {"RECORD REASON"}});
+                {"RECORD REASON"},
+                {"ACTOR KEY"},
+                {"USER"}});
   for (const auto& entry : entries) {
     json call_json = json::object({{"from", entry.node}});
     call_json.update(to_json(capnp::DynamicStruct::Reader(entry.call)));
@@ -81,7 +84,8 @@ void list_recent_calls(const common_options& common, const calls_options& option
                     text_of(entry.call.getService()) + "." + text_of(entry.call.getMethod()),
                     std::to_string(entry.call.getAttempts().size()),
                     format_micros(entry.call.getElapsedMicros()), text_of(entry.call.getCode()),
-                    text_of(entry.call.getRecordReason())});
+                    text_of(entry.call.getRecordReason()), text_of(entry.call.getActorKey()),
+                    text_of(entry.call.getUser())});
   }
   if (common.format == format::json)
     print_json(json::object({{"calls", std::move(calls_json)}}));
@@ -106,13 +110,16 @@ void print_followed_call(const common_options& common, const std::string& caller
   }
   const auto code = text_of(call.getCode());
   const auto attempts = call.getAttempts().size();
-  std::printf("%s  %s  %s  %s %s  %s  %s\n", format_clock_time(call.getAgoMicros()).c_str(),
+  std::string subject;
+  if (call.getActorKey().size() > 0) subject += "  key " + text_of(call.getActorKey());
+  if (call.getUser().size() > 0) subject += "  user " + text_of(call.getUser());
+  std::printf("%s  %s  %s  %s %s  %s  %s%s\n", format_clock_time(call.getAgoMicros()).c_str(),
               pad_cell(caller, 12).c_str(),
               pad_cell(text_of(call.getService()) + "." + text_of(call.getMethod()), 28).c_str(),
               pad_cell({code, code == "OK" ? color::green : color::red}, 0).c_str(),
               format_micros(call.getElapsedMicros()).c_str(),
               (std::to_string(attempts) + (attempts == 1 ? " attempt" : " attempts")).c_str(),
-              call.getName().cStr());
+              call.getName().cStr(), escape_control_characters(subject).c_str());
 }
 
 /// Polls each node's buffer of recent calls, and prints the entries that are new since the previous poll.

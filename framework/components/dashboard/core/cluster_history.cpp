@@ -72,6 +72,10 @@ double typical_latency(const replica_counters& counters) {
   return counters.calls.percentile(.5) + counters.network.mean();
 }
 
+bool has_slow_store(const replica_counters& counters) {
+  return counters.store_seconds >= std::max(counters.store_operations * to_seconds(100ms), 1.);
+}
+
 std::vector<std::string> node_history::services() const {
   std::vector<std::string> names;
   for (const auto& service : member.registration.services)
@@ -234,10 +238,7 @@ void cluster_history::add_status(const std::string& name, node_history& node, no
         static_cast<float>(std::max(to_seconds(status.cpu_time - previous->cpu_time), 0.) / node_seconds);
     add_counters(name, status, *previous, to_seconds(elapsed) / node_seconds);
   }
-  for (const auto& [service, hosted] : status.hosted)
-    if (auto* const replica = find_replica(service, name))
-      replica->store_problem_since =
-          hosted.store_problem.empty() ? never : std::min(replica->store_problem_since, now());
+  update_store_health(name, status);
   add_ejections(name, status);
   for (const auto& action : status.actions) {
     const std::pair position(status.epoch, action.number);
@@ -288,6 +289,19 @@ void cluster_history::add_client_counters(const std::string& service, const clie
     services_[service].intervals.push_back({now(), {}});
   }
   add(services_.at(service).intervals.back().counters.client, counters);
+}
+
+void cluster_history::update_store_health(const std::string& node, const node_status& status) {
+  for (const auto& [service, hosted] : status.hosted) {
+    auto* const replica = find_replica(service, node);
+    if (replica == nullptr) continue;
+    replica->store_problem_since =
+        hosted.store_problem.empty() ? never : std::min(replica->store_problem_since, now());
+    const bool is_unavailable = !hosted.store_problem.empty() && hosted.value("actor_store_ready") <= 0;
+    const auto counters = sum_since(replica->intervals, window_start());
+    if (is_unavailable || counters.store_errors > 0 || has_slow_store(counters))
+      services_.at(service).last_store_fault = now();
+  }
 }
 
 void cluster_history::add_ejections(const std::string& caller, const node_status& status) {

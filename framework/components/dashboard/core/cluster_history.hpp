@@ -59,6 +59,9 @@ using series = std::deque<Point>;
 /// if the replica executed no call.
 double typical_latency(const replica_counters& counters);
 
+/// Returns true if loads and saves took 100 ms or more on average, and at least a second in total.
+bool has_slow_store(const replica_counters& counters);
+
 /// The increase of some counters between two polls.
 template <class Counters>
 struct interval {
@@ -116,6 +119,8 @@ struct service_history {
   std::deque<interval<service_counters>> intervals;  // one for each poll within `current_window`
   service_counters current;                          // the sum of `intervals`
   series<service_point> points;
+  /// The last poll at which the actor store was unavailable, failing or slow for a replica.
+  std::optional<time_point> last_store_fault;
 };
 
 class cluster_history {
@@ -159,6 +164,7 @@ class cluster_history {
   void add_counters(const std::string& name, const node_status& status, const node_status& previous,
                     double scale);
   void add_client_counters(const std::string& service, const client_counters& counters);
+  void update_store_health(const std::string& node, const node_status& status);
   void add_ejections(const std::string& caller, const node_status& status);
   void end_interval(duration elapsed);
   void drop_old_data();

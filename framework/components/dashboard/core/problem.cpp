@@ -24,10 +24,10 @@ bool is_worse(const problem& a, const problem& b) {
 
 std::string_view to_string(problem_kind kind) {
   constexpr std::array names{
-      "gateway_isolated", "no_replicas",  "node_down", "load_shedding",  "store",
-      "timeouts",         "errors",       "latency",   "stuck",          "not_ready",
-      "ejected",          "slow",         "crash",     "node_restarted", "dead_letters",
-      "certificate",      "disagreement", "no_status"};
+      "gateway_isolated", "no_replicas", "node_down",    "store",          "load_shedding",
+      "timeouts",         "errors",      "latency",      "stuck",          "not_ready",
+      "ejected",          "slow",        "crash",        "node_restarted", "stuck_messages",
+      "dead_letters",     "certificate", "disagreement", "no_status"};
   static_assert(names.size() == static_cast<std::size_t>(problem_kind::no_status) + 1);
   return names.at(static_cast<std::size_t>(kind));
 }

@@ -48,7 +48,7 @@ std::optional<bottleneck> find_bottleneck(const cluster_history& history) {
     const double seconds =
         edge.counts.seconds + edge.counts.calls.total() * network_seconds_of(history, edge.service);
     self_seconds[edge.service] += seconds;
-    self_seconds[edge.caller] -= seconds;
+    self_seconds[edge.caller] -= seconds - edge.counts.background_seconds;
   }
   // A self time is negative if the service makes calls in parallel.
   std::erase_if(self_seconds, [](const auto& service) { return service.second <= 0; });

@@ -39,6 +39,34 @@ std::string main_stage_of(const replica_counters& counters) {
   return std::ranges::max_element(counters.shed, {}, [](const auto& stage) { return stage.second; })->first;
 }
 
+/// Returns the service nearest to `caller`, among itself and its direct and indirect dependencies, whose
+/// store has had a fault at or after `start`.
+std::optional<std::string> find_faulty_store(const cluster_history& history, const std::string& caller,
+                                             time_point start) {
+  const auto is_faulty = [start](const service_history& service) {
+    return service.last_store_fault >= start;
+  };
+  if (std::ranges::none_of(history.services(), [&](const auto& entry) { return is_faulty(entry.second); }))
+    return std::nullopt;
+  std::vector<std::string> reached{caller};
+  for (std::size_t i = 0; i < reached.size(); ++i) {
+    if (is_faulty(history.services().at(reached[i]))) return reached[i];
+    for (const auto& [name, service] : history.services())
+      if (service.current.server.callers.contains(reached[i]) && std::ranges::count(reached, name) == 0)
+        reached.push_back(name);
+  }
+  return std::nullopt;
+}
+
+std::string describe_store_fault(const std::string& service) {
+  return "The probable cause is the actor store of " + service + ", which has been slow or failing.";
+}
+
+std::string describe_store_latency(const replica_counters& counters) {
+  return "A load or save in the store takes " +
+         format_seconds(counters.store_seconds / std::max(counters.store_operations, 1.)) + " on average.";
+}
+
 /// Finds the problems of one service.
 class service_check {
  public:
@@ -54,6 +82,7 @@ class service_check {
     check_timeouts();
     check_errors();
     check_store();
+    check_inboxes();
     check_last_minute();
     for (const auto& [node, replica] : running_) check_replica(node, *replica);
     check_latencies();
@@ -61,8 +90,18 @@ class service_check {
   }
 
  private:
+  /// Adds a problem. If the store can cause this kind of problem, the detail also describes the store.
   void report(problem_kind kind, severity level, std::string node, std::string title, std::string detail,
               double magnitude = 0) {
+    using enum problem_kind;
+    if (kind == load_shedding || kind == errors || kind == latency || kind == slow ||
+        kind == stuck_messages) {
+      if (const auto faulty = find_faulty_store(history_, name_, history_.window_start()))
+        detail = describe_store_fault(*faulty) + " " + detail;
+      else if (const auto& totals = service_.current.server.totals;
+               kind != errors && totals.store_operations > 0)
+        detail += " " + describe_store_latency(totals);
+    }
     problems_.push_back(
         {kind, level, name_, std::move(node), std::move(title), std::move(detail), magnitude});
   }
@@ -141,10 +180,15 @@ class service_check {
   void check_timeouts() {
     for (const auto& [node, replica] : running_)
       if (const auto* const hosted = history_.find_hosted(node, name_);
-          hosted != nullptr && !hosted->timeout_warning.empty())
+          hosted != nullptr && !hosted->timeout_warning.empty()) {
+        // A replica keeps its warning for a minute after the last timeout.
+        if (const auto faulty = find_faulty_store(history_, name_, history_.window_start() - 1min))
+          return report(problem_kind::timeouts, severity::warning, "",
+                        "Requests to " + name_ + " keep timing out", describe_store_fault(*faulty));
         return report(problem_kind::timeouts, severity::warning, "",
                       "Handlers of " + name_ + " keep timing out",
                       "On " + node + ", " + hosted->timeout_warning + ".");
+      }
   }
 
   /// Returns the start of the current window. If requests are rare, the window is extended until it holds
@@ -259,8 +303,30 @@ class service_check {
                     "On " + list_names(nodes) + ": " + cause + ".");
     nodes = nodes_with(history_.window_start(), std::mem_fn(&replica_counters::store_errors));
     if (!nodes.empty())
-      report(problem_kind::store, severity::warning, "", "Store operations of " + name_ + " are failing",
-             "The errors are logged on " + list_names(nodes) + ".");
+      return report(problem_kind::store, severity::warning, "",
+                    "Store operations of " + name_ + " are failing",
+                    "The errors are logged on " + list_names(nodes) + ".");
+    nodes = nodes_with(history_.window_start(), has_slow_store);
+    if (!nodes.empty())
+      report(problem_kind::store, severity::warning, "", "The store of " + name_ + " is slow",
+             describe_store_latency(
+                 sum_since(service_.replicas.at(nodes.front()).intervals, history_.window_start())) +
+                 " Check the database, and the network to it from " + list_names(nodes) + ".");
+  }
+
+  void check_inboxes() {
+    double messages = 0, oldest_seconds = 0;
+    for (const auto& [node, replica] : running_)
+      if (const auto* const hosted = history_.find_hosted(node, name_)) {
+        messages += hosted->value("actor_inbox_messages");
+        oldest_seconds = std::max(oldest_seconds, hosted->value("actor_inbox_age_seconds"));
+      }
+    if (oldest_seconds >= to_seconds(1min))
+      report(problem_kind::stuck_messages, severity::warning, "", "Messages to " + name_ + " are stuck",
+             "Its inboxes hold " + pluralize(messages, "message") + ", and the oldest has waited for " +
+                 format_seconds(oldest_seconds) +
+                 ". To list them with their errors, run troupe actor pending " + name_ + ".",
+             oldest_seconds);
   }
 
   /// Checks for rare events, which stay on the list for a minute.

@@ -49,6 +49,8 @@ const showCalls = createTable(byId("calls-table"), {
     numberColumn("Duration", call => formatDuration(call.elapsedMicros)),
     numberColumn("Attempts", call => call.attempts.length),
     {title: "Caller", content: call => call.caller},
+    {title: "Actor key", content: call => ({text: call.actorKey || "–", className: "truncated"})},
+    {title: "User", content: call => ({text: call.user || "–", className: "truncated"})},
     {title: "Replicas", content: replicasOf},
     {title: "Cause", className: "long", content: call => ({text: describeCause(call), className: "clamped"})},
   ],
@@ -56,7 +58,8 @@ const showCalls = createTable(byId("calls-table"), {
 
 function render() {
   const filter = byId("calls-filter").value.trim().toLowerCase();
-  const textOf = call => [call.method, call.code, call.caller, replicasOf(call), describeCause(call)].join(" ");
+  const textOf = call =>
+    [call.method, call.code, call.caller, call.actorKey, call.user, replicasOf(call), describeCause(call)].join(" ");
   showCalls(calls.filter(call => textOf(call).toLowerCase().includes(filter)));
 }
 

@@ -5,7 +5,7 @@ import {compareNames, formatDuration, formatPercent, formatRate} from "./format.
 import {layOutGraph, vertexSize} from "./graph_layout.js";
 import {worstStatusOf} from "./problems.js";
 
-export const clientsName = "Clients"; // Stands for the gateways and all other callers that are not a service's handler.
+export const clientsName = "Clients"; // Stands for the gateways and all other callers that are not a service.
 const edgeMemoryMs = 5 * 60000;
 const maxNameLength = 22;
 const knownEdges = new Map();

@@ -17,6 +17,7 @@ const labels = {
   slow: "slow",
   crash: "crashed",
   node_restarted: "restarted",
+  stuck_messages: "stuck messages",
   dead_letters: "dead letters",
   certificate: "certificate",
   disagreement: "replicas differ",
@@ -30,7 +31,7 @@ const statusOf = problem => (problem.resolvedAt ? "faint" : problem.severity ===
 function causeOf({kind, node, services: [service]}) {
   if (nodeKinds.includes(kind)) return ["node", node];
   if (!service) return ["nodes"];
-  return [["store", "dead_letters"].includes(kind) ? "actors" : "service", service];
+  return [["store", "stuck_messages", "dead_letters"].includes(kind) ? "actors" : "service", service];
 }
 
 /// Returns links to further views that help with a problem.
@@ -40,7 +41,8 @@ function linksOf({kind, node, services, caller, hasActors}) {
   const [service] = services;
   const link = (text, ...route) => ({text, route, label: `${text} of ${service}`});
   return [
-    ["errors", "load_shedding", "no_replicas"].includes(kind) && link("Failed calls", "calls", "failed", service),
+    ["errors", "load_shedding", "no_replicas", "stuck_messages"].includes(kind) &&
+      link("Failed calls", "calls", "failed", service),
     ["ejected", "load_shedding"].includes(kind) && link("Retried calls", "calls", "retried", service),
     ["ejected", "slow"].includes(kind) && link("Scores", "balancing", service, ...(caller ? [caller] : [])),
     kind === "latency" && link("Dependencies", "graph", service),

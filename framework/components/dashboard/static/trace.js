@@ -48,6 +48,8 @@ function createDetails({call, attempt}) {
   const facts = element("dl", {class: "facts"});
   setFacts(facts, [
     ["Call ID", call.name],
+    ["Actor key", call.actorKey],
+    ["User", call.user],
     ["Timeout", formatDuration(call.timeoutMicros)],
     ["Idempotency", call.idempotency],
     ["Policy", call.policy],

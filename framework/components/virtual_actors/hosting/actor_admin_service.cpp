@@ -182,9 +182,7 @@ task<> actor_admin_service::actors(context& ctx, ActorsParams::Reader params,
 
 task<> actor_admin_service::locate(context&, LocateParams::Reader params, LocateResults::Builder results) {
   const auto location = co_await locate_actor(registry_, params.getService(), params.getKey());
-  const auto age_of = [](std::uint64_t wall_micros) {
-    return to_micros(runtime::wall_age(std::chrono::microseconds(wall_micros)));
-  };
+  const auto age_of = [&](std::uint64_t time) { return location.now - std::min(time, location.now); };
   auto builder = results.initActor();
   builder.setShard(location.shard);
   builder.setError(*registry_.store_problem_of(wire::view_of(params.getService()), store_error::shown));

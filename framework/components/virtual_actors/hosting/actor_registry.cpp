@@ -97,8 +97,16 @@ result<void> actor_registry::host(const interface_descriptor& interface, const s
   actor_context.key_type = key_type(interface);
   actor_context.state_version = wire::state_version(actors.state);
   actor_context.actors = std::move(actors);
-  actor_context.last_attempts = last_attempts_;
+  actor_context.suspects = suspects_;
   actor_context.store = std::move(store);
+  actor_context.excuse_node = [this](std::function<void()> on_done) {
+    const std::lock_guard lock(mutex_);
+    excuse_replicas_(std::move(on_done));
+  };
+  {
+    const std::lock_guard lock(mutex_);
+    excuse_replicas_ = excuse_replica(actor_context, excuse_replicas_);
+  }
   actor_context.options = config.actors;
   if (actor_context.options.max_memory_bytes == 0)
     actor_context.options.max_memory_bytes = os::usable_memory() / 2;

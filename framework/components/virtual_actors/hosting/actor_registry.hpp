@@ -44,9 +44,10 @@ class actor_registry final : public node_extension {
   void send_wakeups(node_id target, const std::string& service, std::vector<wakeup> actors) const;
 
   node_impl& node_;
-  const std::shared_ptr<runtime::budget> last_attempts_ = std::make_shared<runtime::budget>(1);
+  const std::shared_ptr<suspect_limiter> suspects_ = std::make_shared<suspect_limiter>();
   mutable std::mutex mutex_;
   std::map<std::string, std::shared_ptr<instance_group>, std::less<>> groups_;
+  crash_recorder excuse_replicas_;
 };
 
 }  // namespace troupe::virtual_actors

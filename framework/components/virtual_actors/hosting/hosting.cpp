@@ -1,10 +1,10 @@
-#include <cstdio>
 #include <utility>
 
 #include <troupe/virtual_actors.hpp>
 
 #include "node/node_access.hpp"
 #include "virtual_actors/hosting/actor_registry.hpp"
+#include "virtual_actors/storage/backends.hpp"
 #include "virtual_actors/topic_actor.hpp"
 
 namespace troupe {
@@ -21,8 +21,7 @@ virtual_actors::actor_registry& registry_of(node_impl& owner) {
 }  // namespace
 
 std::shared_ptr<storage::store> open_store(std::string_view location) {
-  auto opened = storage::open_when_available(
-      location, [](const std::string& message) { std::fprintf(stderr, "troupe: %s\n", message.c_str()); });
+  auto opened = storage::open_lazily(location);
   if (!opened) throw start_error(opened.error());
   return *opened;
 }

@@ -37,12 +37,14 @@ std::uint32_t directory::free_heartbeat_slot() const {
   return slot;
 }
 
-void directory::evict(node_id node) {
+void directory::evict(node_id node, bool has_died, std::uint64_t wall_micros) {
   const auto* const evicted = find(node);
   if (evicted == nullptr) return;
   for (auto& assignment : shards) {
     if (assignment.owner != node) continue;
     assignment.previous_owner = std::exchange(assignment.owner, {});
+    assignment.unsettle(wall_micros);
+    if (has_died) assignment.previous_death = std::exchange(assignment.last_death, wall_micros);
     // The next owner must wait until all earlier leases have expired. Keep the longer wait, because the lease
     // of the owner before the evicted one may still be running.
     assignment.lease_remaining = std::max(assignment.lease_remaining, evicted->lease);
@@ -62,7 +64,7 @@ void directory::assign(const std::vector<node_id>& target_owners, std::uint64_t 
     auto& assignment = shards[shard_id];
     if (assignment.owner || !target_owners[shard_id]) continue;
     assignment.owner = target_owners[shard_id];
-    assignment.term = std::max(assignment.term + 1, wall_micros);
+    assignment.term = std::max({assignment.term + 1, assignment.settled_term, wall_micros});
   }
 }
 

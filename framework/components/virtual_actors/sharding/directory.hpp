@@ -14,7 +14,7 @@
 
 namespace troupe::sharding {
 
-/// A fencing token that identifies one owner's tenure of a shard. A new term is the wall-clock time in
+/// A fencing token that identifies one owner's tenure of a shard. A new term is the store's time in
 /// microseconds since the Unix epoch, or the previous term plus one if that is greater. Terms therefore keep
 /// increasing even if the directory is lost. 0 means no term.
 using term = std::uint64_t;
@@ -42,6 +42,13 @@ struct shard_assignment {
   duration lease_remaining{0};
   /// The key of a method that was called on this shard and that only some replicas have, or 0.
   std::uint64_t required_method = 0;
+  /// A commit of an owner with a lower term may still be on its way to the store.
+  sharding::term settled_term = 0;
+  /// When the last two owners that died were evicted, in Unix microseconds, or 0.
+  std::uint64_t last_death = 0, previous_death = 0;
+
+  /// Records that the owner may leave commits behind.
+  void unsettle(std::uint64_t wall_micros) { settled_term = std::max(term + 1, wall_micros); }
 
   friend bool operator==(const shard_assignment&, const shard_assignment&) = default;
 };
@@ -69,7 +76,7 @@ struct directory {
 
   /// Removes the replica on `node` and leaves its shards without an owner. The replica may not know this and
   /// keep serving, so each shard records the replica's lease duration, for which the next owner must wait.
-  void evict(node_id node);
+  void evict(node_id node, bool has_died, std::uint64_t wall_micros);
   /// Marks a shard as unowned, on behalf of an owner that has stopped serving it. The next owner therefore
   /// need not wait for a lease to expire.
   void release(shard shard_id);

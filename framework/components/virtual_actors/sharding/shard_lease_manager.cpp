@@ -102,7 +102,6 @@ std::vector<shard> shard_lease_manager::update_directory(directory stored, time_
 }
 
 void shard_lease_manager::observe_redirect(node_id owner) {
-  if (settings_.consistency == consistency::none) return;
   if (const auto* const listed = directory_.find(owner)) prober_.request_probe(listed->id);
 }
 
@@ -127,10 +126,7 @@ void shard_lease_manager::leave() {
 std::optional<directory> shard_lease_manager::propose_directory(time_point now,
                                                                 std::uint64_t wall_micros) const {
   auto proposed = directory_;
-  if (settings_.consistency == consistency::none)
-    derive_from_membership(proposed);
-  else
-    apply_local_changes(proposed, now);
+  apply_local_changes(proposed, now, wall_micros);
   // If no shard has ever been assigned and another live replica is missing from the shard directory, the
   // replicas may be using different stores. Assign no shards until that replica has added itself to the
   // directory.
@@ -185,12 +181,19 @@ void shard_lease_manager::raise_outdated_terms(directory& proposed) const {
       assignment.term = highest_terms_[shard_id] + 1;
 }
 
-void shard_lease_manager::apply_local_changes(directory& proposed, time_point now) const {
+void shard_lease_manager::apply_local_changes(directory& proposed, time_point now,
+                                              std::uint64_t wall_micros) const {
   if (!is_enrolled()) {
     if (!may_enroll(now)) return;
     const auto& local = *membership_.find(self_);
     // Remove the entry that an earlier instance of this replica may have left in the shard directory.
-    proposed.evict(self_);
+    if (const auto* const earlier = proposed.find(self_))
+      proposed.evict(self_, has_died(*earlier), wall_micros);
+    // A replica that returns was only paused or cut off, so it withdraws the record of its death.
+    for (auto& assignment : proposed.shards)
+      if (evicted_at_ && assignment.previous_owner == self_ &&
+          assignment.last_death == assignment.settled_term)
+        assignment.last_death = std::exchange(assignment.previous_death, 0);
     proposed.replicas.push_back({{self_, local.epoch},
                                  generation_,
                                  local.name,
@@ -198,17 +201,20 @@ void shard_lease_manager::apply_local_changes(directory& proposed, time_point no
                                  settings_.lease,
                                  proposed.free_heartbeat_slot()});
   }
-  for (shard shard_id = 0; shard_id < shard_states_.size(); ++shard_id)
+  for (shard shard_id = 0; shard_id < shard_states_.size(); ++shard_id) {
     if (shard_states_[shard_id].phase == phase::released) proposed.release(shard_id);
+    if (!shard_states_[shard_id].is_settled) proposed.shards[shard_id].unsettle(wall_micros);
+  }
   for (const auto& other : directory_.replicas)
-    if (other.id.node != self_ && should_evict(other)) proposed.evict(other.id.node);
+    if (other.id.node != self_ && should_evict(other))
+      proposed.evict(other.id.node, has_died(other), wall_micros);
   report_unreachable_replicas(proposed);
   if (!is_leaving_) return;
   for (auto& enrolled : proposed.replicas)
     if (enrolled.id.node == self_) enrolled.weight = 0;
   if (std::none_of(proposed.shards.begin(), proposed.shards.end(),
                    [&](const shard_assignment& assignment) { return assignment.owner == self_; }))
-    proposed.evict(self_);
+    proposed.evict(self_, false, wall_micros);
 }
 
 void shard_lease_manager::report_unreachable_replicas(directory& proposed) const {
@@ -221,36 +227,11 @@ void shard_lease_manager::report_unreachable_replicas(directory& proposed) const
   }
 }
 
-/// Rebuilds the shard directory `proposed` from the cluster's member list. Used only with
-/// `consistency::none`, in which each replica keeps its own directory and so assumes that the others release
-/// their shards immediately.
-void shard_lease_manager::derive_from_membership(directory& proposed) const {
-  proposed.replicas.clear();
-  const auto is_available = [](const peer& member) {
-    return member.weight > 0 && member.state <= member_state::suspect;
-  };
-  const bool has_ready_replica =
-      std::any_of(membership_.members.begin(), membership_.members.end(), [&](const auto& entry) {
-        return is_available(entry.second) && entry.second.readiness == ready_state::ready;
-      });
-  for (const auto& [node, member] : membership_.members) {
-    const bool is_excluded =
-        (node == self_ && is_leaving_) || (has_ready_replica && member.readiness != ready_state::ready);
-    const auto weight = is_excluded ? 0 : member.weight;
-    if (node == self_ || (!is_excluded && is_available(member)))
-      proposed.replicas.push_back({{node, member.epoch},
-                                   generation_,
-                                   member.name,
-                                   weight,
-                                   0s,
-                                   static_cast<std::uint32_t>(proposed.replicas.size())});
-  }
-  for (shard shard_id = 0; shard_id < shard_states_.size(); ++shard_id) {
-    const auto owner = proposed.shards[shard_id].owner;
-    if (owner == self_ ? shard_states_[shard_id].phase == phase::released
-                       : owner && owner != target_owners_[shard_id])
-      proposed.release(shard_id);
-  }
+bool shard_lease_manager::has_died(const replica& evicted) const {
+  const auto* const member = membership_.find(evicted.id.node);
+  return evicted.weight > 0 &&
+         (member == nullptr || member->epoch != evicted.id.epoch || member->state == member_state::suspect ||
+          member->state == member_state::dead);
 }
 
 bool shard_lease_manager::may_enroll(time_point now) const {
@@ -319,9 +300,10 @@ bool shard_lease_manager::pace_handoffs(time_point now, const std::function<bool
   return has_pending_moves;
 }
 
-void shard_lease_manager::release(shard shard_id) {
+void shard_lease_manager::release(shard shard_id, bool is_settled) {
   TROUPE_INVARIANT(shard_states_[shard_id].term != 0);
   shard_states_[shard_id].phase = phase::released;
+  shard_states_[shard_id].is_settled = is_settled;
 }
 
 std::optional<identity> shard_lease_manager::start_probe(time_point now) {
@@ -348,18 +330,11 @@ shard_status shard_lease_manager::status_of(shard shard_id, time_point now, bool
   const auto owner = directory_.shards[shard_id].owner;
   if (state.term == 0)
     return owner && owner != self_ ? shard_status::owned_elsewhere : shard_status::uncertain;
-  if (!store_.can_write && needs_lease(access_mode::save)) return shard_status::uncertain;
+  if (!store_.can_write) return shard_status::uncertain;
   const bool admits_turns =
       state.phase == phase::open || (state.phase == phase::closing && serves_while_closing);
-  const bool is_open =
-      admits_turns && now >= std::max(state.usable_at, paused_until_) && may_respond(access_mode::read, now);
+  const bool is_open = admits_turns && now >= std::max(state.usable_at, paused_until_) && has_lease(now);
   return is_open ? shard_status::serving : shard_status::waiting;
-}
-
-bool shard_lease_manager::has_left() const {
-  if (settings_.consistency != consistency::none) return is_leaving_ && !is_enrolled();
-  return is_leaving_ && std::all_of(shard_states_.begin(), shard_states_.end(),
-                                    [](const shard_state& state) { return state.term == 0; });
 }
 
 std::uint32_t shard_lease_manager::heartbeat_slot() const {

@@ -55,7 +55,6 @@ enum class shard_status : std::uint8_t {
   uncertain,        // ownership cannot be confirmed; see `uncertainty_reason`
 };
 
-enum class access_mode : bool { read, save };
 enum class phase : std::uint8_t { open, closing, emptying, released };
 
 class shard_lease_manager {
@@ -107,8 +106,7 @@ class shard_lease_manager {
   // --- Decisions -----------------------------------------------------------------------------------
 
   /// Returns a new shard directory (the table of shard owners) to replace `current_directory()`, or nullopt
-  /// if nothing needs to change. Under `consistency::none`, the caller passes the result to
-  /// `update_directory` without writing it to the store. `wall_micros` is the time since the Unix epoch.
+  /// if nothing needs to change. `wall_micros` is the time since the Unix epoch.
   std::optional<directory> propose_directory(time_point now, std::uint64_t wall_micros) const;
   /// Starts handing off ("closes") the shards that belong on another replica. The starts are spread evenly
   /// over `options::rebalance_window`, except that shards without actors close immediately. A shard whose
@@ -117,8 +115,8 @@ class shard_lease_manager {
   bool pace_handoffs(time_point now, const std::function<bool(shard)>& has_actors);
   /// Records that the shard has no actors and will start none, so that the next proposal gives it up. The
   /// shard may have reopened while its actors were being deactivated. REQUIRES: the shard has been `closing`
-  /// under its current term.
-  void release(shard shard_id);
+  /// under its current term. `is_settled` is false if a commit with an unknown outcome may still arrive.
+  void release(shard shard_id, bool is_settled = true);
   /// Returns a replica to which the caller must try to connect, or nullopt if no probe is due.
   std::optional<identity> start_probe(time_point now);
 
@@ -126,15 +124,7 @@ class shard_lease_manager {
 
   /// If `serves_while_closing` is true, the phase `closing` counts as `open`.
   shard_status status_of(shard shard_id, time_point now, bool serves_while_closing = false) const;
-  /// Returns true if a call's response may be sent, because this replica's lease on its shards is valid or is
-  /// not needed. A successful save does not replace the lease: if the lease has expired, the shard's next
-  /// owner may have loaded the actor's state before the save.
-  bool may_respond(access_mode access, time_point now) const {
-    return !needs_lease(access) || now < lease_expiry_;
-  }
-  bool needs_lease(access_mode access) const {
-    return settings_.consistency >= (access == access_mode::save ? consistency::fence : consistency::lease);
-  }
+  bool has_lease(time_point now) const { return now < lease_expiry_; }
   phase phase_of(shard shard_id) const { return shard_states_[shard_id].phase; }
   /// Returns the fencing token under which this replica owns the shard, or 0 if it does not own the shard.
   term term_of(shard shard_id) const { return shard_states_[shard_id].term; }
@@ -147,7 +137,7 @@ class shard_lease_manager {
   bool is_enrolled() const { return is_enrolled_in(directory_); }
   /// Returns true if gossip has lost the replica on `node`, or if probes of that replica keep failing.
   bool has_lost_contact_with(node_id node) const;
-  bool has_left() const;
+  bool has_left() const { return is_leaving_ && !is_enrolled(); }
   /// Returns true if `stored` reports a rollback of the store that no earlier directory has reported.
   bool announces_rollback(const directory& stored) const {
     return last_rollback_ && stored.last_rollback > *last_rollback_;
@@ -171,6 +161,7 @@ class shard_lease_manager {
     sharding::term term = 0;
     sharding::phase phase = phase::open;
     std::uint8_t reopen_count = 0;
+    bool is_settled = true;  // see `release`
     time_point usable_at{};  // when the previous owner's lease has certainly expired
     // In phase `open`, the earliest time to start handing the shard off. In phase `closing`, the time at
     // which the handoff gives up and the shard reopens.
@@ -187,8 +178,9 @@ class shard_lease_manager {
   bool should_move(shard shard_id) const;
   bool must_hand_off_all() const { return is_leaving_ || is_unreachable_; }
   void report_unreachable_replicas(directory& proposed) const;
-  void apply_local_changes(directory& proposed, time_point now) const;
-  void derive_from_membership(directory& proposed) const;
+  void apply_local_changes(directory& proposed, time_point now, std::uint64_t wall_micros) const;
+  /// Returns false if `evicted` is still running, or was shutting down.
+  bool has_died(const replica& evicted) const;
   void update_required_methods(directory& proposed) const;
   /// Returns the replica that should own each shard of `listed`.
   std::vector<node_id> find_target_owners(const directory& listed) const;

@@ -9,6 +9,11 @@
 
 namespace troupe::storage {
 
+/// Like `open`, but if the database is unavailable or slow to respond, returns a store that keeps trying to
+/// open it in the background. Until that succeeds, each operation fails at once with the last attempt's
+/// error.
+result<std::shared_ptr<store>> open_lazily(std::string_view location);
+
 /// Opens one connection to the SQLite or PostgreSQL database at `location`. See `open` for the errors.
 result<std::unique_ptr<database>> connect_database(store_location location, if_missing on_missing);
 

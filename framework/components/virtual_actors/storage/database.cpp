@@ -62,10 +62,11 @@ class lane;
 
 /// A connection and the state of its thread.
 struct worker {
-  std::unique_ptr<database> connection;
-  std::vector<lane*> lanes;  // the lane that it served least recently comes first
+  std::unique_ptr<database> connection;  // null after a failure during shutdown
+  std::vector<lane*> lanes;              // the lane that it served least recently comes first
   std::condition_variable wakeup;
   bool is_idle = false;
+  bool has_failed = false;  // whether its last batch failed
 };
 
 /// A queue of requests of one kind, and the workers that serve it. The store's mutex guards all lanes and
@@ -142,7 +143,7 @@ class request_lane final : public lane {
       if (other->ready_at() != never) wake(other->claim_idle_worker());
     lock.unlock();
     if (!batch.expired.empty()) fail_all(std::exchange(batch.expired, {}), timeout_message());
-    const auto put_off = complete(*runner.connection, batch);
+    const auto put_off = complete(runner, batch);
     lock.lock();
     const auto now = current_time();
     in_flight_ -= batch.requests.size();
@@ -160,10 +161,13 @@ class request_lane final : public lane {
   }
 
   /// Executes a batch and completes its requests, except those that are put off. Returns their indexes.
-  std::vector<std::size_t> complete(database& connection, typename queue::batch& batch) const {
+  std::vector<std::size_t> complete(worker& runner, typename queue::batch& batch) const {
     std::vector<std::size_t> put_off;
     if (batch.requests.empty()) return put_off;
-    auto responses = execute(connection, batch.requests, options_.max_response_bytes);
+    batch_result<Response> responses = error{code::unavailable, "the store is closed"};
+    if (runner.connection)
+      responses = execute(*runner.connection, batch.requests, options_.max_response_bytes);
+    runner.has_failed = !responses;
     if (!responses) fail_all(std::exchange(batch.waiters, {}), responses.error().message);
     for (std::size_t i = 0; responses && i < responses->size(); ++i) {
       // The callback is destroyed here, because its captures must not be released under the mutex.
@@ -218,23 +222,16 @@ class batching_store final : public store {
 
   /// Starts a thread for each connection. Fails with `resource_exhausted` if that is not possible.
   result<void> start() {
-    // Block all signals in the new threads. The store may be opened before the program sets up its signal
-    // handling, and its threads must not receive signals that are meant for another thread.
-    sigset_t all_signals, previous_mask;
-    sigfillset(&all_signals);
-    pthread_sigmask(SIG_SETMASK, &all_signals, &previous_mask);
-    result<void> started;
-    try {
-      for (auto& runner : workers_)
-        threads_.push_back(os::start_thread("storage thread", [this, &runner] { work(runner); }));
-    } catch (const os::thread_error& failure) {
-      started = error{code::resource_exhausted, failure.what()};
+    for (auto& runner : workers_) {
+      auto thread = start_storage_thread([this, &runner] { work(runner); });
+      if (!thread) return thread.error();
+      threads_.push_back(std::move(*thread));
     }
-    pthread_sigmask(SIG_SETMASK, &previous_mask, nullptr);
-    return started;
+    return {};
   }
 
-  /// Completes all pending requests before it returns.
+  /// Completes all pending requests before it returns. A connection that fails meanwhile is not used again,
+  /// so an unreachable database costs only one timeout.
   ~batching_store() override {
     {
       const std::lock_guard lock(mutex_);
@@ -282,6 +279,7 @@ class batching_store final : public store {
         ++running_batches_;
         lanes.back()->run_batch(runner, lock);
         --running_batches_;
+        if (is_stopping_ && runner.has_failed) runner.connection.reset();
         continue;
       }
       if (is_stopping_ && is_drained()) return wake_all();
@@ -326,11 +324,18 @@ class batching_store final : public store {
 
 time_point current_time() { return time_point(std::chrono::steady_clock::now().time_since_epoch()); }
 
-std::vector<std::uint32_t> included_shards(const due_query& query) {
-  std::vector<std::uint32_t> shards;
-  for (std::uint32_t shard = 0; shard < query.shards.size(); ++shard)
-    if (query.shards[shard] == '1') shards.push_back(shard);
-  return shards;
+result<std::thread> start_storage_thread(std::function<void()> body) {
+  sigset_t all_signals, previous_mask;
+  sigfillset(&all_signals);
+  pthread_sigmask(SIG_SETMASK, &all_signals, &previous_mask);
+  result<std::thread> started = std::thread();
+  try {
+    started = os::start_thread("storage thread", std::move(body));
+  } catch (const os::thread_error& failure) {
+    started = error{code::resource_exhausted, failure.what()};
+  }
+  pthread_sigmask(SIG_SETMASK, &previous_mask, nullptr);
+  return started;
 }
 
 result<void> check_schema(std::int64_t version, const std::string& store_name) {

@@ -13,6 +13,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include <troupe/store.hpp>
@@ -21,7 +22,7 @@
 namespace troupe::storage {
 
 /// The version of the tables that this release reads and writes.
-inline constexpr std::int64_t schema_version = 3;
+inline constexpr std::int64_t schema_version = 4;
 /// Fails with `failed_precondition` unless `version` is `schema_version`. `store_name` is used in the error
 /// message.
 result<void> check_schema(std::int64_t version, const std::string& store_name);
@@ -34,8 +35,9 @@ inline std::string first_key(const scan_range& range) {
 /// Reads the monotonic clock. Databases always run in real time.
 time_point current_time();
 
-/// Returns the numbers of the shards that `query` includes.
-std::vector<std::uint32_t> included_shards(const due_query& query);
+/// Starts a thread that blocks all signals, because a store may be opened before the program sets up its
+/// signal handling. Fails with `resource_exhausted`.
+result<std::thread> start_storage_thread(std::function<void()> body);
 
 /// The responses to a batch of requests, in the same order. A request that was put off has no response.
 template <class Response>

@@ -29,11 +29,6 @@ result<bool> apply_parameter(std::string_view parameter, store_options& options)
     if (!timeout || *timeout < 10ms || *timeout > 1h)
       return invalid_parameter(name, "a duration from 10ms to 1h");
     options.request_timeout = *timeout;
-  } else if (name == "startup_timeout") {
-    const auto timeout = parse_duration(value);
-    if (!timeout || *timeout < 0s || *timeout > 24h)
-      return invalid_parameter(name, "a duration from 0s to 24h");
-    options.startup_timeout = *timeout;
   } else {
     return false;
   }

@@ -15,7 +15,6 @@ struct store_options {
   bool is_durable = true;  // false with `durability=relaxed`
   unsigned pool_size = 4;
   duration request_timeout = 5s;
-  duration startup_timeout = 60s;
   /// False for a backup file, which must be readable on a read-only file system. Not a parameter of a
   /// location.
   bool uses_write_ahead_log = true;

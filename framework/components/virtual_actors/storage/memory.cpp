@@ -34,7 +34,7 @@ class memory_store final : public store {
     const std::lock_guard lock(mutex_);
     const auto version = version_of(query.service, query.key);
     if (version == 0 || version == query.version) return {query.service, query.key, version};
-    return rows_.at({query.service, query.key});
+    return {query.service, query.key, version, rows_.at({query.service, query.key}).bytes};
   }
 
   save_result compare_and_set(row_update update) {
@@ -99,9 +99,10 @@ class memory_store final : public store {
     std::vector<row> page;
     auto position = rows_.upper_bound({range.after.service, range.after.key});
     if (range.after.service < range.service) position = rows_.lower_bound({range.service, ""});
-    for (; position != rows_.end() && page.size() < range.limit; ++position) {
+    for (std::size_t bytes = 0; position != rows_.end() && page.size() < range.limit; ++position) {
       if (!range.service.empty() && position->second.service != range.service) break;
-      page.push_back(position->second);
+      bytes += page.emplace_back(position->second).bytes.size();
+      if (bytes >= entry_page::max_bytes) break;
     }
     return page;
   }

@@ -1,4 +1,7 @@
+#include <future>
+#include <mutex>
 #include <thread>
+#include <utility>
 
 #include <troupe/store.hpp>
 
@@ -29,6 +32,58 @@ result<std::shared_ptr<store>> open_database(const store_location& location, if_
                             .timeout = location.options.request_timeout});
 }
 
+/// Stands in for a store that another thread is still opening.
+class lazy_store final : public store {
+ public:
+  /// Returns the outcome of the last attempt to open the store.
+  result<std::shared_ptr<store>> target() const {
+    const std::lock_guard lock(mutex_);
+    return target_;
+  }
+  void set_target(result<std::shared_ptr<store>> opened) {
+    const std::lock_guard lock(mutex_);
+    target_ = std::move(opened);
+  }
+
+  void load(row query, callback<row> on_done) override { forward(&store::load, query, on_done); }
+  void save(row_update update, callback<save_result> on_done) override {
+    forward(&store::save, update, on_done);
+  }
+  void read(entry_query query, callback<entry_page> on_done) override {
+    forward(&store::read, query, on_done);
+  }
+  void scan(scan_range range, callback<std::vector<row>> on_done) override {
+    forward(&store::scan, range, on_done);
+  }
+  void scan_due(due_query query, callback<entry_page> on_done) override {
+    forward(&store::scan_due, query, on_done);
+  }
+
+ private:
+  void forward(auto method, auto& request, auto& on_done) const {
+    const auto opened = target();
+    if (!opened) return on_done(error{code::unavailable, opened.error().message});
+    std::invoke(method, *opened, std::move(request), std::move(on_done));
+  }
+
+  mutable std::mutex mutex_;
+  result<std::shared_ptr<store>> target_ =
+      error{code::unavailable, "cannot connect: the database has not responded yet"};
+};
+
+/// Tries to open `location` until that succeeds or `waiting` is destroyed.
+void keep_opening(const store_location& location, const std::weak_ptr<lazy_store>& waiting,
+                  const std::shared_ptr<std::promise<void>>& first_attempt) {
+  constexpr duration retry_interval = 500ms;
+  for (bool is_first = true; !waiting.expired(); std::this_thread::sleep_for(retry_interval)) {
+    auto opened = open_database(location, if_missing::create);
+    const bool is_open = static_cast<bool>(opened);
+    if (const auto lazy = waiting.lock()) lazy->set_target(std::move(opened));
+    if (std::exchange(is_first, false)) first_attempt->set_value();
+    if (is_open) return;
+  }
+}
+
 }  // namespace
 
 result<std::unique_ptr<database>> connect_database(store_location location, if_missing on_missing) {
@@ -48,7 +103,7 @@ result<std::unique_ptr<database>> connect_database(store_location location, if_m
                  "or 'memory'"};
   if (path != address)
     return error{code::invalid_argument,
-                 "unknown store parameter; SQLite accepts durability, request_timeout and startup_timeout"};
+                 "unknown store parameter; SQLite accepts durability and request_timeout"};
   if (open_sqlite == nullptr) return not_linked("SQLite", "sqlite");
   return open_sqlite(location, on_missing);
 }
@@ -59,24 +114,23 @@ result<std::shared_ptr<store>> open(std::string_view location, if_missing on_mis
   return open_database(*parsed, on_missing);
 }
 
-result<std::shared_ptr<store>> open_when_available(std::string_view location,
-                                                   const std::function<void(const std::string&)>& log) {
-  constexpr duration retry_interval = 250ms, log_interval = 10s;
+result<std::shared_ptr<store>> open_lazily(std::string_view location) {
+  constexpr duration max_start_delay = 1500ms;
   const auto parsed = parse_location(location);
   if (!parsed) return parsed.error();
-  const auto limit = format_duration(parsed->options.startup_timeout);
-  const auto deadline = current_time() + parsed->options.startup_timeout;
-  for (auto next_log = current_time();; std::this_thread::sleep_for(retry_interval)) {
-    auto opened = open_database(*parsed, if_missing::create);
-    if (opened || opened.error().code != code::unavailable) return opened;
-    const auto now = current_time();
-    if (now >= deadline)
-      return error{code::unavailable, "the store did not become available within " + limit +
-                                          " (startup_timeout): " + opened.error().message};
-    if (now < next_log) continue;
-    next_log = now + log_interval;
-    log("waiting up to " + limit + " for the store: " + opened.error().message);
-  }
+  const auto is_final = [](const auto& opened) { return opened || opened.error().code != code::unavailable; };
+  // A local file needs no time limit. It is unavailable only if another process keeps it locked.
+  if (!is_postgres(*parsed))
+    if (auto opened = open_database(*parsed, if_missing::create); is_final(opened)) return opened;
+  const auto lazy = std::make_shared<lazy_store>();
+  const auto first_attempt = std::make_shared<std::promise<void>>();
+  auto thread =
+      start_storage_thread(std::bind_front(keep_opening, *parsed, std::weak_ptr(lazy), first_attempt));
+  if (!thread) return thread.error();
+  thread->detach();  // an attempt cannot be interrupted, and must not delay a shutdown
+  first_attempt->get_future().wait_for(max_start_delay);
+  if (auto opened = lazy->target(); is_final(opened)) return opened;
+  return std::shared_ptr<store>(lazy);
 }
 
 }  // namespace troupe::storage

@@ -29,7 +29,9 @@ void add_caller(metric_set& metrics, const std::string& service, const server::c
   using enum metric_kind;
   add_metrics(metrics, {{"service", service}, {"caller", caller.service}},
               {{counter, "server_caller_seconds", caller.total_duration,
-                "Total latency of executed requests, by calling service"}});
+                "Total latency of executed requests, by calling service"},
+               {counter, "server_caller_background_seconds", caller.background_duration,
+                "Total latency of requests from durable messages and background work, by calling service"}});
   const std::pair<const char*, std::uint64_t> counts[] = {{"OK", caller.completed - caller.failed},
                                                           {"CANCELLED", caller.cancelled},
                                                           {"other", caller.failed - caller.cancelled}};

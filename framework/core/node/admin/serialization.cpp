@@ -257,6 +257,8 @@ void write_call(admin::RecentCall::Builder builder, const router::recent_call& c
   builder.setName(call_name(caller, call.id));
   builder.setService(call.service);
   builder.setMethod(call.method);
+  builder.setActorKey(call.subject.actor_key);
+  builder.setUser(call.subject.user);
   builder.setPolicy(call.policy);
   builder.setIdempotency(std::string(to_string(call.idempotency)));
   builder.setRecordReason(std::string(to_string(call.record_reason)));

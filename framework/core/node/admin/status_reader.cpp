@@ -92,10 +92,18 @@ void read_hosted(const metric_sample& sample, cluster_view::hosted_service& host
   }
   if (name == "server_caller_requests") add(callers[sample.label("caller")].calls, sample.calls());
   if (name == "server_caller_seconds") callers[sample.label("caller")].seconds = sample.value;
+  if (name == "server_caller_background_seconds")
+    callers[sample.label("caller")].background_seconds = sample.value;
   if (name == "server_rejected_requests") read_rejections(sample, hosted);
   if (name == "server_persistent_timeouts") hosted.timeout_warning = read_message(sample.series.getDetail());
   if (name == "server_restarts") totals.restarts = sample.value;
   if (name == "actor_store_errors") totals.store_errors += sample.value;
+  if (name == "actor_store_duration_seconds" && sample.label("operation") != "scan") {
+    totals.store_seconds += sample.value;
+    visit_first(max_other_entries, sample.series.getBucketCounts(), [&](std::uint64_t count) {
+      hosted.counters.totals.store_operations += static_cast<double>(count);
+    });
+  }
   if (name == "actor_dead_letters") totals.dead_letters = sample.value;
 }
 

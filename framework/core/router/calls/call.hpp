@@ -26,6 +26,20 @@ namespace troupe::router {
 /// Identifies a service by its index in the router's table of services. The indices are consecutive from 0.
 using service_ref = std::uint32_t;
 
+/// The user data in the record of a call. See `RecentCall` in admin.capnp.
+struct call_subject {
+  std::string actor_key, user;
+};
+
+/// Reads a `call_subject` from a request on demand, because most calls are not recorded.
+class subject_source {
+ public:
+  virtual call_subject read_subject() = 0;
+
+ protected:
+  ~subject_source() = default;
+};
+
 /// Everything about a call except its message. The stub fills it in, the router's actor completes it, and the
 /// state machine routes by it. The strings must outlive the call.
 struct call_spec {
@@ -60,6 +74,9 @@ struct call_spec {
   /// If this call is made while handling another call, a hash that identifies the client that started the
   /// chain of calls. Client-side throttling treats each such client separately.
   std::uint64_t origin = 0;
+  subject_source* request = nullptr;  // if set, it must outlive the call
+
+  call_subject subject() const { return request != nullptr ? request->read_subject() : call_subject{}; }
 };
 
 /// One attempt in a call's history, as shown in errors and by `troupe explain`.

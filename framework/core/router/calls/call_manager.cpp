@@ -335,12 +335,14 @@ void call_manager::add_to_recent_calls(const call_state& call, attempt_id winner
 }
 
 void call_manager::await_stream_end(const call_state& call, attempt_id winner, time_point now) {
+  auto& stream = streams_[winner.value];
+  stream.call = call;
+  stream.method_name = call.spec.method_name;
+  stream.subject = call.spec.subject();
   // Show a resumption at once, because the stream may stay open for days.
-  const bool is_resumed = !call.spec.resumption.empty();
-  if (is_resumed) add_to_recent_calls(call, winner, {}, now);
+  stream.is_resumed = !call.spec.resumption.empty();
+  if (stream.is_resumed) add_to_recent_calls(call, winner, {}, now);
   ++service_of(call).open_streams;
-  streams_.insert_or_assign(winner.value,
-                            streaming_call{call, std::string(call.spec.method_name), is_resumed});
 }
 
 void call_manager::finish_call(call_state& call, attempt_id winner, error failure, time_point now,
@@ -435,7 +437,8 @@ bool call_manager::on_response(attempt_id attempt, const attempt_response& respo
 void call_manager::on_stream_end(attempt_id attempt, const attempt_response& ending, time_point now) {
   auto entry = streams_.extract(attempt.value);
   if (entry.empty()) return;
-  auto& [call, method_name, is_resumed] = entry.mapped();
+  auto& [call, method_name, subject, is_resumed] = entry.mapped();
+  call.spec.request = &entry.mapped();
   call.spec.method_name = method_name;
   call.spec.resumption = {};
   const std::size_t index = call_state::index_of(attempt);

@@ -163,10 +163,13 @@ class call_manager {
     return {call, services_, peers_.nodes(), now};
   }
 
-  /// A finished call whose final status is not known yet. It owns the name that `call.spec` refers to.
-  struct streaming_call {
+  /// A finished call whose final status is not known yet. It owns the data that `call.spec` refers to.
+  struct streaming_call final : subject_source {
+    call_subject read_subject() override { return subject; }
+
     call_state call;
     std::string method_name;
+    call_subject subject;
     bool is_resumed = false;  // if true, it was added to the recent calls when its stream opened
   };
 

@@ -74,6 +74,7 @@ void record_call(recent_calls& recent, recent_call::reason reason, const call_st
   else
     entry.method = call.spec.method_name;
   entry.policy = call.has_owner() ? rpc::owner_policy : service.policy->name();
+  entry.subject = call.spec.subject();
   entry.idempotency = call.spec.traits.idempotency;
   entry.pinned = static_cast<bool>(call.spec.pinned_node);
   entry.started = call.started;

@@ -131,15 +131,18 @@ error deadline_exceeded_error(const failure_view& view) {
     return {code::deadline_exceeded, "The deadline of the call to " + name +
                                          " had passed before the call started. Use a longer timeout."};
   // A longer timeout is not the remedy if a virtual actor was unavailable, for example because of its store.
-  if (const auto& last = view.call.records.back();
-      view.call.has_owner() && retry::is_temporarily_unavailable(last.outcome, last.code))
-    return {code::deadline_exceeded, describe_last_attempt(view, last) +
-                                         ", and no replica accepted the call before the deadline. An earlier "
-                                         "attempt may have been executed. " +
-                                         describe_replicas(view)};
-  return {code::deadline_exceeded, "No response from " + name + " before the deadline. " +
-                                       describe_replicas(view) +
-                                       " If the method needs more time, raise its timeout."};
+  if (const auto& last = view.call.records.back(); view.call.has_owner() && last.code == code::unavailable)
+    return {code::deadline_exceeded,
+            describe_last_attempt(view, last) +
+                ", and no replica completed the call before the deadline. An earlier "
+                "attempt may have been executed. " +
+                describe_replicas(view)};
+  return {code::deadline_exceeded,
+          "No response from " + name + " before the deadline. " + describe_replicas(view) +
+              (view.call.has_owner()
+                   ? " To see whether the actor is busy or its store is slow, run `troupe actor stats`."
+                   : "") +
+              " If the method needs more time, raise its timeout."};
 }
 
 error still_unavailable_error(const failure_view& view) {

@@ -56,8 +56,9 @@ struct recent_call {
   /// exported traces. `trace.span` remains the upstream attempt, by which `troupe trace` nests calls.
   std::uint64_t local_parent_span = 0;
   std::string service;
-  std::string method;  // the method's name, or its ordinal if the name is unknown
-  std::string policy;  // the load-balancing policy in effect when the call ended
+  std::string method;    // the method's name, or its ordinal if the name is unknown
+  std::string policy;    // the load-balancing policy in effect when the call ended
+  call_subject subject;  // only for operators, so spans omit it
   rpc::idempotency idempotency = rpc::idempotency::none;
   bool pinned = false;  // the caller required one specific node
   time_point started{};

@@ -35,21 +35,8 @@ enum class placement : std::uint8_t {
 
 std::string_view to_string(placement value);
 
-/// The guarantee for calls to one key while nodes disagree about membership, as in a network partition.
-enum class consistency : std::uint8_t {
-  /// No consistency guarantee; intended for caches. Each replica computes the owner of a key from its own
-  /// list of cluster members, so the replicas do not need a shared store.
-  none,
-  /// Calls that save state are linearizable. A read-only call may get a stale response from the actor's
-  /// previous owner, until that replica next reads the ownership table (the shard directory) from the store.
-  fence,
-  /// All calls are linearizable, provided that no clock runs more than 10% faster than another.
-  lease,
-};
-
 /// The options of a virtual actor service. See framework/docs/guides/virtual-actors.md.
 struct actor_options {
-  troupe::consistency consistency = consistency::fence;
   /// How long a replica may keep serving its shards of virtual actors after it last confirmed in the store
   /// that it owns them, from 500 ms to 1 min. After a replica is declared dead, its actors are unavailable
   /// for 1.1 times this long. Each replica confirms its ownership at least five times per lease.

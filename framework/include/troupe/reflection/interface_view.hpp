@@ -108,6 +108,10 @@ class interface_view {
 /// the method has no affinity key.
 std::optional<std::uint64_t> affinity_key(const method_view& method, capnp::DynamicStruct::Reader params);
 
+/// Returns the affinity key in `params` in the form of `actor_key::text`, or an empty string if there is
+/// none.
+std::string affinity_text(const method_view& method, capnp::DynamicStruct::Reader params);
+
 /// Returns the path of the affinity key, such as "user" or "owner.id", or an empty string if the method has
 /// none.
 std::string affinity_name(const method_view& method);

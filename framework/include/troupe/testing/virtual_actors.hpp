@@ -12,12 +12,14 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/clock.hpp>
 #include <troupe/testing/simulation.hpp>
 #include <troupe/virtual_actors.hpp>
 
 namespace troupe::testing {
 
-/// For internal use. An in-memory store behind a simulation's connection, which can fail.
+/// For internal use. An in-memory store behind a simulation's connection, which can fail. Its clock is never
+/// skewed.
 class test_store final : public storage::store {
  public:
   static std::shared_ptr<store>& of(cluster& owner) {
@@ -51,6 +53,8 @@ class test_store final : public storage::store {
     auto execute = [rows = rows_, method, request = std::move(request),
                     on_done](const store_operation::delivery& deliver) mutable {
       (*rows.*method)(std::move(request), [deliver, on_done](result<Response> response) {
+        if constexpr (std::same_as<Response, storage::row>)
+          response->store_time = static_cast<std::uint64_t>(wall_now().time_since_epoch() / 1us);
         deliver(std::bind_front(on_done, std::move(response)));
       });
     };

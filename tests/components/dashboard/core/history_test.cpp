@@ -236,6 +236,20 @@ TEST_CASE("the bottleneck is the service in which requests spend their time, unl
   CHECK(cluster.view("summary")["bottleneck"]["service"] == "Front");
 }
 
+TEST_CASE("the time of a message is not deducted from its sender, which does not wait for it") {
+  fake_cluster cluster;
+  cluster.add_nodes("front", 1, "Front");
+  cluster.add_nodes("index", 1, "Index");
+  cluster.traffic = [&] {
+    cluster.serve("front-1", 20, 100ms);
+    cluster.serve("index-1", 20, 60ms, code::ok, "Front");
+    auto& messages = cluster.hosted("index-1").counters.callers["Front"];
+    messages.background_seconds = messages.seconds;
+  };
+  cluster.run(20s);
+  CHECK(cluster.view("summary")["bottleneck"]["service"] == "Front");
+}
+
 TEST_CASE("a service is not named the bottleneck for waiting on another one") {
   fake_cluster cluster;
   cluster.add_nodes("front", 1, "Front");

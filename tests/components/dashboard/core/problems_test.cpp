@@ -242,6 +242,64 @@ TEST_CASE_FIXTURE(cart_cluster, "handlers that keep timing out are reported with
   CHECK(problems.active()[0].detail == "On cart-3, shop.Cart.get needs a limit.");
 }
 
+TEST_CASE_FIXTURE(cart_cluster,
+                  "a faulty store is named instead of the handlers, also for the actors' callers") {
+  add_nodes("front", 1, "shop.Front");
+  add_nodes("mail", 1, "shop.Mail");
+  run(2s);
+  replica_counters store_activity;
+  std::string store_title;
+  SUBCASE("unavailable") {
+    hosted("cart-1").store_problem = "the actor store does not respond";
+    store_title = "shop.Cart cannot serve its actors";
+  }
+  SUBCASE("failing") {
+    store_activity.store_errors = 5;
+    store_title = "Store operations of shop.Cart are failing";
+  }
+  SUBCASE("slow") {
+    store_activity = {.store_operations = 5, .store_seconds = 10};
+    store_title = "The store of shop.Cart is slow";
+  }
+  traffic = [&] {
+    add(hosted("cart-1").counters.totals, store_activity);
+    serve("cart-1", 100, 2s, code::deadline_exceeded, "shop.Front");
+  };
+  for (const auto* const node : {"cart-1", "front-1", "mail-1"})
+    hosted(node).timeout_warning = "handlers time out";
+  const auto check_causes_for = [&](duration length) {
+    for (const auto end = now + length; now < end;) {
+      run(2s);
+      for (const auto& entry : problems.active()) {
+        const auto text = entry.title + ": " + entry.detail;
+        CAPTURE(text);
+        CHECK((text.find("andlers") != std::string::npos) == (entry.service == "shop.Mail"));
+        CHECK((text.find("tore ") != std::string::npos) == (entry.service != "shop.Mail"));
+      }
+    }
+  };
+  check_causes_for(12s);
+  CHECK(std::ranges::count(problem_titles(), store_title) == 1);
+
+  traffic = [this] { serve_evenly(); };
+  hosted("cart-1").store_problem.clear();
+  check_causes_for(1min);  // The replicas' warnings outlast the fault.
+  run(30s);
+  CHECK(std::ranges::count(problem_titles(), "Handlers of shop.Cart keep timing out") == 1);
+}
+
+TEST_CASE_FIXTURE(cart_cluster, "messages that have waited for a minute are reported with the remedy") {
+  for (const auto* const node : {"cart-1", "cart-2"})
+    hosted(node).metrics = {{"actor_inbox_messages", 5}, {"actor_inbox_age_seconds", 59}};
+  run(2s);
+  CHECK(problem_titles() == strings{});
+  hosted("cart-2").metrics["actor_inbox_age_seconds"] = 61;
+  run(2s);
+  REQUIRE(problem_titles() == strings{"Messages to shop.Cart are stuck"});
+  CHECK(problems.active()[0].detail.starts_with("Its inboxes hold 10 messages"));
+  CHECK(problems.active()[0].detail.ends_with("troupe actor pending shop.Cart."));
+}
+
 TEST_CASE_FIXTURE(cart_cluster, "load shedding is reported with its stage, until it stops") {
   hosted("cart-3").metrics["server_congested"] = 1;
   run(2s);

@@ -1,75 +1,19 @@
 // Tests that an operation costs what it changes, however much its actor holds. It counts the bytes that pass
 // between the nodes and the store.
-#include <memory>
-
 #include <troupe/detail/sanitizers.hpp>
 #include <troupe/topics.troupe.hpp>
 
-#include "puppet.hpp"
+#include "counting_store.hpp"
 
 namespace popular {
 
 namespace {
-
-namespace storage = troupe::storage;
-
-/// Counts what actors read and write. Of Troupe's own rows, it counts only the reads of the catalog.
-class counting_store final : public storage::store {
- public:
-  explicit counting_store(std::shared_ptr<storage::store> inner) : inner_(std::move(inner)) {}
-
-  void load(storage::row query, storage::callback<storage::row> on_done) override {
-    catalog_reads += query.service == "troupe/id" || query.service == "troupe/schema";
-    inner_->load(std::move(query), [this, on_done](troupe::result<storage::row> row) {
-      if (is_actor(*row)) bytes_read += row->bytes.size();
-      on_done(std::move(row));
-    });
-  }
-  void save(storage::row_update update, storage::callback<storage::save_result> on_done) override {
-    if (is_actor(update.new_row)) {
-      ++commits;
-      bytes_written += update.new_row.bytes.size();
-      rows_written += 1 + update.entries.size() + update.deletions.size();
-      for (const auto& range : update.deletions) bytes_written += range.first.size() + range.end.size();
-      for (const auto& entry : update.entries) bytes_written += entry.name.size() + entry.bytes.size();
-    }
-    inner_->save(std::move(update), std::move(on_done));
-  }
-  void read(storage::entry_query query, storage::callback<storage::entry_page> on_done) override {
-    ++reads;
-    inner_->read(std::move(query), [this, on_done](troupe::result<storage::entry_page> page) {
-      for (const auto& entry : page->entries) bytes_read += entry.name.size() + entry.bytes.size();
-      on_done(std::move(page));
-    });
-  }
-  void scan(storage::scan_range range, storage::callback<std::vector<storage::row>> on_done) override {
-    catalog_reads += range.service == "troupe/schema";
-    inner_->scan(std::move(range), std::move(on_done));
-  }
-  void scan_due(storage::due_query query, storage::callback<storage::entry_page> on_done) override {
-    inner_->scan_due(std::move(query), std::move(on_done));
-  }
-
-  std::uint64_t bytes_read = 0, bytes_written = 0, rows_written = 0, reads = 0, commits = 0,
-                catalog_reads = 0;
-
- private:
-  static bool is_actor(const storage::row& row) { return row.service.find('/') == std::string::npos; }
-
-  std::shared_ptr<storage::store> inner_;
-};
 
 #if TROUPE_HAS_ASAN || TROUPE_HAS_TSAN
 constexpr std::uint64_t many = 2000;
 #else
 constexpr std::uint64_t many = 100'000;
 #endif
-
-counting_store& count_traffic(simulation& sim) {
-  const auto counting = std::make_shared<counting_store>(store_of(sim));
-  store_of(sim) = counting;
-  return *counting;
-}
 
 /// Runs `operation` with the numbers up to 10 and then up to `many`, and compares what further operations
 /// cost at these two sizes. Then checks that activating the actor reads little.
@@ -144,9 +88,6 @@ TEST_CASE("the cost of an operation does not grow with the senders" * doctest::t
   simulate(1, [](simulation& sim) {
     auto& store = count_traffic(sim);
     const puppet_cluster cluster(sim, 1);
-    cluster.script["send"] = [](puppet& self, context& ctx, std::uint64_t) -> task<> {
-      co_return self.send_message(ctx.client<Puppet>().run("shop", "", 0));
-    };
     check_flat(sim, store,
                [&](std::uint64_t number) { return cluster.stub().run(std::to_string(number), "send", 0); });
     sim.check(cluster.count_of("shop") == many + 21, "all messages arrive");
@@ -236,6 +177,125 @@ TEST_CASE("a node reads the store's id and schemas only when it starts") {
     cluster.run("simple", "");
     sim.wait(1min);
     CHECK(store.catalog_reads == 0);
+  });
+}
+
+TEST_CASE("clearing a map and dropping a log delete no item in their commit, and the items go later") {
+  simulate(1, [](simulation& sim) {
+    auto& store = count_traffic(sim);
+    const puppet_cluster cluster(sim, 1);
+    cluster.script["fill"] = [](puppet& self, context&, std::uint64_t) -> task<> {
+      for (int i = 0; i < 10'000; ++i) self.items_.put(self.history_.append({}), {});
+      co_return;
+    };
+    cluster.script["clear"] = [](puppet& self, context&, std::uint64_t) -> task<> {
+      self.items_.clear();
+      self.items_.put(7, {});
+      co_return self.history_.drop_before(10'000);
+    };
+    cluster.run("big", "fill");
+    store.hold_next_commit("big");
+    cluster.stub().run("big", "clear", 0).then([](const auto&) {});
+    sim.wait(100ms);
+    CHECK((store.held.update.deletions.empty() && store.held.update.entries.size() <= 2));
+    store.commits = 0;
+    store.release_held();
+    CHECK(cluster.stub().countItems("big").wait() == 1);
+    sim.wait(2s);
+    CHECK(store.commits >= 3);
+    store.read({.range = {"popular.Puppet", "big", "v", "w"}},
+               [](const auto& page) { CHECK(page->entries.size() == 2); });
+  });
+}
+
+TEST_CASE("the retries after a lost commit or a failover share commits") {
+  for (const int kills : {0, 1, 3})
+    simulate(1, [kills](simulation& sim) {
+      CAPTURE(kills);
+      auto& store = count_traffic(sim);
+      const puppet_cluster cluster(sim, 1);
+      for (int earlier = 1; earlier < kills; ++earlier) sim.kill(0), sim.restart(0), sim.wait(3s);
+      cluster.run("hot", "");
+      sim.impair_whole_store({.delay = 50ms});
+      store.hold_next_commit("hot");
+      auto& succeeded = sim.make_fixture<int>(0);
+      for (std::uint64_t i = 0; i < 200; ++i)
+        cluster.stub().run("hot", "", i).then([&](const auto& reply) {
+          succeeded += static_cast<bool>(reply);
+        });
+      sim.wait(100ms);
+      store.commits = 0;
+      kills == 0 ? store.held.fail() : (sim.kill(0), sim.restart(0));
+      CHECK(sim.eventually([&] { return succeeded == 200; }, 5s));
+      CHECK(store.commits <= 20);
+      CHECK(cluster.count_of("hot") == 201);
+    });
+}
+
+TEST_CASE("reads write nothing after graceful restarts, and once for each actor after a kill") {
+  simulate(1, [](simulation& sim) {
+    auto& store = count_traffic(sim);
+    const puppet_cluster cluster(sim, 2);
+    const auto commits_of_reads = [&](int keys) {
+      store.commits = 0;
+      for (int key = 0; key < keys; ++key) cluster.count_of(std::to_string(key));
+      return store.commits;
+    };
+    for (int key = 0; key < 20; ++key) cluster.run(std::to_string(key), "");
+    sim.restart(0), sim.drain(1);
+    CHECK(commits_of_reads(40) == 0);
+    sim.kill(0), sim.restart(0);
+    CHECK(commits_of_reads(20) == 20);
+    sim.restart(0);
+    CHECK(commits_of_reads(20) == 0);
+    sim.wait(5min);  // until then, keys without a row are written too
+    CHECK(commits_of_reads(40) == 0);
+  });
+}
+
+TEST_CASE("a storm of reminders costs one commit each, and keeps few store operations in flight") {
+  constexpr std::uint64_t actors = 1500;
+  for (const troupe::duration idle_timeout : {1s, 60s})
+    simulate(1, [&](simulation& sim) {
+      auto& store = count_traffic(sim);
+      const puppet_cluster cluster(sim, 1, {.actors = {.idle_timeout = idle_timeout}});
+      const auto due = sim.now() + 20s;
+      auto& fired = sim.make_fixture<std::uint64_t>(0u);
+      cluster.script["set"] = [&sim, due](puppet& self, context&, std::uint64_t) -> task<> {
+        co_return self.set_reminder("storm", {.delay = due - sim.now()});
+      };
+      cluster.script["reminder"] = [&fired](puppet&, context&, std::uint64_t) -> task<> {
+        co_return void(++fired);
+      };
+      for (std::uint64_t key = 0; key < actors; ++key) cluster.run(std::to_string(key), "set");
+      sim.impair_whole_store({.delay = 50ms});
+      store.commits = 0;
+      sim.wait(due + 3s - sim.now());
+      CHECK(fired == actors);
+      CHECK(store.commits == actors);
+      CHECK(store.max_in_flight <= 256);
+    });
+}
+
+TEST_CASE("an idle node scans rarely, also after work, a store outage and a kill") {
+  simulate(1, [](simulation& sim) {
+    auto& store = count_traffic(sim);
+    const puppet_cluster cluster(sim, 1);
+    const auto idle_scans = [&] {
+      sim.wait(15s);
+      store.scans = 0;
+      sim.wait(30s);
+      return store.scans;
+    };
+    constexpr std::uint64_t expected = 3 * 30s / 5s;  // for due entries, inboxes and held messages
+    CHECK(idle_scans() <= expected);
+    cluster.run("ann", "send");
+    sim.impair_whole_store({.is_down = true});
+    sim.wait(10s);
+    sim.impair_whole_store({});
+    CHECK(idle_scans() <= expected);
+    sim.kill(0), sim.restart(0);
+    CHECK(idle_scans() <= expected);
   });
 }
 

@@ -1,9 +1,10 @@
 // Tests that nothing outside an actor sees state that is later lost, although turns do not wait for commits.
 // To try more random seeds, set TROUPE_SEEDS.
+#include <future>
 #include <set>
 #include <utility>
 
-#include "puppet.hpp"
+#include "counting_store.hpp"
 
 namespace popular {
 
@@ -20,6 +21,9 @@ class witness final : public WitnessService {
   task<> see(context&, std::uint64_t count, std::uint64_t last_number) override {
     seen_.emplace(count, last_number);
     co_return;
+  }
+  task<> upload(context&, troupe::source<Tally> tallies) override {
+    while (const auto tally = co_await tallies.next()) seen_.add(*tally);
   }
 
  private:
@@ -73,6 +77,56 @@ task<> write(const puppet_cluster& cluster, observations& seen, std::size_t user
     if (reply) seen.add(*reply);
   }
   --writers;
+}
+
+/// What becomes of an owner whose commit is on its way.
+enum class owner_fate : std::uint8_t { stays, is_killed, drains };
+
+void check_late_commit(simulation& sim, owner_fate fate, bool has_row, bool arrives_before_read) {
+  INFO("fate ", fate, ", has row ", has_row, ", arrives before the read ", arrives_before_read);
+  auto& store = count_traffic(sim);
+  const puppet_cluster cluster(sim, 2);
+  if (has_row) cluster.run("ann", "");
+  const std::size_t owner =
+      cluster.stub().read("ann").result().wait().replica() == sim[0].self().node ? 0 : 1;
+  store.hold_next_commit("ann");
+  CHECK(!cluster.stub().run("ann", "send", 0).timeout(300ms).result().wait());
+  sim.wait(100ms);
+  fate == owner_fate::is_killed ? sim.kill(owner) : store.held.fail();
+  if (fate == owner_fate::drains) sim.drain(owner);
+
+  const std::uint64_t effects = arrives_before_read;
+  if (!arrives_before_read) CHECK(cluster.count_of("ann") == has_row + effects);
+  store.inner->save(store.held.update, [](const auto&) {});
+  CHECK(cluster.count_of("ann") == has_row + effects);
+  sim.wait(6s);
+  CHECK(cluster.count_of("shop") == effects);
+  CHECK(cluster.stub().run("ann", "", 0).wait().count == has_row + effects + 1);
+}
+
+// Each of these steps reports to the witness once the actor "slow" has responded or changed.
+
+task<> report_from_then(puppet&, context& ctx, std::uint64_t) {
+  co_return ctx.client<Puppet>()
+      .run("slow", "sleep", 0)
+      .then(
+          [witnesses = ctx.client<Witness>()](const auto&) { witnesses.see(1, 0).then([](const auto&) {}); });
+}
+
+task<> report_from_for_each(puppet&, context& ctx, std::uint64_t) {
+  auto tallies = co_await ctx.client<Puppet>().follow("slow", 0);
+  ctx.client<Puppet>().run("slow", "sleep", 0).then([](const auto&) {});
+  std::move(tallies).for_each(
+      [witnesses = ctx.client<Witness>()](const auto&) { witnesses.see(1, 0).then([](const auto&) {}); },
+      [](const auto*) {});
+}
+
+task<> report_in_upload(puppet&, context& ctx, std::uint64_t) {
+  auto upload = co_await ctx.client<Witness>().upload().timeout(5s);
+  co_await ctx.client<Puppet>().run("slow", "sleep", 0);
+  const Tally tally{.count = 1};
+  co_await upload.send(tally);
+  co_await upload.finish();
 }
 
 }  // namespace
@@ -136,6 +190,108 @@ TEST_CASE("an actor serves calls again after a commit has failed between two tur
     sim.wait(2s);
     sim.impair_whole_store({});
     cluster.run("hot", "");
+  });
+}
+
+TEST_CASE("a commit that arrives after its node gave up is seen by everyone or by no one") {
+  for (const auto fate : {owner_fate::stays, owner_fate::is_killed, owner_fate::drains})
+    for (const bool has_row : {false, true})
+      for (const bool arrives_before_read : {false, true})
+        simulate(1, [&](simulation& sim) { check_late_commit(sim, fate, has_row, arrives_before_read); });
+}
+
+TEST_CASE("the calls of callbacks and the items of uploads wait for a commit that has started meanwhile") {
+  auto* report = report_from_then;
+  SUBCASE("then") {}
+  SUBCASE("for_each") { report = report_from_for_each; }
+  SUBCASE("upload") { report = report_in_upload; }
+  for (const bool is_lost : {false, true})
+    simulate(1, [&](simulation& sim) {
+      auto& store = count_traffic(sim);
+      const puppet_cluster cluster(sim, 1);
+      auto& seen = sim.make_fixture<observations>();
+      sim.host<witness>(1, &seen);
+      cluster.script["sleep"] = [](puppet& self, context& ctx, std::uint64_t) -> task<> {
+        co_await ctx.sleep(200ms);
+        self.history_.append({});
+      };
+      cluster.script["watch"] = [report, has_run = false](puppet& self, context& ctx,
+                                                          std::uint64_t) mutable -> task<> {
+        if (!std::exchange(has_run, true)) co_await report(self, ctx, 0);
+      };
+      cluster.stub().watch("ann").then([](const auto&) {});
+      sim.wait(100ms);
+      store.hold_next_commit("ann");
+      cluster.stub().run("ann", "", 0).then([](const auto&) {});
+      sim.wait(400ms);
+      CHECK(seen.empty());
+      is_lost ? store.held.fail() : store.release_held();
+      sim.wait(1s);
+      CHECK(seen.empty() == is_lost);
+    });
+}
+
+// A simulation has no threads, so this test runs in real time.
+TEST_CASE("the calls of an on_thread job wait for the commits of its actor") {
+  observations seen;
+  std::promise<void> calling, called;
+  std::promise<counting_store::commit> committing;
+  puppet_script script;
+  script["job"] = [&](puppet&, context& ctx, std::uint64_t) -> task<> {
+    const auto report = [&, witnesses = ctx.client<Witness>()] {
+      witnesses.see(1, 0).timeout(30s).then([&](const auto&) { called.set_value(); });
+      calling.set_value();
+    };
+    co_await troupe::on_thread(report);
+  };
+  troupe::testing::cluster nodes;
+  auto& store = count_traffic(nodes);
+  store.intercept = [&committing](const auto& next) { return committing.set_value(next), true; };
+  nodes.host<witness>(1, &seen);
+  const auto puppets = nodes.host<puppet>(1, &script, troupe::testing::node_name);
+  puppets.run("ann", "", 0).then([](const auto&) {});
+  store.held = committing.get_future().get();
+  puppets.query("ann", "job", 0).then([](const auto&) {});
+  REQUIRE(calling.get_future().wait_for(10s) == std::future_status::ready);
+  const auto response = called.get_future();
+  CHECK(response.wait_for(200ms) == std::future_status::timeout);
+  store.release_held();
+  CHECK(response.wait_for(10s) == std::future_status::ready);
+}
+
+TEST_CASE("the error and the log name the store if a call times out during a slow commit") {
+  for (const troupe::duration timeout : {300ms, 2000ms, 15'000ms})
+    simulate(2, [&](simulation& sim) {
+      auto& store = count_traffic(sim);
+      const puppet_cluster cluster(sim, 1);
+      store.hold_next_commit("ann");
+      const auto reply = cluster.stub().run("ann", "", 0).timeout(timeout).result().wait();
+      const auto& message = reply.error().message;
+      sim.check(message.find("the actor store did not commit") != std::string::npos,
+                "the store is named in: " + message);
+      sim.wait(1s);
+      store.release_held();
+      CHECK(cluster.count_of("ann") == 1);
+      CHECK(cluster.has_logged("because the actor store took"));
+    });
+}
+
+TEST_CASE("a node whose clock is an hour ahead remembers completed calls, and fires no reminder early") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1, {.actors = {.idempotency_window = 10min}});
+    cluster.script["pay"] = [](puppet& self, context&, std::uint64_t) -> task<> {
+      co_return self.set_reminder("ship", {.delay = 100s}, "send");
+    };
+    const auto pay = [&] {
+      return cluster.stub().run("ann", "pay", 0).metadata("idempotency-key", "7").wait();
+    };
+    pay();
+    sim.skew_clock(0, 1h);
+    sim.wait(99s);
+    CHECK(pay().count == 1);
+    CHECK(cluster.count_of("shop") == 0);
+    sim.wait(2s);
+    CHECK(cluster.count_of("shop") == 1);
   });
 }
 

@@ -1,21 +1,13 @@
-// Tests inboxes, and what happens to messages and calls that fail or crash nodes. To try more random seeds,
-// set TROUPE_SEEDS.
+// Tests inboxes, and what happens to messages that fail. To try more random seeds, set TROUPE_SEEDS.
 #include <numeric>
 
-#include "puppet.hpp"
+#include "counting_store.hpp"
 #include "router/outgoing_call.hpp"
 #include "support/service_metrics.hpp"
 
 namespace popular {
 
 namespace {
-
-/// The step "send" sends the step "receive" to the actor "shop", with the same number.
-void add_sending(const puppet_cluster& cluster) {
-  cluster.script["send"] = [](puppet& self, context& ctx, std::uint64_t number) -> task<> {
-    co_return self.send_message(ctx.client<Puppet>().run("shop", "receive", number));
-  };
-}
 
 /// Returns the numbers in the history of the actor "shop".
 std::vector<std::uint64_t> received_by_shop(const puppet_cluster& cluster) {
@@ -42,38 +34,11 @@ std::vector<std::uint64_t> numbers_from(std::uint64_t first, std::size_t count) 
   return numbers;
 }
 
-/// Defines the step "crash", and then kills and restarts each node that runs it, until `watch` returns.
-struct crash_watcher {
-  explicit crash_watcher(const puppet_cluster& puppets)
-      : sim(puppets.sim), victim(puppets.sim.make_fixture<std::string>()) {
-    puppets.script["crash"] = [&name = victim](puppet& self, context&, std::uint64_t) -> task<> {
-      name = self.host;
-      co_await std::suspend_always();
-    };
-  }
-  /// Returns the number of crashes.
-  int watch(troupe::duration quiet_time) {
-    int crashes = 0;
-    for (; sim.eventually([&] { return !victim.empty(); }, quiet_time); ++crashes) {
-      std::size_t index = 0;
-      while (sim.name(index) != victim) ++index;
-      victim.clear();
-      sim.kill(index);
-      sim.restart(index);
-    }
-    return crashes;
-  }
-
-  simulation& sim;
-  std::string& victim;
-};
-
 }  // namespace
 
 TEST_CASE("a message arrives without waiting for a scan, also at another node") {
   simulate(2, [](simulation& sim) {
     const puppet_cluster cluster(sim, 3);
-    add_sending(cluster);
     for (std::uint64_t i = 1; i <= 10; ++i) {
       cluster.run(std::to_string(i), "send");
       sim.wait(50ms);
@@ -106,7 +71,6 @@ TEST_CASE("a busy receiver has a longer inbox, and its messages use up no attemp
 TEST_CASE("a failing message holds back only its own sender, whose messages then arrive in order") {
   simulate(1, [](simulation& sim) {
     const puppet_cluster cluster(sim, 1, {.actors = {.max_attempts = 3}});
-    add_sending(cluster);
     auto& failures = sim.make_fixture<std::map<std::uint64_t, int>>();
     failures = {{2, 2}, {150, 1}, {200, 100}};
     cluster.script["receive"] = [&failures](puppet& self, context&, std::uint64_t number) -> task<> {
@@ -129,21 +93,19 @@ TEST_CASE("a failing message holds back only its own sender, whose messages then
         cluster.has_logged(
             "from popular.Puppet 'ann' to run() of popular.Puppet 'shop' is a dead letter after attempt 3"),
         "the dead letter is logged");
-    const auto dead = cluster.dead_letters();
-    sim.check(dead.value().getItems().size() == 1, "it is listed");
+    sim.check(cluster.count_dead_letters() == 1, "it is listed");
   });
 }
 
-TEST_CASE("the messages that wait behind a failing one count as part of the inbox") {
+TEST_CASE("a failing message and those that wait behind it count as part of the inbox") {
   simulate(1, [](simulation& sim) {
     const puppet_cluster cluster(sim, 1);
-    add_sending(cluster);
     cluster.script["receive"] = [](puppet&, context&, std::uint64_t) -> task<> {
       throw std::runtime_error("not now");
     };
     for (int i = 0; i < 11; ++i) cluster.run("ann", "send");
     sim.wait(75s);
-    sim.check(inbox_gauges(sim).first == 10 && inbox_gauges(sim).second > 60'000'000, "they are reported");
+    sim.check(inbox_gauges(sim).first == 11 && inbox_gauges(sim).second > 60'000'000, "they are reported");
   });
 }
 
@@ -175,7 +137,6 @@ TEST_CASE("the messages and reminders of an actor keep up while its calls keep i
 TEST_CASE("a message that ends its actor's activation blocks no other message") {
   simulate(1, [](simulation& sim) {
     const puppet_cluster cluster(sim, 1, {.actors = {.max_attempts = 2}});
-    add_sending(cluster);
     auto& deletions = sim.make_fixture<int>(0);
     cluster.script["receive"] = [&deletions](puppet& self, context&, std::uint64_t number) -> task<> {
       if (number == 1) throw troupe::restart_service("confused");
@@ -194,7 +155,6 @@ TEST_CASE("a message that ends its actor's activation blocks no other message") 
 TEST_CASE("a message is not repeated after its handler has committed") {
   simulate(1, [](simulation& sim) {
     const puppet_cluster cluster(sim, 1);
-    add_sending(cluster);
     cluster.script["receive"] = [](puppet& self, context& ctx, std::uint64_t number) -> task<> {
       co_await self.state_.commit();
       if (number == 1) throw std::runtime_error("too late");
@@ -205,8 +165,7 @@ TEST_CASE("a message is not repeated after its handler has committed") {
     sim.kill(0);
     sim.restart(0);
     sim.wait(30s);
-    const auto dead = cluster.dead_letters();
-    sim.check(cluster.count_of("shop") == 4 && dead.value().getItems().size() == 2, "two are dead letters");
+    sim.check(cluster.count_of("shop") == 4 && cluster.count_dead_letters() == 2, "two are dead letters");
   });
 }
 
@@ -232,81 +191,14 @@ TEST_CASE("messages take effect once and in order under random faults, while som
         (void)co_await puppets.run(key, "send", sender).result();
     });
     sim.stop_faults();
-    sim.wait(90s);  // a clock may have been a minute ahead
+    sim.wait(45s);
     const auto received = received_by_shop(cluster);
     for (std::uint64_t sender = 0; sender < 3; ++sender) {
-      cluster.run(std::to_string(sender), "");  // a write replaces an outdated activation
       auto own = received;
       std::erase_if(own, [&](auto number) { return number / 1000 != sender; });
-      sim.check(own == numbers_from(1000 * sender, cluster.count_of(std::to_string(sender)) - 1),
+      sim.check(own == numbers_from(1000 * sender, cluster.count_of(std::to_string(sender))),
                 "none is lost or moved");
     }
-  });
-}
-
-TEST_CASE("a message that crashes nodes becomes a dead letter after three crashes, and no other does" *
-          doctest::test_suite("slow")) {
-  // An early attempt is not committed, so the next owner has to infer its crash. In rare schedules it cannot.
-  int exact_runs = 0, inexact_runs = 0;
-  simulate(4, [&](simulation& sim) {
-    const puppet_cluster cluster(sim, 3);
-    crash_watcher crashes(cluster);
-    cluster.script["slow"] = [](puppet&, context& ctx, std::uint64_t) -> task<> { co_await ctx.sleep(5s); };
-    cluster.script["send"] = [](puppet& self, context& ctx, std::uint64_t) -> task<> {
-      for (int i = 0; i < 20; ++i) self.send_message(ctx.client<Puppet>().run(std::to_string(i), "slow", 0));
-      for (const auto* const step : {"", "crash", ""})
-        self.send_message(ctx.client<Puppet>().run("shop", step, 0));
-      co_return;
-    };
-    sim.wait(80ms);  // Without this offset from the membership polls, every seed has such a schedule.
-    cluster.run("ann", "send");
-    const int count = crashes.watch(150s);
-    const bool is_exact = count == 3;
-    sim.check(count >= 3 && count <= 5, "three nodes crash, apart from those that left no trace");
-    sim.check(cluster.has_logged(std::string("of popular.Puppet 'shop' is a dead letter after attempt ") +
-                                 (is_exact ? "2" : "3") + ": 3 nodes crashed"),
-              "it is logged");
-    ++(is_exact ? exact_runs : inexact_runs);
-    sim.check(cluster.count_of("shop") == 2, "the other messages arrive");
-    for (int i = 0; i < 20; ++i)
-      sim.check(cluster.count_of(std::to_string(i)) == 1, "so do those that ran with it");
-  });
-  CHECK(inexact_runs < exact_runs);
-}
-
-TEST_CASE("a call that crashes nodes is not retried after two crashes, and is quarantined after three" *
-          doctest::test_suite("slow")) {
-  simulate(3, [](simulation& sim) {
-    const puppet_cluster cluster(sim, 3);
-    crash_watcher crashes(cluster);
-    auto& message = sim.make_fixture<std::string>();
-    for (const int expected : {2, 1, 0}) {
-      cluster.stub().run("shop", "crash", 0).timeout(60s).then([&message](const auto& reply) {
-        message = reply.error().message;
-      });
-      sim.check(crashes.watch(30s) == expected, "each repetition crashes fewer nodes");
-      sim.check(std::exchange(message, "").find("nodes crashed while they ran it") != std::string::npos,
-                "the error says why");
-    }
-    sim.check(
-        cluster.has_logged("3 nodes crashed while they ran the same call to run() of popular.Puppet 'shop'"),
-        "it is logged");
-    cluster.run("shop", "");
-    cluster.script.erase("crash");
-    sim.wait(10min);
-    cluster.run("shop", "crash");
-  });
-}
-
-TEST_CASE("a read that crashes nodes is not retried after two crashes") {
-  simulate(2, [](simulation& sim) {
-    const puppet_cluster cluster(sim, 3);
-    crash_watcher crashes(cluster);
-    cluster.script["read"] = cluster.script["crash"];
-    cluster.stub().read("shop").timeout(60s).then([](const auto&) {});
-    sim.check(crashes.watch(30s) == 2, "two nodes crash");
-    cluster.script.erase("read");
-    sim.check(cluster.count_of("shop") == 0, "a new call may run");
   });
 }
 
@@ -378,6 +270,75 @@ TEST_CASE("calls and messages with an empty or overlong key are rejected") {
     }
     cluster.run("sender", "send", 1024);
   });
+}
+
+TEST_CASE("a dead letter is logged and counted only once it is durable") {
+  simulate(1, [](simulation& sim) {
+    auto& store = count_traffic(sim);
+    const puppet_cluster cluster(sim, 1);
+    cluster.script["receive"] = [](puppet&, context& ctx, std::uint64_t) -> task<> {
+      co_return ctx.fail(troupe::code::not_found, "no such order");
+    };
+    store.hold_next_commit("shop");
+    cluster.run("ann", "send");
+    sim.wait(500ms);
+    CHECK(!cluster.has_logged("is a dead letter"));
+    store.held.on_done(storage::save_result::conflict);
+    sim.wait(5s);
+    CHECK(cluster.has_logged("is a dead letter after attempt 1"));
+    CHECK(troupe::test::service_metrics_of(sim[0], "popular.Puppet").count("actor_dead_letters") == 1);
+  });
+}
+
+TEST_CASE("a message whose commits always fail blocks no other sender, and is not given up") {
+  simulate(2, [](simulation& sim) {
+    auto& store = count_traffic(sim);
+    const puppet_cluster cluster(sim, 1, {.actors = {.max_attempts = 1}});
+    cluster.script["receive"] = [](puppet& self, context&, std::uint64_t size) -> task<> {
+      co_return self.notes_.put(static_cast<int>(size), std::string(size, 'x'));
+    };
+    store.intercept = [](const counting_store::commit& next) {
+      const bool is_large = std::ranges::any_of(
+          next.update.entries, [](const auto& entry) { return entry.bytes.size() > 10'000; });
+      if (is_large) next.fail();
+      return is_large;
+    };
+    cluster.run("ann", "send", 20'000);
+    cluster.run("bob", "send", 1);
+    sim.wait(20s);
+    CHECK(cluster.count_of("shop") == 1);
+    store.intercept = nullptr;
+    sim.wait(15s);
+    CHECK(cluster.count_of("shop") == 2);
+  });
+}
+
+TEST_CASE("reminders and delayed messages are punctual on idle nodes, also if their clocks are an hour off") {
+  for (const troupe::duration idle_timeout : {100ms, 2500ms, 60'000ms})
+    simulate(1, [&](simulation& sim) {
+      const puppet_cluster cluster(sim, 2, {.actors = {.idle_timeout = idle_timeout}});
+      auto& handled = sim.make_fixture<int>(0);
+      cluster.script["receive"] = cluster.script["reminder"] =
+          [&handled](puppet&, context&, std::uint64_t) -> task<> { co_return void(++handled); };
+      cluster.script["remind"] = [](puppet& self, context&, std::uint64_t seconds) -> task<> {
+        co_return self.set_reminder("soon", {.delay = seconds * 1s});
+      };
+      cluster.script["delay"] = [](puppet& self, context& ctx, std::uint64_t seconds) -> task<> {
+        co_return self.send_message(ctx.client<Puppet>().run("shop", "receive", 0), seconds * 1s);
+      };
+      sim.skew_clock(0, 1h), sim.skew_clock(1, -1h);
+      sim.restart(0);
+      for (const std::string step : {"remind", "delay"})
+        for (const unsigned seconds : {1u, 3u, 6u, 7u, 13u}) {
+          INFO(step, " after ", seconds, " s");
+          sim.wait(8s);
+          cluster.run(std::to_string(seconds), step, seconds);
+          sim.wait(seconds * 1s - 50ms);
+          CHECK(handled == 0);
+          sim.wait(idle_timeout < 1s ? 1100ms : 150ms);  // an actor that has left memory again needs a scan
+          CHECK(std::exchange(handled, 0) == 1);
+        }
+    });
 }
 
 }  // namespace popular

@@ -57,4 +57,5 @@ struct Tally {
 
 interface Witness $Troupe.service("popular.Witness") $Troupe.timeout("1s") {
   see @0 (count :UInt64, lastNumber :UInt64) -> ();
+  upload @1 (tallies :Troupe.Stream(Tally)) -> ();
 }

@@ -42,22 +42,23 @@ class puppet final : public PuppetService {
     auto& tally = state_.edit()->tally;
     ++tally.count;
     tally.last_number = number;
-    if (const auto found = script_.find(step); found != script_.end())
-      co_await found->second(*this, ctx, number);
+    co_await run_step(ctx, step, number);
     co_return tally;
   }
-  task<> on_reminder(context& ctx, const troupe::reminder&) override {
-    return script_.at("reminder")(*this, ctx, 0);
+  task<> on_activate(context& ctx) override { return run_step(ctx, "activate"); }
+  task<> on_reminder(context& ctx, const troupe::reminder& fired) override {
+    return run_step(ctx, fired.payload.empty() ? "reminder" : fired.payload);
   }
   task<Tally> read(context& ctx) override {
-    if (script_.contains("read")) co_await script_.at("read")(*this, ctx, 0);
+    co_await run_step(ctx, "read");
     co_return state_->tally;
   }
   task<Tally> peek(context&) const override {
     const auto current = state_.snapshot();
     co_return current->tally;
   }
-  task<> watch(context&, troupe::sink<Tally, Tally> tallies) const override {
+  task<> watch(context& ctx, troupe::sink<Tally, Tally> tallies) const override {
+    co_await const_cast<puppet&>(*this).run_step(ctx, "watch");
     auto current = state_.snapshot();
     co_await tallies.open(current->tally);
     for (;;) {
@@ -79,12 +80,21 @@ class puppet final : public PuppetService {
   const std::string host;
 
  private:
+  task<> run_step(context& ctx, std::string step, std::uint64_t number = 0) {
+    if (const auto found = script_.find(step); found != script_.end())
+      co_await found->second(*this, ctx, number);
+  }
+
   const puppet_script& script_;
 };
 
+/// The step "send" sends the step "receive" to the actor "shop", with the same number.
 struct puppet_cluster {
   puppet_cluster(simulation& owner, std::size_t nodes, const troupe::service_config& config = {})
       : sim(owner), script(owner.make_fixture<puppet_script>()) {
+    script["send"] = [](puppet& self, context& ctx, std::uint64_t number) -> task<> {
+      co_return self.send_message(ctx.client<Puppet>().run("shop", "receive", number));
+    };
     sim.add("node", nodes, [store = store_of(sim), steps = &script, config](troupe::node& node) {
       troupe::host_virtual<puppet>(node, config, store, steps, node.name());
     });
@@ -96,11 +106,16 @@ struct puppet_cluster {
     sim.check(reply, reply ? "" : reply.error().explain());
   }
   std::uint64_t count_of(const std::string& key) const { return stub().read(key).timeout(60s).wait().count; }
-  auto dead_letters() const {
-    return sim.client<troupe::admin::ActorAdmin>()
-        .listPending("popular.Puppet", "", true, true, capnp::Data::Reader())
-        .result()
-        .wait();
+  std::size_t count_dead_letters() const {
+    const auto listed = sim.client<troupe::admin::ActorAdmin>()
+                            .listPending("popular.Puppet", "", true, true, capnp::Data::Reader())
+                            .wait();
+    return listed->getItems().size();
+  }
+  std::size_t index_of(const std::string& node) const {
+    std::size_t index = 0;
+    while (sim.name(index) != node) ++index;
+    return index;
   }
   bool has_logged(const std::string& text) const { return sim.log().find(text) != std::string::npos; }
 

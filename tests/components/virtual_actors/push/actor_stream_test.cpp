@@ -87,43 +87,36 @@ TEST_CASE("a stream resumes after its owner is drained or killed" * doctest::tes
 
 TEST_CASE("a stream leaves an owner that has been cut off from the other nodes" *
           doctest::test_suite("slow")) {
-  for (const auto mode : {troupe::consistency::fence, troupe::consistency::lease})
-    simulate_streams(1, [mode](simulation& sim) {
-      troupe::service_config config;
-      config.actors.consistency = mode;
-      const auto& probe = host_matches(sim, config);
-      const auto matches = sim.client<Match>();
-      sim.wait(10s);
-      auto scores = matches.watch("m", 0).result().wait();
-      const auto owner = index_of(sim, probe.last_host);
-      sim.partition({owner}, {(owner + 1) % 3, (owner + 2) % 3});
-      sim.wait(20s);
-      sim.check(matches.score("m").result().wait(), "the new owner accepts a goal");
-      sim.check(next_goals(scores) == 1, "the stream sees that goal");
-    });
+  simulate_streams(1, [](simulation& sim) {
+    const auto& probe = host_matches(sim);
+    const auto matches = sim.client<Match>();
+    sim.wait(10s);
+    auto scores = matches.watch("m", 0).result().wait();
+    const auto owner = index_of(sim, probe.last_host);
+    sim.partition({owner}, {(owner + 1) % 3, (owner + 2) % 3});
+    sim.wait(20s);
+    sim.check(matches.score("m").result().wait(), "the new owner accepts a goal");
+    sim.check(next_goals(scores) == 1, "the stream sees that goal");
+  });
 }
 
 TEST_CASE("a stream leaves an owner that has lost the store, and survives a store outage" *
           doctest::test_suite("slow")) {
-  for (const auto mode : {troupe::consistency::fence, troupe::consistency::lease})
-    simulate_streams(1, [mode](simulation& sim) {
-      troupe::service_config config;
-      config.actors.consistency = mode;
-      const auto& probe = host_matches(sim, config);
-      const auto matches = sim.client<Match>();
-      sim.wait(10s);
-      auto scores = matches.watch("m", 0).result().wait();
-      sim.impair_store(index_of(sim, probe.last_host), {.is_down = true});
-      sim.check(sim.eventually([&] { return matches.score("m").result().wait(); }, 30s),
-                "the new owner accepts a goal");
-      sim.check(next_goals(scores) == 1, "the stream sees that goal");
-      sim.impair_whole_store({.is_down = true});
-      sim.wait(20s);
-      sim.impair_whole_store({});
-      sim.check(sim.eventually([&] { return matches.score("m").result().wait(); }, 30s),
-                "the actor recovers");
-      sim.check(next_goals(scores) == 2, "the stream continues after the outage");
-    });
+  simulate_streams(1, [](simulation& sim) {
+    const auto& probe = host_matches(sim);
+    const auto matches = sim.client<Match>();
+    sim.wait(10s);
+    auto scores = matches.watch("m", 0).result().wait();
+    sim.impair_store(index_of(sim, probe.last_host), {.is_down = true});
+    sim.check(sim.eventually([&] { return matches.score("m").result().wait(); }, 30s),
+              "the new owner accepts a goal");
+    sim.check(next_goals(scores) == 1, "the stream sees that goal");
+    sim.impair_whole_store({.is_down = true});
+    sim.wait(20s);
+    sim.impair_whole_store({});
+    sim.check(sim.eventually([&] { return matches.score("m").result().wait(); }, 30s), "the actor recovers");
+    sim.check(next_goals(scores) == 2, "the stream continues after the outage");
+  });
 }
 
 TEST_CASE("no handler sees an edit that the store has failed to save") {

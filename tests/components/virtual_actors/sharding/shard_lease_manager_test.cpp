@@ -123,7 +123,7 @@ TEST_CASE("a shard with an unfinished turn is not handed off and is served most 
 }
 
 TEST_CASE("a leaving replica hands off all shards in about a second without a wait for its lease") {
-  lease_fixture cluster(2, {.consistency = consistency::lease, .lease = 30s});
+  lease_fixture cluster(2, {.lease = 30s});
   for (const std::uint64_t leaving : {1u, 2u}) {
     cluster.members.at(leaving).manager.leave();
     cluster.advance(1200ms);
@@ -146,8 +146,8 @@ TEST_CASE("a suspected replica keeps its shards and a dead replica loses them wh
   CHECK(cluster.served_count({1, 2}) >= 63);
 }
 
-TEST_CASE("with leases an owner that is wrongly declared dead stops serving before its successor starts") {
-  lease_fixture cluster(2, {.consistency = consistency::lease});
+TEST_CASE("an owner that is wrongly declared dead stops serving before its successor starts") {
+  lease_fixture cluster(2);
   const auto initial_count = cluster.served_count({1});
   cluster.members.at(2).is_frozen = true;
   cluster.set_member_state({1}, {2}, member_state::dead);

@@ -32,6 +32,13 @@ void check_scans(store& backend) {
   CHECK(scan_keys(backend, {.service = "r"}) == "d");
 }
 
+void check_large_scans(store& backend) {
+  for (const auto* key : {"a", "b", "c"})
+    CHECK(save(backend, {"large", key, 1, std::string(entry_page::max_bytes / 2, 'x')}) == save_result::ok);
+  for (const scan_range& range : {scan_range{.service = "large"}, scan_range{.after = {"large"}}})
+    CHECK(value_or_fail(start_operation(backend, &store::scan, range).get()).size() == 2);
+}
+
 void check_versions(store& backend) {
   for (const auto& key : {std::string(), std::string("\0\xff'", 3), std::string(1024, 'k')}) {
     CHECK(load(backend, {"s", key}).version == 0);
@@ -264,6 +271,7 @@ void check_conformance(const std::string& location) {
   const auto first = value_or_fail(open(location)), second = value_or_fail(opening.get());
   auto& other = location == "memory" ? *first : *second;
   check_scans(*first);
+  check_large_scans(*first);
   check_versions(*first);
   check_deletion(*first);
   check_races(*first, other);

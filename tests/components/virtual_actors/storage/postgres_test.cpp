@@ -8,6 +8,7 @@
 
 #include "store_calls.hpp"
 #include "support/skip.hpp"
+#include "virtual_actors/storage/backends.hpp"
 
 namespace {
 
@@ -225,26 +226,44 @@ TEST_CASE("a locked PostgreSQL row delays only the saves of its own key" * docte
   save_eventually(*impatient, {"s", "locked", 3});
 }
 
-TEST_CASE("a node waits for PostgreSQL at startup, unless waiting cannot help" *
+TEST_CASE("a node starts without PostgreSQL, unless it sees a wrong setting" *
           doctest::test_suite("postgres")) {
   SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");
   const postgres_fixture server;
-  std::vector<std::string> messages;
-  const auto record = [&](const std::string& message) { messages.push_back(message); };
-  CHECK(open_when_available(server.uri() + "&user=stranger", record).error().code == code::not_found);
+  CHECK(fails_with(open_lazily(server.uri() + "&user=stranger"), "does not exist", code::not_found));
   server.execute("CREATE ROLE guest LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC");
-  CHECK(fails_with(open_when_available(server.uri() + "&user=guest", record), "permission denied",
-                   code::failed_precondition));
-  CHECK(messages.empty());
+  CHECK(
+      fails_with(open_lazily(server.uri() + "&user=guest"), "permission denied", code::failed_precondition));
   server.stop();
   CHECK(fails_with(open(server.uri()), "cannot connect"));
-  CHECK(fails_with(open_when_available(server.uri() + "&startup_timeout=100ms", record), "within 100 ms"));
-  const auto backend = value_or_fail(open_when_available(server.uri(), [&](const std::string& message) {
-    if (message.starts_with("waiting up to ") &&
-        !std::filesystem::exists(server.host() + "/data/postmaster.pid"))
-      server.start();
-  }));
+  const auto backend = value_or_fail(open_lazily(server.uri()));
+  const auto misconfigured = value_or_fail(open_lazily(server.uri() + "&user=stranger"));
+  CHECK(fails_with(try_load(*backend, {"s", "ann"}), "cannot connect"));
+  server.start();
+  wait_until([&] { return try_load(*backend, {"s", "ann"}); });
   CHECK(save(*backend, {"s", "ann", 1}) == save_result::ok);
+  wait_until(
+      [&] { return try_load(*misconfigured, {}).error().message.find("the role") != std::string::npos; });
+}
+
+TEST_CASE("a PostgreSQL server that does not respond blocks neither a start nor a shutdown" *
+          doctest::test_suite("postgres")) {
+  SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");
+  const postgres_fixture server;
+  auto connected = value_or_fail(open(server.uri() + "&request_timeout=1h"));
+  pid_t listener = 0;
+  REQUIRE((std::ifstream(server.host() + "/data/postmaster.pid") >> listener).good());
+  server.execute("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'troupe'");
+  ::kill(listener, SIGSTOP);
+  const auto started = current_time();
+  for (int i = 0; i < 20; ++i) connected->scan({}, [](const auto&) {});
+  if (const auto lazy = open_lazily(server.uri() + "&connect_timeout=60"))
+    CHECK(fails_with(try_load(**lazy, {"s", "ann"}), "has not responded"));
+  else
+    FAIL_CHECK(lazy.error().describe());
+  connected.reset();
+  CHECK(current_time() - started < 15s);
+  ::kill(listener, SIGCONT);
 }
 
 TEST_CASE("PostgreSQL commits are durable whatever the server's defaults, unless durability is relaxed" *
@@ -376,8 +395,10 @@ TEST_CASE("PostgreSQL plans that were made for empty tables stay fast when the t
     CHECK(value_or_fail(start_operation(*backend, &store::save, update).get()) == save_result::ok);
     for (const auto order : {entry_order::by_name, entry_order::by_name_descending, entry_order::by_due})
       read_page(*backend, {{"s", "hot", "5", "6"}, order, 7, 10});
-    for (const auto* shards : {"1111", "0111"})
-      scan_due(*backend, {.service = "s", .shards = shards, .after = {"s", "hot", "5", 0, 7}, .limit = 10});
+    for (const auto until : {std::uint64_t{6}, entry::max_due})
+      scan_due(*backend, {"s", until, std::string(1024, '1'), {"s", "hot", "5", 0, 7}, 10, true});
+    const std::chrono::microseconds store_time(load(*backend, {"s", "missing"}).store_time);
+    CHECK(abs(std::chrono::system_clock::now().time_since_epoch() - store_time) < 1min);
   };
   use_each_statement(1);
   server.execute(
@@ -386,4 +407,8 @@ TEST_CASE("PostgreSQL plans that were made for empty tables stay fast when the t
   use_each_statement(2);
   backend.reset();
   CHECK(count_tuples_read() < 500);
+  // Each scan probes the index at most once, however many shards it includes, and no other statement uses it.
+  CHECK(std::stoi(
+            sql_session(server.uri()).query("SELECT pg_stat_get_numscans('troupe_due_by_time'::regclass)")) <=
+        4);
 }

@@ -56,7 +56,7 @@ TEST_CASE("SQLite keeps its data when it is reopened, and rejects another schema
   sqlite3_close(raw);
   const auto rejection = open(file).error();
   CHECK(rejection.code == code::failed_precondition);
-  CHECK(rejection.message.find("has schema version 1, but this release supports version 3") !=
+  CHECK(rejection.message.find("has schema version 1, but this release supports version 4") !=
         std::string::npos);
 }
 

@@ -90,7 +90,6 @@ void compare_calls(const actor_cluster& testbed, std::uint64_t keys, const char*
 void measure_calls() {
   compare_calls(actor_cluster(1), 1000, "on the pool");
   compare_calls(actor_cluster(1, {"--event-loop"}), 1000, "on the event loop");
-  compare_calls(actor_cluster(1, {"--leases"}), 1000, "on the pool, with leases");
 }
 
 void measure_memory() {
@@ -237,24 +236,22 @@ time_point wait_until_declared_dead(const actor_cluster& testbed, const std::str
 }
 
 void measure_kill() {
-  for (const auto* const lease_flag : {"--leases=false", "--leases=true"}) {
-    actor_cluster testbed(4, {lease_flag});
-    measure_rate(4000, 64, [&](auto i) { return testbed.cells.set(i, 1); });
-    std::vector<std::int64_t> victim_keys;
-    for (int key = 0; key < 4000; ++key)
-      if (testbed.cells.get(key).wait().node == "keeper-2") victim_keys.push_back(key);
-    const auto kill_time = runtime::now();
-    value_or_throw(testbed.cluster->kill("keeper-2", SIGKILL));
-    auto detection =
-        std::async(std::launch::async, [&] { return wait_until_declared_dead(testbed, "keeper-2"); });
-    const auto count = static_cast<int>(victim_keys.size());
-    measure_rate(count, count,
-                 [&](auto i) { return testbed.cells.get(victim_keys[static_cast<std::size_t>(i)]); });
-    const auto recovery_time = runtime::now(), detection_time = detection.get();
-    std::printf("node killed (%s): declared dead after %s; %s later, all %d of its actors had responded\n",
-                lease_flag, format_duration(detection_time - kill_time).c_str(),
-                format_duration(recovery_time - detection_time).c_str(), count);
-  }
+  actor_cluster testbed(4);
+  measure_rate(4000, 64, [&](auto i) { return testbed.cells.set(i, 1); });
+  std::vector<std::int64_t> victim_keys;
+  for (int key = 0; key < 4000; ++key)
+    if (testbed.cells.get(key).wait().node == "keeper-2") victim_keys.push_back(key);
+  const auto kill_time = runtime::now();
+  value_or_throw(testbed.cluster->kill("keeper-2", SIGKILL));
+  auto detection =
+      std::async(std::launch::async, [&] { return wait_until_declared_dead(testbed, "keeper-2"); });
+  const auto count = static_cast<int>(victim_keys.size());
+  measure_rate(count, count,
+               [&](auto i) { return testbed.cells.get(victim_keys[static_cast<std::size_t>(i)]); });
+  const auto recovery_time = runtime::now(), detection_time = detection.get();
+  std::printf("node killed: declared dead after %s; %s later, all %d of its actors had responded\n",
+              format_duration(detection_time - kill_time).c_str(),
+              format_duration(recovery_time - detection_time).c_str(), count);
 }
 
 }  // namespace

@@ -23,15 +23,13 @@ class constant_service final : public Base {
 
 int main(int argc, char** argv) {
   std::string store_uri;
-  bool on_event_loop = false, with_leases = false;
+  bool on_event_loop = false;
   troupe::program_options options;
   options.add_required("store", store_uri, "SQLite file or PostgreSQL URI where actor state is stored.");
   options.add("event_loop", on_event_loop, "Run the services on the event loop instead of the thread pool.");
-  options.add("leases", with_leases, "Use leases, so that reads are linearizable as well as writes.");
   return troupe::run(argc, argv, options, [&](troupe::node& node) {
     troupe::service_config config;
     if (on_event_loop) config.runs_on = troupe::placement::event_loop;
-    if (with_leases) config.actors.consistency = troupe::consistency::lease;
     const auto store = troupe::open_store(store_uri);
     node.host<constant_service<bench::OrdinaryService, std::int64_t>>(config);
     troupe::host_virtual<constant_service<bench::StatelessService>>(node, config, store);

@@ -1,6 +1,6 @@
 // Chaos test for virtual actors. Eight nodes with skewed clocks are killed, frozen, drained and partitioned
 // at random, up to three at a time. A PostgreSQL store also crashes and drops its connections. No call may
-// fail in either of two workloads, unless it is quarantined:
+// fail in either of two workloads:
 //
 // - Clients read and write registers (actors that hold one integer). The history of operations on each
 //   register must be linearizable.
@@ -33,42 +33,33 @@ constexpr unsigned node_count = 8;
 /// Longer than any round of faults, so that a node and the store are reachable within each call's deadline.
 constexpr duration call_timeout = 60s;
 
-/// A call that was running on two nodes when they were killed looks exactly like a call that crashed them.
-bool is_quarantined(const auto& reply) {
-  return !reply && reply.error().message.find("nodes crashed while they ran it") != std::string::npos;
-}
-
 /// Reads and writes 64 registers (actors that hold one integer) at a steady rate, and records the operations
 /// on each register for a linearizability check.
 class register_workload {
  public:
-  register_workload(const node& caller, const std::string& service, bool include_reads)
-      : service_(service), cells_(caller.client<cells::Cell>(service)), include_reads_(include_reads) {}
+  explicit register_workload(const node& caller) : cells_(caller.client<cells::Cell>()) {}
 
-  // Stops the load and prints the result. Returns true if all histories are linearizable, and only
-  // quarantined calls failed.
+  // Stops the load and prints the result. Returns true if all histories are linearizable and no call failed.
   bool verify() {
     const auto report = calls_.finish(call_timeout);
     std::size_t violations = 0;
     for (const auto& register_history : histories_)
       if (const auto violation = test::find_violation(register_history); !violation.empty())
         ++violations, std::puts(violation.c_str());
-    std::printf("%s: %lu calls, %lu failed (%lu quarantined); %zu of %zu histories are not linearizable\n",
-                service_.c_str(), report.all.calls, report.all.errors, quarantined_.load(), violations,
-                histories_.size());
+    std::printf("registers: %lu calls, %lu failed; %zu of %zu histories are not linearizable\n",
+                report.all.calls, report.all.errors, violations, histories_.size());
     if (report.all.errors > 0) std::printf("first failure:\n%s\n", report.first_error().c_str());
-    return violations == 0 && report.all.errors == quarantined_;
+    return violations == 0 && report.all.errors == 0;
   }
 
  private:
   void call(std::uint64_t number, const load::completion& done) {
     const auto key = static_cast<std::uint32_t>(mix(number) % histories_.size());
     const test::operation invocation{.began = runtime::now(),
-                                     .value_written = include_reads_ && number % 2 == 0 ? 0 : number + 1};
+                                     .value_written = number % 2 == 0 ? 0 : number + 1};
     const auto record = [=, this](const auto& reply, std::uint64_t observed) {
       histories_[key].push_back(
           {invocation.began, reply ? runtime::now() : never, observed, invocation.value_written});
-      quarantined_ += is_quarantined(reply);
       done(reply);
     };
     if (invocation.value_written == 0)
@@ -81,10 +72,7 @@ class register_workload {
       });
   }
 
-  std::string service_;
   client<cells::Cell> cells_;
-  bool include_reads_;
-  std::atomic<std::uint64_t> quarantined_ = 0;
   // Accessed only on the event loop thread until all calls have completed.
   std::array<std::vector<test::operation>, 64> histories_;
   load::generator calls_{load::steady_rate(200),
@@ -133,8 +121,7 @@ class bank_workload {
       const auto cents = 1 + random.below(500);
       const auto reply =
           stub.transfer(names_[payer], names_[payee], cents).timeout(call_timeout).result().wait();
-      if (!reply && !is_quarantined(reply) && failures_++ == 0)
-        std::printf("first failure:\n%s\n", reply.error().explain().c_str());
+      if (!reply && failures_++ == 0) std::printf("first failure:\n%s\n", reply.error().explain().c_str());
       if (reply && *reply) expected_balances_[payer] -= cents, expected_balances_[payee] += cents;
     }
   }
@@ -249,8 +236,7 @@ int main(int argc, char** argv) {
   try {
     const auto network = value_or_throw(load_balancing::network_namespace::enter());
     fixture testbed(skewed_nodes(instances), on_postgres ? store_kind::postgres : store_kind::sqlite);
-    register_workload leased(*testbed.caller, "test.Cell", true),
-        fenced(*testbed.caller, "test.Fenced", false);
+    register_workload registers(*testbed.caller);
     bank_workload bank(*testbed.caller);
     {
       const std::jthread store_faults([&](const std::stop_token& stop) {
@@ -258,7 +244,7 @@ int main(int argc, char** argv) {
       });
       inject_faults(*testbed.cluster, network, from_seconds(60 * minutes), seed);
     }
-    const bool passed = std::min({leased.verify(), fenced.verify(), bank.verify()});
+    const bool passed = std::min({registers.verify(), bank.verify()});
     std::puts(passed ? "PASSED" : "FAILED");
     return passed ? 0 : 1;
   } catch (const std::exception& exception) {

@@ -1,6 +1,4 @@
-// Server for `chaos_actors`. It hosts the accounts of examples/bank, and two services whose
-// actors each store one integer. Actors of the first service serve calls only while their node holds a lease.
-// The second service uses no leases, and relies on the store to reject writes of stale state (fencing).
+// Server for `chaos_actors`. It hosts the accounts of examples/bank, and actors that each store one integer.
 #include <cstdint>
 #include <string>
 
@@ -18,11 +16,8 @@ int main(int argc, char** argv) {
   options.add("instances", instances, "The number of instances of each service.");
   return troupe::run(argc, argv, options, [&](troupe::node& node) {
     const auto store = troupe::open_store(store_uri);
-    const troupe::service_config leased{.instances = instances,
-                                        .actors = {.consistency = troupe::consistency::lease}};
-    troupe::host_virtual<account>(node, leased, store);
-    troupe::host_virtual<troupe::test::cell>(node, leased, store, node.name());
-    troupe::host_virtual<troupe::test::cell>(node, {.instances = instances, .name = "test.Fenced"}, store,
-                                             node.name());
+    const troupe::service_config config{.instances = instances};
+    troupe::host_virtual<account>(node, config, store);
+    troupe::host_virtual<troupe::test::cell>(node, config, store, node.name());
   });
 }

@@ -145,11 +145,12 @@ json with_retry_state(json item, const virtual_actors::retry_state& retry) {
   return item;
 }
 
-/// The newest types of one service.
+/// The newest types of one service, and what else is needed to decode its entries.
 struct service_types {
   std::optional<capnp::StructSchema> state;
   std::vector<capnp::StructSchema> messages;
   std::vector<std::shared_ptr<const void>> owners;
+  std::map<std::string, actor_record> sweeping;  // the indexes of the actors that have garbage, by key
 };
 using store_types = std::map<std::string, service_types>;
 
@@ -182,6 +183,8 @@ void dump_row(store_types& types, const storage::row& row) {
   line["version"] = row.version;
   if (const auto decoded = actor_record::parse(row.bytes)) {
     line["savedAt"] = decoded->saved_at;
+    if (std::ranges::any_of(decoded->sweeps, &virtual_actors::collection_sweep::has_garbage))
+      types[row.service].sweeping[row.key] = {.logs = decoded->logs, .sweeps = decoded->sweeps};
     if (decoded->expires_at != 0) line["expiresAt"] = decoded->expires_at;
     if (decoded->state_version != 0) line["stateVersion"] = decoded->state_version;
     if (const auto& type = types[row.service].state; decoded->state)
@@ -216,7 +219,10 @@ void set_item(json& line, const service_types& types, const storage::entry& entr
   result<std::string> item = missing_schema();
   if (types.state)
     for (const auto& collection : wire::collections_of(*types.state)) {
-      if (!entry.name.starts_with(virtual_actors::item_prefix(collection.slot))) continue;
+      if (!entry.name.starts_with(virtual_actors::collection_prefix(collection.slot))) continue;
+      if (const auto head = types.sweeping.find(entry.key);
+          head != types.sweeping.end() && !head->second.live_items(collection.slot).contains(entry.name))
+        line["dropped"] = true;
       line["collection"] = wire::text_of(collection.field.getProto().getName());
       item = virtual_actors::item_to_json(entry, collection, types.messages);
     }

@@ -28,8 +28,7 @@ namespace {
 
 using database_ptr = std::unique_ptr<storage::database>;
 
-constexpr std::uint32_t rows_per_batch = 32;       // bounds the memory, because a row can have 16 MiB
-constexpr std::uint32_t entries_per_batch = 1024;  // the store also limits a page by its size
+constexpr std::uint32_t page_size = 1024;  // the store also limits a page by its size
 
 result<database_ptr> connect_store(const std::string& location, storage::if_missing on_missing) {
   auto parsed = value_or_throw(storage::parse_location(location));
@@ -128,7 +127,7 @@ void save_all(storage::database& target, std::span<const storage::row_update> up
 /// Returns the number of damaged rows.
 std::uint64_t copy_rows(storage::database& source, storage::database& target, copy_totals& totals) {
   std::uint64_t damaged = 0;
-  for (storage::scan_range range{.limit = rows_per_batch};;) {
+  for (storage::scan_range range{.limit = page_size};;) {
     auto page = value_or_throw(source.scan(range));
     if (page.empty()) return damaged;
     range.after = {page.back().service, page.back().key};
@@ -149,7 +148,7 @@ std::uint64_t copy_rows(storage::database& source, storage::database& target, co
 std::uint64_t copy_entries(storage::database& source, storage::database& target, copy_totals& totals) {
   std::uint64_t damaged = 0;
   for (storage::entry after;;) {
-    auto page = value_or_throw(source.scan_entries(after, entries_per_batch)).entries;
+    auto page = value_or_throw(source.scan_entries(after, page_size)).entries;
     if (page.empty()) return damaged;
     after = {page.back().service, page.back().key, page.back().name};
     for (const auto& entry : page) {

@@ -14,48 +14,19 @@ constexpr const char* postgres_save = "SELECT * FROM troupe_save_rows($1, $2, $3
 constexpr const char* postgres_save_with_entries =
     "SELECT * FROM troupe_save_entries($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, "
     "$16, $17)";
-
-/// Returns an SQL expression that, if `condition` holds for any row, makes the commit wait for the standby.
-///
-/// A commit becomes visible without being replicated if its wait for the synchronous standby is cancelled, or
-/// if the primary restarts. A failover would undo it. The expression writes one empty message to the
-/// write-ahead log. The reader's own commit then waits until the standby has that message, and therefore all
-/// earlier commits.
-std::string wait_for_standby_if(const std::string& condition) {
-  return " CASE WHEN " + condition + R"( THEN (
-    SELECT pg_logical_emit_message(true, 'troupe', ''::text)
-    WHERE current_setting('synchronous_standby_names') <> ''
-      AND current_setting('synchronous_commit') NOT IN ('off', 'local')
-      AND current_setting('transaction_read_only') = 'off') END )";
-}
-
-std::string postgres_load() {
-  return R"(SELECT version, CASE WHEN version <> known AND length(bytes) <= $4::bigint THEN bytes END,
-    version <> known AND length(bytes) > $4,)" +
-         wait_for_standby_if("version IS DISTINCT FROM known") + R"(
-    FROM unnest($1::text[], $2::bytea[], $3::bigint[]) WITH ORDINALITY AS asked (service, key, known, place)
-    LEFT JOIN LATERAL (SELECT * FROM troupe_rows WHERE service = asked.service AND key = asked.key LIMIT 1)
-      AS kept ON true
-    ORDER BY place)";
-}
-
-std::string postgres_read() {
-  return "SELECT name, shard, due, bytes, total, place, version," +
-         wait_for_standby_if("ordering = 2 AND name IS NOT NULL") +
-         "FROM troupe_read_entries($1, $2, $3, $4, $5, $6, $7, $8, $9)";
-}
-
+constexpr const char* postgres_load = "SELECT * FROM troupe_load_rows($1, $2, $3, $4)";
+constexpr const char* postgres_read = R"(
+  SELECT name, shard, due, bytes, total, place, version,
+    CASE WHEN ordering = 2 AND name IS NOT NULL THEN (SELECT troupe_await_standby()) END
+  FROM troupe_read_entries($1, $2, $3, $4, $5, $6, $7, $8, $9))";
 constexpr const char* postgres_list = R"(
   SELECT * FROM troupe_rows WHERE (service, key) > ($1::text, $2::bytea) ORDER BY service, key LIMIT $3)";
 constexpr const char* postgres_list_service = R"(
   SELECT * FROM troupe_rows WHERE service = $1 AND key >= $2 ORDER BY key LIMIT $3)";
 constexpr const char* postgres_list_due = "SELECT * FROM troupe_scan_due($1, $2, $3, $4, $5, $6, $7, $8, $9)";
 constexpr const char* postgres_list_entries = R"(
-  SELECT name, shard, due, bytes, service, key FROM (
-    SELECT *, sum(length(bytes)) OVER (ROWS UNBOUNDED PRECEDING) AS total FROM (
-      SELECT * FROM troupe_entries WHERE (service, key, name) > ($1::text, $2::bytea, $3::bytea)
-      ORDER BY service, key, name LIMIT $4) AS listed) AS page
-  WHERE total - length(bytes) < $5)";
+  SELECT name, shard, due, bytes, service, key FROM troupe_entries
+  WHERE (service, key, name) > ($1::text, $2::bytea, $3::bytea) ORDER BY service, key, name LIMIT $4)";
 
 using enum postgres_array::element_type;
 
@@ -89,7 +60,7 @@ bool changes_entries(const row_update& update) {
 std::vector<std::string> save_parameters(std::span<const row_update> updates, bool with_entries) {
   column_arrays rows{text, bytea, bigint, bytea, bigint};
   for (const auto& update : updates) {
-    const auto& [service, key, version, bytes] = update.new_row;
+    const auto& [service, key, version, bytes, store_time] = update.new_row;
     rows.add(service, key, version, bytes, update.expected_version);
   }
   if (!with_entries) return rows.take();
@@ -102,6 +73,14 @@ std::vector<std::string> save_parameters(std::span<const row_update> updates, bo
       entries.add(place, service, key, name, shard, due, bytes);
   }
   return entries.take(deletions.take(rows.take()));
+}
+
+/// Packs a string of '0' and '1' in the bit order of PostgreSQL's `get_bit`.
+std::string to_bitmap(const std::string& digits) {
+  std::string bitmap((digits.size() + 7) / 8, '\0');
+  for (std::size_t i = 0; i < digits.size(); ++i)
+    if (digits[i] == '1') bitmap[i / 8] |= static_cast<char>(1 << i % 8);
+  return bitmap;
 }
 
 result<std::vector<row>> to_rows(const result<postgres_table>& table) {
@@ -160,13 +139,14 @@ class postgres_database final : public database {
     for (const auto& query : queries) columns.add(query.service, query.key, query.version);
     auto parameters = columns.take();
     parameters.push_back(postgres_number(max_bytes));
-    const auto table = connection_.read(load_statement_.c_str(), parameters);
+    const auto table = connection_.read(postgres_load, parameters);
     if (!table) return table.error();
     std::vector<std::optional<row>> rows;
     for (int i = 0; const auto& query : queries) {
       auto& found = rows.emplace_back();
       const bool is_too_large = table->number(i, 2) != 0;
-      if (!is_too_large) found = {query.service, query.key, table->number(i, 0), table->bytes(i, 1)};
+      if (!is_too_large)
+        found = {query.service, query.key, table->number(i, 0), table->bytes(i, 1), table->number(i, 3)};
       ++i;
     }
     return rows;
@@ -186,7 +166,7 @@ class postgres_database final : public database {
                   first_due, limit);
     auto parameters = columns.take();
     parameters.insert(parameters.end(), {postgres_number(entry_page::max_bytes), postgres_number(max_bytes)});
-    const auto table = connection_.read(read_statement_.c_str(), parameters);
+    const auto table = connection_.read(postgres_read, parameters);
     if (!table) return table.error();
     constexpr int name_column = 0, due_column = 2, total_column = 4, place_column = 5, version_column = 6;
     std::vector<std::optional<entry_page>> pages;
@@ -207,17 +187,14 @@ class postgres_database final : public database {
   result<std::vector<row>> scan(const scan_range& range) override {
     const auto& [service, after, limit] = range;
     if (!service.empty())
-      return to_rows(
-          connection_.read(postgres_list_service, {service, first_key(range), postgres_number(limit)}));
-    return to_rows(connection_.read(postgres_list, {after.service, after.key, postgres_number(limit)}));
+      return to_rows(read_page(postgres_list_service, {service, first_key(range), postgres_number(limit)}));
+    return to_rows(read_page(postgres_list, {after.service, after.key, postgres_number(limit)}));
   }
 
   result<entry_page> scan_due(const due_query& query) override {
-    postgres_array shards(bigint);
-    for (const auto shard : included_shards(query)) shards.add(shard);
     const auto& after = query.after;
     const std::vector parameters{query.service,
-                                 shards.take(),
+                                 to_bitmap(query.shards),
                                  postgres_number(after.due),
                                  after.key,
                                  after.name,
@@ -229,9 +206,8 @@ class postgres_database final : public database {
   }
 
   result<entry_page> scan_entries(const entry& after, std::uint32_t limit) override {
-    const std::vector parameters{after.service, after.key, after.name, postgres_number(limit),
-                                 postgres_number(entry_page::max_bytes)};
-    return to_page(connection_.read(postgres_list_entries, parameters), limit);
+    const std::vector parameters{after.service, after.key, after.name, postgres_number(limit)};
+    return to_page(read_page(postgres_list_entries, parameters), limit);
   }
 
   result<void> begin(transaction_kind kind) override {
@@ -254,6 +230,14 @@ class postgres_database final : public database {
   result<void> execute(const char* statement, const std::vector<std::string>& parameters = {}) {
     const auto outcome = connection_.write(statement, parameters);
     return outcome ? result<void>() : outcome.error();
+  }
+
+  /// Executes `query`, and ends its result when the column `bytes` has filled a page.
+  result<postgres_table> read_page(const std::string& query, const std::vector<std::string>& parameters) {
+    const auto statement =
+        "SELECT * FROM (SELECT *, sum(length(bytes)) OVER (ROWS UNBOUNDED PRECEDING) AS total FROM (" +
+        query + ") AS listed) AS page WHERE total - length(bytes) < " + std::to_string(entry_page::max_bytes);
+    return connection_.read(statement.c_str(), parameters);
   }
 
   /// Writes `updates` and sets their `outcomes`. If a lock blocks the whole statement, writes each half
@@ -279,7 +263,6 @@ class postgres_database final : public database {
     return write(updates.subspan(half), outcomes.subspan(half), deadline);
   }
 
-  const std::string load_statement_ = postgres_load(), read_statement_ = postgres_read();
   postgres_connection connection_;
   duration timeout_;
 };

@@ -13,6 +13,7 @@ namespace troupe::storage {
 // Due entries are deleted soon after their insertion, and slow down index scans until they are vacuumed. So
 // the table is vacuumed ten times as often as by default. Values are compressed with LZ4 if the server
 // supports it, because the default method takes most of the time of a large save.
+// `shard >= 0` is always true. It keeps the planner from using that index to read the entries of one actor.
 inline constexpr const char* postgres_tables = R"(
   CREATE TABLE IF NOT EXISTS troupe_rows (
     service text COLLATE "C", key bytea, version bigint NOT NULL, bytes bytea NOT NULL,
@@ -21,14 +22,14 @@ inline constexpr const char* postgres_tables = R"(
     service text COLLATE "C", key bytea, name bytea, shard integer NOT NULL, due bigint NOT NULL,
     bytes bytea NOT NULL, PRIMARY KEY (service, key, name)) WITH (autovacuum_vacuum_scale_factor = 0.02);
   CREATE INDEX IF NOT EXISTS troupe_due_by_key ON troupe_entries (service, key, due, name) WHERE due > 0;
-  CREATE INDEX IF NOT EXISTS troupe_due_by_shard ON troupe_entries (service, shard, due, key, name)
-    WHERE due > 0;
+  CREATE INDEX IF NOT EXISTS troupe_due_by_time ON troupe_entries (service, due, key, name) INCLUDE (shard)
+    WHERE due > 0 AND shard >= 0;
   BEGIN
     EXECUTE 'ALTER TABLE troupe_rows ALTER bytes SET COMPRESSION lz4';
     EXECUTE 'ALTER TABLE troupe_entries ALTER bytes SET COMPRESSION lz4';
   EXCEPTION WHEN feature_not_supported OR syntax_error THEN NULL;
   END;
-  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 3 AS version;)";
+  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 4 AS version;)";
 
 // These settings apply while a function runs. They keep a plan that was made for a small table fast when the
 // table grows.
@@ -42,6 +43,37 @@ struct postgres_function {
   const char* declaration;  // the parameters, the result and any options
   const char* body;
 };
+
+// Makes the commit of a transaction that only reads wait for the synchronous standby.
+//
+// A commit becomes visible without being replicated if its wait for the standby is cancelled, or if the
+// primary restarts. A failover would undo it. The function writes one empty message to the write-ahead log.
+// The reader's own commit then waits until the standby has that message, and therefore all earlier commits.
+// Call it in a subquery, so that it runs at most once in a statement.
+inline constexpr postgres_function postgres_await_standby{"troupe_await_standby", "() RETURNS boolean", R"(
+  BEGIN
+    PERFORM pg_logical_emit_message(true, 'troupe', ''::text)
+    WHERE current_setting('synchronous_standby_names') <> ''
+      AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+      AND current_setting('transaction_read_only') = 'off';
+    RETURN FOUND;
+  END)"};
+
+// Loads a batch of rows, of which the caller knows the versions $3. Leaves out bytes that exceed $4.
+inline constexpr postgres_function postgres_load_rows{"troupe_load_rows", R"(
+  (text[], bytea[], bigint[], bigint)
+  RETURNS TABLE (version bigint, bytes bytea, is_too_large boolean, store_time bigint, waits boolean))",
+                                                      R"(
+  #variable_conflict use_column
+  BEGIN RETURN QUERY
+    SELECT version, CASE WHEN version <> known AND length(bytes) <= $4 THEN bytes END,
+      version <> known AND length(bytes) > $4, (SELECT (extract(epoch FROM clock_timestamp()) * 1e6)::bigint),
+      CASE WHEN version IS DISTINCT FROM known THEN (SELECT troupe_await_standby()) END
+    FROM unnest($1, $2, $3) WITH ORDINALITY AS asked (service, key, known, place)
+    LEFT JOIN LATERAL (SELECT * FROM troupe_rows WHERE service = asked.service AND key = asked.key LIMIT 1)
+      AS kept ON true
+    ORDER BY place;
+  END)"};
 
 // Saves a batch of rows. Returns the updates that it did not write, and whether their expected version was
 // current, which means that the row is locked.
@@ -168,34 +200,28 @@ inline constexpr postgres_function postgres_read_entries{"troupe_read_entries", 
 // Returns a page of the due entries of service $1 in the shards $2, after ($3, $4, $5) and until $6. The page
 // has at most $7 entries and ends at $9 bytes. It includes the bytes only if $8 is true.
 //
-// The index starts with the shard, so that a node does not read the backlog of another node's shards. To
-// merge the shards without reading a whole page from each, the function first merges 4 entries of each. Only
-// a shard that contributed all 4 can have more entries on the page.
+// $2 is a bitmap. The subquery for the bytes allows an index-only scan, which skips other shards cheaply.
 inline constexpr postgres_function postgres_scan_due{"troupe_scan_due", R"(
-  (text, bigint[], bigint, bytea, bytea, bigint, bigint, boolean, bigint)
+  (text, bytea, bigint, bytea, bytea, bigint, bigint, boolean, bigint)
   RETURNS TABLE (name bytea, shard integer, due bigint, bytes bytea, service text, key bytea))",
                                                      R"(
   #variable_conflict use_column
-  BEGIN RETURN QUERY WITH sampled AS (
-      SELECT wanted FROM unnest($2) AS wanted, LATERAL (
-        SELECT due, key, name FROM troupe_entries
-        WHERE service = $1 AND shard = wanted AND due > 0 AND (due, key, name) > ($3, $4, $5) AND due <= $6
-        ORDER BY due, key, name LIMIT 4) AS earliest
-      ORDER BY due, key, name LIMIT $7),
-    merged AS (
-      SELECT earliest.*
-      FROM (SELECT wanted, count(*) AS hits FROM sampled GROUP BY wanted) AS counted, LATERAL (
-        SELECT name, shard, due, CASE WHEN $8 THEN bytes ELSE '' END AS bytes, key FROM troupe_entries
-        WHERE service = $1 AND shard = wanted AND due > 0 AND (due, key, name) > ($3, $4, $5) AND due <= $6
-        ORDER BY due, key, name LIMIT CASE WHEN hits = 4 THEN $7 ELSE hits END) AS earliest
+  BEGIN RETURN QUERY WITH listed AS (
+      SELECT name, shard, due, key, CASE WHEN $8 THEN (
+        SELECT bytes FROM troupe_entries WHERE service = $1 AND key = pending.key AND name = pending.name)
+        ELSE '' END AS bytes
+      FROM troupe_entries AS pending
+      WHERE service = $1 AND due > 0 AND shard >= 0 AND (due, key, name) > ($3, $4, $5) AND due <= $6
+        AND CASE WHEN shard < bit_length($2) THEN get_bit($2, shard) = 1 END
       ORDER BY due, key, name LIMIT $7)
     SELECT name, shard, due, bytes, $1, key
-    FROM (SELECT *, sum(length(bytes)) OVER (ROWS UNBOUNDED PRECEDING) AS total FROM merged) AS page
+    FROM (SELECT *, sum(length(bytes)) OVER (ROWS UNBOUNDED PRECEDING) AS total FROM listed) AS page
     WHERE total - length(bytes) < $9;
   END)"};
 
-inline constexpr std::array postgres_functions{postgres_save_rows, postgres_save_entries,
-                                               postgres_read_entries, postgres_scan_due};
+inline constexpr std::array postgres_functions{postgres_await_standby, postgres_load_rows,
+                                               postgres_save_rows,     postgres_save_entries,
+                                               postgres_read_entries,  postgres_scan_due};
 
 /// Returns the statement that creates the tables, if they do not exist, and the functions.
 inline std::string postgres_setup() {

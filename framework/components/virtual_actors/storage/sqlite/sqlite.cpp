@@ -24,9 +24,9 @@ constexpr const char* sqlite_tables = R"(
     service TEXT NOT NULL, key BLOB NOT NULL, name BLOB NOT NULL, shard INTEGER NOT NULL,
     due INTEGER NOT NULL, bytes BLOB NOT NULL, PRIMARY KEY (service, key, name));
   CREATE INDEX IF NOT EXISTS troupe_due_by_key ON troupe_entries (service, key, due, name) WHERE due > 0;
-  CREATE INDEX IF NOT EXISTS troupe_due_by_shard ON troupe_entries (service, shard, due, key, name)
+  CREATE INDEX IF NOT EXISTS troupe_due_by_time ON troupe_entries (service, due, key, name, shard)
     WHERE due > 0;
-  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 3 AS version;
+  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 4 AS version;
   COMMIT)";
 
 constexpr const char* sqlite_version = R"(
@@ -72,16 +72,12 @@ constexpr const char* sqlite_count = R"(
   SELECT '', '', max(name), 0, 0, '', count(*) FROM (
     SELECT name FROM troupe_entries WHERE service = CAST(?1 AS TEXT) AND key = ?2 AND name >= ?3 AND name < ?4
     ORDER BY name LIMIT ?5))";
-// SQLite skips to the next shard as soon as an entry sorts after the whole page. The OFFSET keeps the bytes
-// out of that sort.
 constexpr const char* sqlite_list_due = R"(
-  SELECT service, key, name, shard, due,
-    CASE WHEN ?8 THEN (SELECT bytes FROM troupe_entries WHERE rowid = address) END
-  FROM (
-    SELECT service, key, name, shard, due, rowid AS address FROM troupe_entries INDEXED BY troupe_due_by_shard
-    WHERE service = CAST(?1 AS TEXT) AND (due, key, name) > (?3, ?4, ?5) AND due > 0 AND due <= ?6
-      AND shard IN (SELECT value FROM json_each(CAST(?2 AS TEXT)))
-    ORDER BY due, key, name LIMIT ?7 OFFSET 0))";
+  SELECT service, key, name, shard, due, CASE WHEN ?7 THEN bytes END
+  FROM troupe_entries INDEXED BY troupe_due_by_time
+  WHERE service = CAST(?1 AS TEXT) AND (due, key, name) > (?3, ?4, ?5) AND due > 0 AND due <= ?6
+    AND substr(?2, shard + 1, 1) = CAST('1' AS BLOB)
+  ORDER BY due, key, name)";
 
 /// The busy handler, which waits for another process's lock. It polls at a short, fixed interval, because
 /// SQLite's default backoff grows to 100 ms and lets other writers starve this one. `timeout` points to a
@@ -207,9 +203,10 @@ class sqlite_database final : public database {
   result<std::vector<row>> scan(const scan_range& range) override {
     if (const auto status = check_file(); !status) return status.error();
     std::vector<row> page;
+    std::size_t bytes = 0;
     const auto append = [&](const sqlite_statement& found) {
-      page.push_back(found.to_row());
-      return true;
+      bytes += page.emplace_back(found.to_row()).bytes.size();
+      return bytes < entry_page::max_bytes;
     };
     const auto& [service, after, limit] = range;
     if (service.empty() ? select(sqlite_list, append, after.service, after.key, limit)
@@ -219,11 +216,8 @@ class sqlite_database final : public database {
   }
 
   result<entry_page> scan_due(const due_query& query) override {
-    std::string shards;
-    for (const auto shard : included_shards(query))
-      shards.append(shards.empty() ? "" : ",").append(std::to_string(shard));
-    return scan_page(sqlite_list_due, query.limit, query.service, '[' + shards + ']', query.after.due,
-                     query.after.key, query.after.name, query.until, query.limit, query.includes_bytes);
+    return scan_page(sqlite_list_due, query.limit, query.service, query.shards, query.after.due,
+                     query.after.key, query.after.name, query.until, query.includes_bytes);
   }
 
   result<entry_page> scan_entries(const entry& after, std::uint32_t limit) override {
@@ -299,7 +293,7 @@ class sqlite_database final : public database {
   }
 
   std::optional<save_result> write_row(const row_update& update) {
-    const auto& [service, key, new_version, bytes] = update.new_row;
+    const auto& [service, key, new_version, bytes, store_time] = update.new_row;
     const auto expected = update.expected_version;
     if (new_version == 0 && expected == 0) {
       const auto stored = select_number(sqlite_version, service, key);

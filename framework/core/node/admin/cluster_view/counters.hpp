@@ -49,13 +49,14 @@ struct call_counts {
 
 /// The requests from one calling service.
 struct caller_counts {
-  call_counts calls;   // without latencies; every code but OK and CANCELLED counts as UNKNOWN
-  double seconds = 0;  // the total time from arrival to completion
+  call_counts calls;              // without latencies; every code but OK and CANCELLED counts as UNKNOWN
+  double seconds = 0;             // the total time from arrival to completion
+  double background_seconds = 0;  // the part of `seconds` for which no request of the caller waited
 
   /// Returns the mean latency in seconds. REQUIRES: there are calls.
   double mean() const { return seconds / calls.total(); }
 
-  static auto fields_of(auto& self) { return std::tie(self.calls, self.seconds); }
+  static auto fields_of(auto& self) { return std::tie(self.calls, self.seconds, self.background_seconds); }
 };
 
 /// The part of the round trips to a replica that was not spent at the replica.
@@ -76,13 +77,14 @@ struct replica_counters {
   /// The requests that were rejected because the replica was starting, draining or not ready.
   double unready_rejections = 0;
   double restarts = 0, store_errors = 0, dead_letters = 0;
+  double store_operations = 0, store_seconds = 0;  // the loads and saves, and their total latency
   network_counts network;  // in the history, as measured by the caller with the lowest mean
 
   double total_shed() const;
 
   static auto fields_of(auto& self) {
     return std::tie(self.calls, self.shed, self.unready_rejections, self.restarts, self.store_errors,
-                    self.dead_letters, self.network);
+                    self.dead_letters, self.store_operations, self.store_seconds, self.network);
   }
 };
 
@@ -90,7 +92,7 @@ struct replica_counters {
 struct server_counters {
   replica_counters totals;
   std::map<std::string, call_counts> methods;
-  /// By calling service. The name is empty for the calls that no handler made, such as a gateway's.
+  /// By calling service. The name is empty for the calls that no service made, such as a gateway's.
   std::map<std::string, caller_counts> callers;
 
   static auto fields_of(auto& self) { return std::tie(self.totals, self.methods, self.callers); }

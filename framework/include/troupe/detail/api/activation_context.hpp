@@ -57,9 +57,10 @@ struct item_scan {
   bool skips_dropped = false;               // of a log: dropped items are not an error
   bool waits_at_end = false;                // of a log
   bool is_exhausted = false;                // no page follows the current one
+  std::optional<std::size_t> kept_bytes{};  // the size of the items so far, if the handler keeps all of them
   std::uint32_t page_items = 16;            // grows with each page
   std::vector<stored_item> page{};          // in reverse order
-  std::uint64_t page_commits = 0;           // the turn's early commits when the page was read
+  std::uint64_t page_revision = 0;          // `collection_edits::revision` when the page was read
   std::optional<std::size_t> known_puts{};  // the turn's puts at the previous step
 };
 
@@ -84,11 +85,30 @@ struct state_copy {
   std::shared_ptr<const void> version;  // null if there is no state
 };
 
+/// The framework's implementation of one actor's `state_map`s and `state_log`s.
+class collection_context {
+ public:
+  virtual task<std::optional<stored_item>> next_item(item_scan& scan) = 0;
+  virtual task<std::uint64_t> count_items(collection_id map, key_range keys) = 0;
+  /// Returns a value that the current turn owns and commits.
+  virtual task<std::shared_ptr<state_value>> edit_item(collection_id map, std::string key,
+                                                       value_factory make_value) = 0;
+  virtual void put_item(collection_id map, std::string_view key, write_function write) = 0;
+  virtual void erase_items(collection_id map, const key_range& keys) = 0;
+  virtual log_bounds bounds_of(collection_id log) const = 0;
+  /// Returns the item's position.
+  virtual std::uint64_t append(collection_id log, const log_retention& retention, write_function write) = 0;
+  virtual void truncate(collection_id log, std::uint64_t first) = 0;
+  virtual task<> wait_for_item(collection_id log, std::uint64_t position) = 0;
+
+ protected:
+  ~collection_context() = default;
+};
+
 }  // namespace detail
 
 /// The framework's implementation of a virtual actor's state, timers, reminders and messages. The
-/// classes `virtual_actor`, `state`, `state_map` and `state_log` forward to the functions here,
-/// and document them.
+/// classes `virtual_actor` and `state` forward to the functions here, and document them.
 class activation_context {
  public:
   /// Returns the activation whose actor is being constructed. Throws `std::logic_error` if there is none.
@@ -107,22 +127,7 @@ class activation_context {
   /// Waits until the version of `snapshot` differs from `seen`.
   virtual task<> changed(std::shared_ptr<const void> seen) = 0;
   virtual task<> commit() = 0;
-
-  virtual task<std::optional<detail::stored_item>> next_item(detail::item_scan& scan) = 0;
-  virtual task<std::uint64_t> count_items(detail::collection_id collection, detail::key_range keys) = 0;
-  /// Returns a value that the current turn owns and commits.
-  virtual task<std::shared_ptr<detail::state_value>> edit_item(detail::collection_id collection,
-                                                               std::string key,
-                                                               detail::value_factory make_value) = 0;
-  virtual void put_item(detail::collection_id collection, std::string_view key,
-                        detail::write_function write) = 0;
-  virtual void erase_items(detail::collection_id collection, const detail::key_range& keys) = 0;
-  virtual detail::log_bounds bounds_of(detail::collection_id log) const = 0;
-  /// Returns the item's position.
-  virtual std::uint64_t append(detail::collection_id log, const log_retention& retention,
-                               detail::write_function write) = 0;
-  virtual void truncate(detail::collection_id log, std::uint64_t first) = 0;
-  virtual task<> wait_for_item(detail::collection_id log, std::uint64_t position) = 0;
+  virtual detail::collection_context& collections() = 0;
 
   // An empty `timer_schedule` or `reminder_schedule` cancels the timer or reminder called `name`.
   virtual void set_timer(std::string_view name, std::optional<schedule> timer_schedule) = 0;

@@ -73,11 +73,12 @@ Item decode_stored(const stored_item& stored) {
 
 /// Returns the first `limit` items of `scan`, or all of them if there are fewer.
 template <class Item, class Key>
-task<std::vector<Item>> collect_items(activation_context& activation, item_scan scan, std::uint32_t limit) {
+task<std::vector<Item>> collect_items(collection_context& collections, item_scan scan, std::uint32_t limit) {
   std::vector<Item> items;
+  scan.kept_bytes = 0;
   while (items.size() < limit) {
     scan.page_items = std::min(item_scan::max_page_items, limit - static_cast<std::uint32_t>(items.size()));
-    const auto found = co_await activation.next_item(scan);
+    const auto found = co_await collections.next_item(scan);
     if (!found) break;
     if (items.empty()) items.reserve(scan.page.size() + 1);
     items.push_back(decode_stored<Item, Key>(*found));
@@ -102,12 +103,12 @@ template <class Item, class Key>
 class [[nodiscard]] state_cursor {
  public:
   /// For internal use.
-  state_cursor(activation_context& activation, detail::item_scan scan)
-      : activation_(&activation), scan_(std::move(scan)) {}
+  state_cursor(detail::collection_context& collections, detail::item_scan scan)
+      : collections_(&collections), scan_(std::move(scan)) {}
 
   /// Yields the next item, or an empty handle at the end.
   task<state_ref<const Item>> next() & {
-    const auto found = co_await activation_->next_item(scan_);
+    const auto found = co_await collections_->next_item(scan_);
     if (!found) co_return {};
     co_return state_ref<const Item>(
         std::shared_ptr<Item>(new Item(detail::decode_stored<Item, Key>(*found))));
@@ -115,7 +116,7 @@ class [[nodiscard]] state_cursor {
   void next() && = delete;  // A loop would start a new scan each time. Store the cursor in a variable.
 
  private:
-  activation_context* activation_;
+  detail::collection_context* collections_;
   detail::item_scan scan_;
 };
 
