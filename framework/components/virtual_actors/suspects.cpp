@@ -116,8 +116,9 @@ crash_recorder crash_recorder_for(const actor_storage& stored, std::string work)
 }
 
 crash_recorder excuse_replica(const runtime_context& runtime, crash_recorder next) {
-  const auto leave = [self = runtime.self](const storage::row& row) -> result<storage::row_update> {
-    auto directory = parse_directory(row.bytes);
+  const auto leave = [self = runtime.self,
+                      shards = runtime.shards](const storage::row& row) -> result<storage::row_update> {
+    auto directory = parse_directory(row.bytes, shards);
     if (!directory) return directory.error();
     for (auto& listed : directory->replicas)
       if (listed.id.node == self) listed.weight = 0;
@@ -132,7 +133,8 @@ void review_suspects(actor_storage& stored) {
   const auto shard = stored.runtime().assignment_of(stored.shard());
   auto& suspects = stored.stage().head.suspects;
   for (auto& known : suspects) {
-    const bool has_died = shard.previous_death <= known.updated_at && known.updated_at < shard.last_death;
+    const bool has_died = shard.previous_death != 0 && shard.previous_death <= known.updated_at &&
+                          known.updated_at < shard.last_death;
     if (known.phase == CRASHED || (known.phase == RUNNING && has_died)) count_death(stored, known);
     known.phase = IDLE;
   }

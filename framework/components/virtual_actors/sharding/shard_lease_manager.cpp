@@ -189,11 +189,11 @@ void shard_lease_manager::apply_local_changes(directory& proposed, time_point no
     // Remove the entry that an earlier instance of this replica may have left in the shard directory.
     if (const auto* const earlier = proposed.find(self_))
       proposed.evict(self_, has_died(*earlier), wall_micros);
-    // A replica that returns was only paused or cut off, so it withdraws the record of its death.
+    // A replica that returns was only paused or cut off, which ends the series of deaths.
     for (auto& assignment : proposed.shards)
       if (evicted_at_ && assignment.previous_owner == self_ &&
           assignment.last_death == assignment.settled_term)
-        assignment.last_death = std::exchange(assignment.previous_death, 0);
+        assignment.last_death = assignment.previous_death = 0;
     proposed.replicas.push_back({{self_, local.epoch},
                                  generation_,
                                  local.name,

@@ -137,7 +137,9 @@ TEST_CASE("neither crashes that name other work nor pauses count against long wo
       cluster.run("ann", "remind");
       for (int i = 0; i < 7; ++i) {
         const auto index = cluster.await_busy_node();
-        if (is_paused) {
+        if (is_paused && i == 0) {
+          sim.kill(index), sim.restart(index);
+        } else if (is_paused) {
           sim.freeze(index), sim.wait(20s), sim.thaw(index), sim.wait(10s);
         } else {
           cluster.stub().run(std::to_string(i), "crash", 0).timeout(100ms).then([](const auto&) {});
