@@ -213,7 +213,7 @@ TEST_CASE("unknown header fields and flags are ignored") {
     raw.bytes.insert(raw.bytes.begin() + 96, 16, std::byte{0xff});
     raw.set<uint8_t>(1, 14);
   }
-  SUBCASE("all unknown flags are set") { raw.set<uint16_t>(2, 0xfff1); }
+  SUBCASE("all unknown flags are set") { raw.set<uint16_t>(2, 0xffc1); }
   check_full_request(raw);
 }
 
