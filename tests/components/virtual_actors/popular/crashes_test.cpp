@@ -72,7 +72,7 @@ struct crash_cluster : puppet_cluster {
   }
   void check_quarantined() const {
     sim.check(last_error.find("nodes crashed while they ran it") != std::string::npos,
-              "the error says why: " + last_error);
+              "the error names the cause: " + last_error);
     sim.check(has_logged("; it is quarantined"), "the quarantine is logged");
   }
 

@@ -125,7 +125,7 @@ TEST_CASE("store health: a replica whose store is slower than its lease gives up
     sim.wait(10s);
     set_cells(sim, cells, 2);
     sim.check(read_cells(sim, cells, 2) == std::set<std::string>{"cell-2", "cell-3"}, "the others take over");
-    sim.check(sim.log().find("longer than hosting.actors.lease") != std::string::npos, "it says why");
+    sim.check(sim.log().find("longer than hosting.actors.lease") != std::string::npos, "the cause is logged");
   });
 }
 
