@@ -194,7 +194,7 @@ TEST_CASE("a recorded request has the same header and parameters, also if it is 
       const auto head = wire::read_request(recorded.frame(name, frame_kind::request)).value();
       const auto& attempt = head.attempt;
       CHECK(head.service_key == wire::service_key_of(cart_method.service));
-      CHECK(head.method == method_id{cart_method.interface_id, cart_method.ordinal});
+      CHECK(head.method_key == method_id{cart_method.interface_id, cart_method.ordinal});
       CHECK(std::tuple(attempt.attempt.value, attempt.call.value, attempt.number) == std::tuple(7u, 8u, 2));
       CHECK(std::tuple(attempt.redirect_threshold, attempt.stream_credit, attempt.sent_micros) ==
             std::tuple(5u, 1u << 17, 9u));

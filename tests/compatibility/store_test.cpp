@@ -75,7 +75,10 @@ class blocking_store final : public storage::store {
   explicit blocking_store(const std::string& location) : inner_(storage::open(location).value()) {}
 
   void load(storage::row query, storage::callback<storage::row> on_done) override {
-    run(&store::load, query, on_done);
+    run<storage::row, storage::row>(&store::load, query, [&](troupe::result<storage::row> loaded) {
+      if (loaded) loaded->store_time = 0;  // Otherwise the nodes would follow PostgreSQL's real clock.
+      on_done(std::move(loaded));
+    });
   }
   void save(storage::row_update update, storage::callback<storage::save_result> on_done) override {
     run(&store::save, update, on_done);
