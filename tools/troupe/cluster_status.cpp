@@ -1,6 +1,8 @@
 #include "cluster_status.hpp"
 
+#include <algorithm>
 #include <optional>
+#include <thread>
 
 #include "fan_out.hpp"
 #include "node/admin/status_reader.hpp"
@@ -10,6 +12,8 @@ namespace troupe::command {
 node_statuses fetch_statuses(const connection& cluster, const std::vector<membership::member>& members,
                              unreachable_nodes on_unreachable) {
   const auto responses = fan_out(members, [&](const auto& member) {
+    // A burst would delay the calls of the nodes that share a core.
+    std::this_thread::sleep_for(std::min<duration>(10ms, duration(500ms) / std::ssize(members)));
     return cluster.admin().status().to_node(member.id.node).timeout(admin_call_timeout);
   });
   node_statuses statuses;

@@ -17,7 +17,7 @@ namespace troupe::command {
 using node_statuses = std::map<std::string, cluster_view::node_status>;  // by node name
 enum class unreachable_nodes : bool { warn, ignore };
 
-/// Queries `members` in parallel. The result omits those that do not respond.
+/// Queries `members` a few milliseconds apart. The result omits those that do not respond.
 node_statuses fetch_statuses(const connection& cluster, const std::vector<membership::member>& members,
                              unreachable_nodes on_unreachable = unreachable_nodes::warn);
 

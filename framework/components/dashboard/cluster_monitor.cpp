@@ -5,7 +5,6 @@
 #include <vector>
 
 #include <troupe/admin.troupe.hpp>
-#include <troupe/combinators.hpp>
 #include <troupe/timer.hpp>
 
 #include "actors/clock.hpp"
@@ -59,6 +58,8 @@ task<result<std::string>> cluster_monitor::render(std::string view,
   co_return co_await http::await_callback<result<std::string>>([&](auto on_done) {
     loop_.post([this, view, parameters, on_done, awaited = std::weak_ptr(is_awaited)] {
       if (awaited.expired()) return;
+      viewed_until_ = runtime::now() + idle_poll_interval;
+      if (const auto paused = std::exchange(idle_pause_, std::nullopt)) paused->set(true);
       on_done(render_view({history_, problems_, runtime::now(), clock_offset_, cluster_, node_.name}, view,
                           parameters));
     });
@@ -79,10 +80,20 @@ void cluster_monitor::record_unavailable_call(std::string service) {
 
 task<> cluster_monitor::poll_forever() {
   co_await sleep(first_poll_delay);
-  for (;;) {
-    co_await poll_cluster();
-    co_await sleep(std::max<duration>(history_.now() + history_.poll_interval() - runtime::now(), 1ms));
+  for (;;) co_await poll_cluster();
+}
+
+task<> cluster_monitor::pause(std::size_t member_count) {
+  const auto shares = static_cast<duration::rep>(member_count);
+  const auto interval = history_.poll_interval();
+  if (runtime::now() < viewed_until_ || history_.times().empty()) {
+    co_await sleep(interval / shares);
+    co_return;
   }
+  const auto ended = idle_pause_.emplace();
+  loop_.post_at(runtime::now() + std::max(interval, idle_poll_interval) / shares,
+                [ended] { ended.set(true); });
+  co_await ended;
 }
 
 task<poll_result> cluster_monitor::read_membership() {
@@ -105,23 +116,44 @@ task<poll_result> cluster_monitor::read_membership() {
   co_return poll;
 }
 
+task<std::vector<membership::member>> cluster_monitor::running_members() const {
+  auto report = co_await http::await_callback<membership::gossip_actor::report>(node_.inspect_membership);
+  std::erase_if(report.members, has_departed);
+  co_return std::move(report.members);
+}
+
 task<> cluster_monitor::poll_cluster() {
-  auto poll = co_await read_membership();
-  std::vector<std::string> names;
-  std::vector<task<result<node_status>>> requests;
-  for (const auto& member : poll.members) {
-    if (member.state != membership::state::alive && member.state != membership::state::suspect) continue;
-    names.push_back(member.name);
-    requests.push_back(fetch_status(member.id.node));
+  std::map<std::string, oneshot<result<node_status>>> pending;
+  const auto start_call = [&](const membership::member& member) {
+    tasks_->spawn(deliver_status(member.id.node, pending.try_emplace(member.name).first->second));
+  };
+  auto members = co_await running_members();
+  if (members.empty()) co_await pause(1);
+  for (const auto& member : members) {
+    co_await pause(members.size());
+    start_call(member);
   }
-  auto statuses = co_await when_all(std::move(requests));
-  for (std::size_t i = 0; i < names.size(); ++i) poll.statuses.emplace(names[i], std::move(statuses[i]));
+  // Without the members that have joined meanwhile, a rollout would look like a drop in traffic.
+  members = co_await running_members();
+  for (const auto& member : members) {
+    if (pending.contains(member.name)) continue;
+    co_await sleep(min_call_spacing);
+    start_call(member);
+  }
+  std::map<std::string, result<node_status>> statuses;
+  for (const auto& entry : pending) statuses.emplace(entry.first, co_await entry.second);
+  auto poll = co_await read_membership();
+  poll.statuses = std::move(statuses);
 
   // Follow only real changes of the wall clock, so that the page can identify an entry by its time.
   const auto offset = runtime::wall_time() - runtime::now().time_since_epoch();
   if (std::chrono::abs(offset - clock_offset_) > 1s) clock_offset_ = offset;
   history_.add_poll(std::move(poll));
   problems_.update(find_problems(history_), history_.now());
+}
+
+task<> cluster_monitor::deliver_status(node_id node, oneshot<result<node_status>> status) const {
+  status.set(co_await fetch_status(node));
 }
 
 task<result<node_status>> cluster_monitor::fetch_status(node_id node) const {

@@ -1,5 +1,6 @@
 // The source of the dashboard's data. It polls `Admin.status` on every member, keeps the history, and renders
-// the dashboard's views from it. An open page therefore causes no polls of its own.
+// the dashboard's views from it. It polls more often while a page is open, however many pages there are.
+// The calls of one poll are spread over its interval, because a burst delays the nodes that share a core.
 //
 // The monitor has an event loop of its own. It thus neither delays the gateway's calls in a large cluster,
 // nor depends on the worker pool, which a stuck service may be blocking.
@@ -8,7 +9,9 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include <troupe/result.hpp>
 #include <troupe/task.hpp>
@@ -40,9 +43,13 @@ class cluster_monitor final : public gateway::dashboard_backend {
  private:
   task<> poll_forever();
   task<> poll_cluster();
+  task<std::vector<membership::member>> running_members() const;
+  /// Waits for one member's share of the poll interval.
+  task<> pause(std::size_t member_count);
   /// Returns the gateway's member list and its new membership events.
   task<poll_result> read_membership();
   task<result<node_status>> fetch_status(node_id node) const;
+  task<> deliver_status(node_id node, oneshot<result<node_status>> status) const;
 
   const gateway::node_interface& node_;
   net::event_loop loop_;
@@ -51,7 +58,9 @@ class cluster_monitor final : public gateway::dashboard_backend {
   cluster_history history_;
   problem_log problems_;
   std::string cluster_;
-  duration clock_offset_{0};  // see `view_source`
+  duration clock_offset_{0};                 // see `view_source`
+  time_point viewed_until_{};                // Until this time, a page counts as open.
+  std::optional<oneshot<bool>> idle_pause_;  // ends early when a page opens
   std::uint64_t last_event_ = 0;
   std::map<std::string, double> unavailable_calls_;  // since the last poll, by service
 };

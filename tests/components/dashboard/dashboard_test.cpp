@@ -142,6 +142,21 @@ TEST_CASE_FIXTURE(dashboard_fixture,
                             R"(troupe_client_calls_total{service="troupe.Admin",method="status")"));
 }
 
+TEST_CASE_FIXTURE(dashboard_fixture, "the gateway polls slowly unless a page is open") {
+  const auto polls = [&] {
+    const std::string series =
+        R"(troupe_server_requests_total{service="troupe.Admin",method="status",code="OK"} )";
+    const auto metrics = get("/metrics").body;
+    const auto found = metrics.find(series);
+    return found == std::string::npos ? 0 : std::stoi(metrics.substr(found + series.size()));
+  };
+  REQUIRE(lab::eventually([&] { return polls() > 0; }));
+  std::this_thread::sleep_for(3s);
+  CHECK(polls() == 1);
+  CHECK(dashboard_view(server, "summary")["isStale"] == false);
+  CHECK(lab::eventually([&] { return polls() >= 3; }));
+}
+
 TEST_CASE("a gateway that only observes the cluster records its membership events") {
   const node seed(lab::options_of("seed"));
   node leaving(lab::options_of("leaving", {lab::address_of(seed)}));

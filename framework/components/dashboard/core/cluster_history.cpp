@@ -13,10 +13,6 @@ namespace {
 
 constexpr std::size_t max_restarts = 100;
 
-bool has_departed(const membership::member& member) {
-  return member.state == membership::state::dead || member.state == membership::state::left;
-}
-
 /// Returns the entry of `map` with the key `name`, or an empty one.
 template <class Entry>
 const Entry& find_or_empty(const std::map<std::string, Entry>& map, const std::string& name) {
@@ -101,12 +97,15 @@ void cluster_history::add_poll(poll_result poll) {
   begin_interval();
   for (auto& [name, node] : nodes_) {
     const auto response = poll.statuses.find(name);
-    if (response != poll.statuses.end() && response->second) {
+    if (response == poll.statuses.end()) {
+      node.missed_polls = 0;
+    } else if (response->second) {
       add_status(name, node, *std::move(response->second), elapsed);
-      continue;
+    } else {
+      ++node.missed_polls;
+      node.poll_error = response->second.error();
     }
-    ++node.missed_polls;
-    if (response != poll.statuses.end()) node.poll_error = response->second.error();
+    if (node.departed_at || response == poll.statuses.end()) node.status.reset();
   }
   for (const auto& [service, count] : poll.unavailable_calls) {
     client_counters counters;
@@ -123,7 +122,7 @@ duration cluster_history::poll_interval() const {
   for (const auto& [name, service] : services_)
     replicas += std::ranges::count_if(service.replicas,
                                       [](const auto& replica) { return !replica.second.departed_at; });
-  return std::max<duration>({2s, nodes * 10ms, replicas * 2ms});
+  return std::max<duration>({2s, nodes * min_call_spacing, replicas * 2ms});
 }
 
 double cluster_history::rate_of(double count) const {
@@ -174,7 +173,6 @@ void cluster_history::update_members(std::vector<membership::member> members) {
       continue;
     auto& node = nodes_[member.name];
     node.departed_at = has_departed(member) ? std::optional(member.state_since) : std::nullopt;
-    if (node.departed_at) node.status.reset();
     node.reporter = member.reporter ? names[member.reporter] : "";
     node.member = std::move(member);
   }
@@ -225,7 +223,9 @@ void cluster_history::begin_interval() {
 
 void cluster_history::add_status(const std::string& name, node_history& node, node_status status,
                                  duration elapsed) {
-  const auto previous = find_baseline(status, std::exchange(node.status, std::nullopt), elapsed);
+  // A process that has started during one poll may first be called in the next.
+  const auto previous = find_baseline(status, std::exchange(node.status, std::nullopt),
+                                      std::clamp(status.uptime, elapsed, 2 * elapsed));
 
   auto& point = node.points.back();
   point.resident_bytes = static_cast<float>(status.resident_bytes);

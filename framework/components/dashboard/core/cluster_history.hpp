@@ -23,6 +23,10 @@ namespace troupe::dashboard {
 
 /// How long the history keeps a point, a departed node or replica, and a resolved problem.
 inline constexpr duration retention = 15min;
+/// The shortest time between two polls while no page is open.
+inline constexpr duration idle_poll_interval = 15s;
+/// The shortest time between two calls of one poll.
+inline constexpr duration min_call_spacing = 10ms;
 /// Current rates and percentiles are computed over this time, or over one poll if that is longer.
 inline constexpr duration current_window = 10s;
 /// How long the full counters of a replica are kept.
@@ -127,8 +131,8 @@ class cluster_history {
  public:
   /// Adds a poll, and drops the data that has become too old. REQUIRES: `poll.time` is later than `now()`.
   void add_poll(poll_result poll);
-  /// Returns the time between two polls: 2 s, or 10 ms for each node, or 2 ms for each replica, whichever is
-  /// longest.
+  /// Returns the time between two polls while a page is open: 2 s, or 10 ms for each node, or 2 ms for each
+  /// replica, whichever is longest.
   duration poll_interval() const;
 
   /// Returns the time of the last poll.

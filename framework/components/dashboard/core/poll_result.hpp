@@ -25,13 +25,17 @@ using cluster_view::node_status;
 using cluster_view::replica_counters;
 using cluster_view::server_counters;
 
+inline bool has_departed(const membership::member& member) {
+  return member.state == membership::state::dead || member.state == membership::state::left;
+}
+
 struct poll_result {
-  time_point time{};    // when the poll started
+  time_point time{};    // when the poll ended
   std::string gateway;  // the name of the polling node
   /// The gateway's member list, including the members that are dead or have left.
   std::vector<membership::member> members;
   std::vector<membership::past_event> events;  // the membership events since the previous poll
-  /// The response of each member that was polled, by its name.
+  /// The response of each member that was polled, by its name. A member that has just joined has none.
   std::map<std::string, result<node_status>> statuses;
   /// By service, the calls since the previous poll that failed in the gateway because no replica was
   /// available.

@@ -155,7 +155,8 @@ std::string render_summary(const view_source& source) {
       .add("gateway", source.gateway)
       .add_json("hasPolled", json_bool(!history.times().empty()))
       .add_json("time", json_time(source, history.now()))
-      .add_json("isStale", json_bool(source.now > history.now() + 3 * history.poll_interval()))
+      .add_json("isStale",
+                json_bool(source.now > history.now() + idle_poll_interval + 3 * history.poll_interval()))
       .add_json("totals", render_totals(history))
       .add_json("problemCount", std::to_string(source.problems.active_count()))
       .add_json("problems", json_list(source.problems.active(), problem_to_json))

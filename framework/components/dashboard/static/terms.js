@@ -13,8 +13,8 @@ const explanations = {
     "The requests in flight at the replica, compared with the median of the replicas at the same distance. The value " +
     "is 0.50 at the median, 0.75 with two requests more, and 0.25 with two fewer.",
   zone:
-    "The distance from the caller: 0 on the same node, 0.25 in the same zone, 0.6 in the same region, and otherwise 1. " +
-    "In a cluster without zones, all other nodes have 0.25, so the term only favors the caller's own node.",
+    "The value is 0 for the replicas nearest to the caller, and rises for another node, another zone and another " +
+    "region. It rises less while the nearer replicas are queueing or slow.",
   ejected:
     "The value is 1 while outlier detection has ejected the replica, or while it does not respond to keepalive pings.",
   suspected: "The value is 1 if the replica's node is suspected of having failed.",

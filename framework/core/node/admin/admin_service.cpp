@@ -9,6 +9,8 @@
 
 #include <unistd.h>
 
+#include <troupe/offload.hpp>
+
 #include "actors/clock.hpp"
 #include "api/callback_awaiter.hpp"
 #include "base/admin_services.hpp"
@@ -16,6 +18,7 @@
 #include "base/glob.hpp"
 #include "base/os/resource_limits.hpp"
 #include "base/os/resource_usage.hpp"
+#include "base/os/thread.hpp"
 #include "net/network_fault_injector.hpp"
 #include "node/admin/policy_manager.hpp"
 #include "node/admin/serialization.hpp"
@@ -395,11 +398,29 @@ void admin_service::write_services(capnp::List<admin::ServiceInfo>::Builder list
 }
 
 task<> admin_service::status(context&, StatusParams::Reader, StatusResults::Builder results) {
-  const auto snapshot = co_await await_callback<node_snapshot>(
+  const auto guard = co_await status_mutex_.lock();
+  auto taken = co_await await_callback<node_snapshot>(
       [this](auto on_result) { take_snapshot(node_, std::move(on_result)); });
-  if (!resource_limits_) resource_limits_.emplace(os::usable_cores(), os::usable_memory());
+  auto build = [this, snapshot = std::move(taken)] {
+    auto message = std::make_unique<capnp::MallocMessageBuilder>();
+    write_status(message->initRoot<admin::NodeStatus>(), snapshot);
+    return message;
+  };
+  using work = detail::work_outcome<decltype(build)>;
+  auto built = co_await await_callback<work::outcome_type>([&](auto on_result) {
+    auto job = [own_build = std::move(build), on_result]() mutable { on_result(work::run(own_build)); };
+    try {
+      if (!status_thread_ && node_.shared->engine.has_threads()) status_thread_.emplace();
+    } catch (const os::thread_error&) {
+      // A node at its limit on threads must still report its status.
+    }
+    status_thread_ ? status_thread_->post(std::move(job)) : job();
+  });
+  results.setStatus(work::unwrap(std::move(built))->getRoot<admin::NodeStatus>());
+}
 
-  auto builder = results.initStatus();
+void admin_service::write_status(admin::NodeStatus::Builder builder, const node_snapshot& snapshot) {
+  if (!resource_limits_) resource_limits_.emplace(os::usable_cores(), os::usable_memory());
   builder.setEpoch(node_.shared->self.epoch().value);
   builder.setUptimeMicros(to_micros(runtime::now() - node_.started()));
   builder.setCpuMicros(to_micros(os::cpu_time()));

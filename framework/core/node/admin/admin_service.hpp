@@ -10,8 +10,11 @@
 #include <utility>
 
 #include <troupe/admin.troupe.hpp>
+#include <troupe/synchronization.hpp>
 
+#include "actors/dedicated_thread.hpp"
 #include "node/admin/managed_node.hpp"
+#include "node/admin/node_metrics.hpp"
 
 namespace troupe {
 
@@ -60,6 +63,8 @@ class admin_service final : public admin::AdminService {
   bool check_faults_allowed(context& ctx, const char* method);
   void write_services(capnp::List<admin::ServiceInfo>::Builder list,
                       const std::vector<server::service_report>& hosted, store_error detail) const;
+  /// Runs on `status_thread_`.
+  void write_status(admin::NodeStatus::Builder builder, const node_snapshot& snapshot);
   void write_calls(capnp::List<admin::RecentCall>::Builder list,
                    const std::vector<router::recent_call>& recent) const;
   void audit(context& ctx, std::string_view method, const std::string& target = {}) const {
@@ -72,6 +77,10 @@ class admin_service final : public admin::AdminService {
   /// Counts the open `watch` streams of each caller, keyed by the caller's name. Every stream holds a
   /// `shared_ptr` to its caller's value, so the `use_count` is the number of streams.
   std::map<std::string, std::weak_ptr<const bool>> watch_streams_by_caller_;
+  async_mutex status_mutex_;  // Requests wait here, where they can be shed and hold no snapshot yet.
+  /// Building a status would delay the loop's calls, and must work while a stuck service or a slow database
+  /// occupies the shared threads. Declared last, because its jobs use the other members.
+  std::optional<runtime::dedicated_thread> status_thread_;
 };
 
 }  // namespace troupe

@@ -97,7 +97,7 @@ constexpr std::array all_options = {
     option_of<&gateway_options::dashboard>(
         "dashboard", any_value(),
         "Serve the web dashboard on gateway.listen. To record its history, the gateway connects to all "
-        "members and polls each of them every few seconds, even while no page is open. If you run many "
+        "members and polls each of them every 15 s, or every 2 s while a page is open. If you run many "
         "gateways, enable it on only a few. It needs troupe::dashboard, and by default is served if the "
         "program links that library."),
     option_of<&gateway_options::max_connections>(

@@ -194,7 +194,28 @@ TEST_CASE_FIXTURE(cart_cluster,
   CHECK(history.events().actions().back().description == "injected");
 }
 
+TEST_CASE("a replica that is replaced during a slow poll leaves no gap in the traffic") {
+  fake_cluster cluster;
+  cluster.add_nodes("old", 1, "shop.Cart");
+  cluster.run(2s);
+  cluster.serve("old-1", 150);
+  cluster.nodes.at("old-1").status.uptime += 15s;
+  cluster.add_nodes("new", 1, "shop.Cart");
+  cluster.serve("new-1", 200);
+  cluster.nodes.at("new-1").status.uptime = 20s;
+  cluster.leave("old-1");
+  poll_result poll{.time = cluster.now + 15s};
+  for (const auto& [name, node] : cluster.nodes) {
+    poll.members.push_back(node.member);
+    poll.statuses.emplace(name, node.status);
+  }
+  cluster.history.add_poll(std::move(poll));
+  CHECK(cluster.history.cluster_points().back().requests == doctest::Approx(20));
+}
+
 TEST_CASE_FIXTURE(cart_cluster, "the summary shows if polling has stopped") {
+  CHECK(view("summary")["isStale"] == false);
+  now += 17s;  // the time between two polls if a page has just opened
   CHECK(view("summary")["isStale"] == false);
   now += 10s;
   CHECK(view("summary")["isStale"] == true);
