@@ -7,6 +7,7 @@
 
 #include "actors/adaptive_executor.hpp"
 #include "actors/blocking.hpp"
+#include "actors/clock.hpp"
 #include "base/os/thread.hpp"
 
 #if TROUPE_HAS_ASAN
@@ -67,12 +68,38 @@ os::executor& actor_runtime::pool() {
   return loop();
 }
 
-void actor_runtime::start(std::shared_ptr<pinned_actor> actor, os::executor& executor,
+void actor_runtime::start(const std::shared_ptr<pinned_actor>& actor, os::executor& executor,
                           exit_listener on_exited) {
-  const bool uses_pool = &executor == &system_ || dynamic_cast<adaptive_executor*>(&executor) != nullptr;
-  const auto time_slice = uses_pool ? pool_time_slice : thread_time_slice;
-  pinned_actor::start(std::move(actor), system_, executor, time_slice, std::move(on_exited),
-                      weak_work_token_.lock());
+  auto run = [actor, on_exited = std::move(on_exited)] {
+    return actor->on_wake_up(thread_time_slice, on_exited);
+  };
+  actor->start(system_.spawn(executor, std::move(run), weak_work_token_.lock()));
+}
+
+void actor_runtime::start_on_pool(const std::shared_ptr<pinned_actor>& actor, const run_queue& queue,
+                                  exit_listener on_exited) {
+  auto& home = loop(queue.loop_index());
+  if (!has_threads()) return start(actor, home, std::move(on_exited));
+  const auto executor = std::make_shared<adaptive_executor>(home);
+  auto run_on_pool_thread = [actor, executor, on_exited = std::move(on_exited)] {
+    const auto started = now();
+    const auto step = actor->on_wake_up(pool_time_slice, on_exited);
+    executor->record_run(now() - started);
+    return step;
+  };
+  executor->send_to_pool = system_.spawn(system_, std::move(run_on_pool_thread), weak_work_token_.lock());
+  // This needs no CAF message. An actor that has been woken gets no other wake-up until it waits again, so it
+  // can neither run elsewhere nor exit meanwhile.
+  executor->run_in_place = [&woken = *actor, &self = *executor] {
+    const auto started = now();
+    const auto step = woken.run(thread_time_slice);
+    self.record_run(now() - started);
+    if (step != next_step::wait) self.send_to_pool();
+  };
+  actor->start([executor, work_token = weak_work_token_] {
+    const auto keeps_home_alive = work_token.lock();
+    executor->schedule();
+  });
 }
 
 void actor_runtime::run_on_pool(std::function<void()> work) {

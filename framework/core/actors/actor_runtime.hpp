@@ -65,7 +65,12 @@ class actor_runtime {
 
   /// Starts `actor` on `executor`, which must remain valid until the actor has exited. `on_exited`, if set,
   /// runs on that executor after `pinned_actor::on_exit`.
-  void start(std::shared_ptr<pinned_actor> actor, os::executor& executor, exit_listener on_exited = {});
+  void start(const std::shared_ptr<pinned_actor>& actor, os::executor& executor,
+             exit_listener on_exited = {});
+  /// Starts `actor` on the worker pool, with an `adaptive_executor` whose home is the loop of `queue`. In a
+  /// simulation, the actor runs on that loop.
+  void start_on_pool(const std::shared_ptr<pinned_actor>& actor, const run_queue& queue,
+                     exit_listener on_exited = {});
   /// Creates an actor from `arguments`, and starts it on `executor`.
   template <class Actor, class... Arguments>
   std::shared_ptr<Actor> spawn(os::executor& executor, Arguments&&... arguments) {

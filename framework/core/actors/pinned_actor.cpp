@@ -85,16 +85,15 @@ void pinned_actor::wait_for_exit() const {
   has_exited_.wait(false);
 }
 
-void pinned_actor::start(std::shared_ptr<pinned_actor> self, actor_system& system, os::executor& executor,
-                         duration time_slice, exit_listener on_exited, std::shared_ptr<void> lifetime) {
-  const auto state = self->wake_state_;
-  auto on_wake_up = [self = std::move(self), time_slice, on_exited = std::move(on_exited)] {
-    const auto step = self->run(time_slice);
-    if (step == next_step::exit) os::abort_on_exception("actor scheduler", [&] { self->finish(on_exited); });
-    return step;
-  };
-  state->send = system.spawn(executor, std::move(on_wake_up), std::move(lifetime));
-  state->send();
+void pinned_actor::start(std::function<void()> send_wake_up) {
+  wake_state_->send = std::move(send_wake_up);
+  wake_state_->send();
+}
+
+next_step pinned_actor::on_wake_up(duration time_slice, const exit_listener& on_exited) {
+  const auto step = run(time_slice);
+  if (step == next_step::exit) os::abort_on_exception("actor scheduler", [&] { finish(on_exited); });
+  return step;
 }
 
 next_step pinned_actor::run(duration time_slice) {

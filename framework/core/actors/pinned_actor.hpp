@@ -97,9 +97,9 @@ class pinned_actor {
  private:
   friend class actor_runtime;
 
-  /// Starts the CAF actor. It keeps `self` alive until it exits.
-  static void start(std::shared_ptr<pinned_actor> self, actor_system& system, os::executor& executor,
-                    duration time_slice, exit_listener on_exited, std::shared_ptr<void> lifetime);
+  /// Starts the actor. `send_wake_up` must make its CAF actor call `on_wake_up`.
+  void start(std::function<void()> send_wake_up);
+  next_step on_wake_up(duration time_slice, const exit_listener& on_exited);
   /// Runs turns until there is no more work, or `time_slice` has passed.
   next_step run(duration time_slice);
   void run_turn();

@@ -12,6 +12,7 @@
 #include <pthread.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/timerfd.h>
 
 #include "base/os/thread.hpp"
 #include "net/event_loop.hpp"
@@ -53,7 +54,8 @@ void dispatch_events(watched_fd& handler, std::uint32_t events) {
 epoll_backend::epoll_backend(event_loop& loop)
     : loop_(loop),
       epoll_fd_(require_valid(::epoll_create1(EPOLL_CLOEXEC))),
-      wake_fd_(require_valid(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC))) {
+      wake_fd_(require_valid(::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC))),
+      standby_(require_valid(::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC))) {
   // An edge-triggered eventfd reports every write, so the loop never has to read it.
   epoll_event wake_event{.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
   if (::epoll_ctl(epoll_fd_.get(), EPOLL_CTL_ADD, wake_fd_.get(), &wake_event) != 0) throw_start_error();
@@ -136,6 +138,7 @@ void epoll_backend::handle_sockets() {
   const bool has_jobs = !ready_jobs_.empty() || guest_job_;
   // Only a poll that does not sleep shows whether the loop is idle.
   const bool may_sleep = !has_jobs && !busy_since_ && state_.compare_exchange_strong(expected, state::asleep);
+  if (may_sleep) standby_.rest();
   std::array<epoll_event, max_events_per_poll> events;  // NOLINT(*-member-init): epoll_wait fills it
   const int count = ::epoll_wait(epoll_fd_.get(), events.data(), events.size(), may_sleep ? -1 : 0);
   if (count < 0 && errno != EINTR) throw std::system_error(errno, std::generic_category(), "epoll_wait");

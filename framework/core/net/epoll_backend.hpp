@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "base/os/fork_detector.hpp"
-#include "base/os/standby.hpp"
 #include "net/loop_backend.hpp"
 #include "net/socket.hpp"
+#include "net/standby.hpp"
 
 namespace troupe::net {
 
@@ -62,7 +62,7 @@ class epoll_backend final : public loop_backend {
   std::atomic<state> state_{state::awake};
   std::mutex mutex_;
   job_list remote_jobs_;  // posted by other threads; guarded by `mutex_`
-  os::standby standby_;
+  standby standby_;
   std::thread thread_, second_thread_;
 };
 

@@ -346,8 +346,9 @@ void node_impl::start_actors() {
   runtime_->loop().post([this, announce] { policies_->start(announce); });
   runtime_->start(gossip_, runtime_->loop());
   server().start();
-  task_runner_ = runtime_->spawn<task_runner>(runtime_->pool(), runtime_->make_run_queue(), port,
-                                              handler_log_, telemetry);
+  const auto task_queue = runtime_->make_run_queue();
+  task_runner_ = std::make_shared<task_runner>(task_queue, port, handler_log_, telemetry);
+  runtime_->start_on_pool(task_runner_, *task_queue);
   start_client_interceptors();
   warn_about_tls_mode(options.trust.tls, *shared->log);
   // A node that only watches the cluster without joining it may not know the cluster's name yet.

@@ -19,7 +19,6 @@
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
-#include "actors/adaptive_executor.hpp"
 #include "actors/dedicated_thread.hpp"
 #include "actors/pinned_actor.hpp"
 #include "actors/run_queue.hpp"
@@ -62,7 +61,6 @@ struct service_spec {
 /// One instance of a service: an actor that runs the service's handlers, never more than one at a time.
 struct service_instance {
   std::unique_ptr<runtime::dedicated_thread> thread;  // Set only for `placement::thread`.
-  std::unique_ptr<runtime::adaptive_executor> pool;   // Set only for a single instance on the pool.
   std::shared_ptr<runtime::pinned_actor> actor;       // Null while the instance is down.
   std::shared_ptr<runtime::run_queue> queue;          // The actor's pending work. Replaced on every restart.
   queue_consumer requests;  // The instance's place in one of `hosted_service::queues`.

@@ -18,14 +18,12 @@ constexpr duration max_turn_duration = 1ms;
 }  // namespace
 
 service_actor::service_actor(handler_factory make_handler, queue_consumer requests,
-                             std::shared_ptr<runtime::run_queue> queue, net::event_loop* loop,
-                             runtime::adaptive_executor* executor)
+                             std::shared_ptr<runtime::run_queue> queue, net::event_loop* loop)
     : make_handler_(std::move(make_handler)),
       requests_(*requests.queue),
       index_(requests.instance),
       queue_(std::move(queue)),
-      loop_(loop),
-      executor_(executor) {}
+      loop_(loop) {}
 
 void service_actor::begin() {
   const runtime::run_queue::scope queue_scope(queue_);
@@ -42,10 +40,9 @@ void service_actor::begin() {
 void service_actor::turn() {
   const runtime::run_queue::scope queue_scope(queue_);
   queue_->set_active(true);
-  const auto started = now_ = runtime::now();
+  now_ = runtime::now();
   queue_->run(*this);
   const bool can_continue = start_requests();
-  if (executor_ != nullptr) executor_->record_turn(now_ - started);
   queue_->set_active(can_continue);
   if (can_continue) request_turn();
   if (loop_ != nullptr) loop_->flush();
@@ -94,7 +91,6 @@ void service_actor::on_exit() {
   requests_.detach(index_).clear();
   queue_->close();
   handler_.reset();
-  if (executor_ != nullptr) executor_->reset();
   (void)requests_.detach(index_);  // Wakes another instance, because the handlers have freed their slots.
   if (loop_ != nullptr) loop_->flush();
 }

@@ -6,7 +6,6 @@
 #include <memory>
 #include <vector>
 
-#include "actors/adaptive_executor.hpp"
 #include "actors/pinned_actor.hpp"
 #include "actors/run_queue.hpp"
 #include "base/os/fork_detector.hpp"
@@ -27,10 +26,8 @@ class service_actor final : public runtime::pinned_actor, private runtime::run_q
   /// Creates the actor for one instance of a service. The queue of `requests` must outlive the actor, and
   /// each restart of the instance needs a new `queue`. `loop` is the event loop if the actor runs on it, and
   /// null otherwise. If it is set, the actor flushes the loop's pending output each time it has run.
-  /// `executor`, if not null, is told how long the turns are.
   service_actor(handler_factory make_handler, queue_consumer requests,
-                std::shared_ptr<runtime::run_queue> queue, net::event_loop* loop,
-                runtime::adaptive_executor* executor = nullptr);
+                std::shared_ptr<runtime::run_queue> queue, net::event_loop* loop);
 
  protected:
   void begin() override;
@@ -53,7 +50,6 @@ class service_actor final : public runtime::pinned_actor, private runtime::run_q
   std::size_t index_;  // of this instance in `requests_`
   std::shared_ptr<runtime::run_queue> queue_;
   net::event_loop* loop_;
-  runtime::adaptive_executor* executor_;
   std::vector<request_ptr> dropped_;
   std::unique_ptr<request_handler> handler_;
   time_point now_{};  // The time at which the latest step ended, which saves clock reads.

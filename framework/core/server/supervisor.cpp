@@ -54,7 +54,7 @@ void supervisor::launch(hosted_service& service, service_instance& instance) {
   const auto queue =
       shared_.engine.make_run_queue(is_event_loop(service.spec.config.runs_on) ? &loop_ : nullptr);
   auto* const loop = loop_for(service, *queue);
-  os::executor* executor = loop != nullptr ? loop : &shared_.engine.pool();
+  os::executor* executor = loop;
   if (loop == nullptr && service.spec.config.runs_on == placement::thread) {
     try {
       if (!instance.thread) instance.thread = std::make_unique<runtime::dedicated_thread>();
@@ -62,14 +62,10 @@ void supervisor::launch(hosted_service& service, service_instance& instance) {
       return handle_failure(service, instance, failure.what());
     }
     executor = instance.thread.get();
-  } else if (loop == nullptr && service.instances.size() == 1) {
-    // A service with several instances has asked for several cores, so it always uses the pool's threads.
-    if (!instance.pool) instance.pool = std::make_unique<runtime::adaptive_executor>(*executor);
-    executor = instance.pool.get();
   }
   instance.requests.queue->set_readiness(instance.requests.instance, instance.status.state);
-  auto actor = std::make_shared<service_actor>(make_factory(service, instance), instance.requests, queue,
-                                               loop, instance.pool.get());
+  auto actor =
+      std::make_shared<service_actor>(make_factory(service, instance), instance.requests, queue, loop);
   {
     const auto guard = service.lock();
     instance.queue = queue;
@@ -77,9 +73,11 @@ void supervisor::launch(hosted_service& service, service_instance& instance) {
     if (service.admission.lifecycle().current_phase() != phase::serving)
       service.admission.lifecycle().on_launch(now);
   }
-  shared_.engine.start(instance.actor, *executor, [this, post = post_, &service, &instance](auto failure) {
+  const auto on_exited = [this, post = post_, &service, &instance](const std::string& failure) {
     post([this, &service, &instance, failure] { on_instance_exited(service, instance, failure); });
-  });
+  };
+  if (executor == nullptr) return shared_.engine.start_on_pool(instance.actor, *queue, on_exited);
+  shared_.engine.start(instance.actor, *executor, on_exited);
 }
 
 net::event_loop* supervisor::loop_for(const hosted_service& service, const runtime::run_queue& queue) const {

@@ -1,26 +1,32 @@
 // Lets a thread set its duty aside for a short job, with a second thread that takes over if the job blocks.
 //
 // Exactly one of the two threads has the duty at any time, and everything that it did happens before the
-// other thread takes over. The standby thread looks at the job once in each `check_interval`, and sleeps
-// without a timeout while no jobs run.
+// other thread takes over. The standby thread sleeps on a timer, which the thread on duty starts with a job
+// and stops before it sleeps. So the standby wakes up only if that thread stays awake for a whole interval.
 //
 // Source: Schmidt et al., "Leader/Followers" (2000). Go's scheduler retakes a processor from a blocked system
 // call in the same way.
 #pragma once
 
 #include <atomic>
-#include <chrono>
-#include <condition_variable>
 #include <cstdint>
-#include <mutex>
+#include <utility>
 
-namespace troupe::os {
+#include <troupe/time.hpp>
+
+#include "net/socket.hpp"
+
+namespace troupe::net {
 
 /// Coordinates the two threads, which the owner of this object starts and joins.
 class standby {
  public:
-  /// A job that blocks interrupts the duty for one to two of these intervals.
-  static constexpr auto check_interval = std::chrono::milliseconds(2);
+  /// A job that blocks interrupts the duty for one to two of these intervals. A timer that is shorter than
+  /// the kernel's tick (4 ms on Debian) would reprogram the hardware each time it starts or stops.
+  static constexpr duration check_interval = 4ms;
+
+  /// `timer` is a blocking timerfd.
+  explicit standby(owned_fd timer) : timer_(std::move(timer)) {}
 
   /// Returns true if the other thread is in `wait_for_duty`.
   bool is_ready() const { return is_ready_.load(); }
@@ -28,10 +34,14 @@ class standby {
   /// other thread has taken over meanwhile. REQUIRES: `is_ready()`.
   template <class Job>
   bool run_off_duty(Job&& job) {
+    if (!is_timer_running_) set_timer(check_interval);
     auto released = ++changes_;
-    if (!is_watching_.load()) start_watching();
     job();
     return changes_.compare_exchange_strong(released, released + 1);
+  }
+  /// For the thread on duty, before it sleeps.
+  void rest() {
+    if (is_timer_running_) set_timer(duration::zero());
   }
   /// For the other thread: blocks until it has taken over. Returns false if the duty has ended instead.
   bool wait_for_duty();
@@ -39,13 +49,14 @@ class standby {
   void end_duty();
 
  private:
-  void start_watching();
+  /// An `interval` of zero stops the timer. REQUIRES: it is less than a second.
+  void set_timer(duration interval);
 
+  const owned_fd timer_;
+  bool is_timer_running_ = false;          // belongs to the thread on duty
   std::atomic<std::uint64_t> changes_{0};  // odd while a job runs and no thread has the duty
-  std::atomic<bool> is_ready_{false}, is_watching_{false};
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  bool has_ended_ = false;  // guarded by `mutex_`
+  std::atomic<std::uint64_t> overdue_{0};  // the `changes_` of the job that must end before the timer fires
+  std::atomic<bool> is_ready_{false}, has_ended_{false};
 };
 
-}  // namespace troupe::os
+}  // namespace troupe::net
