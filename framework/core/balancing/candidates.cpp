@@ -44,8 +44,6 @@ std::span<const float> candidates::scores() const {
   return *scratch_;
 }
 
-float candidates::lowest_score() const { return empty() ? excluded_score : std::ranges::min(scores()); }
-
 pick_result candidates::pick_lowest(random_source& random) const {
   const auto best = draw_lowest(scores(), static_cast<float>(settings().score_tolerance), random);
   return {indices_[best.index], best.runner_up};

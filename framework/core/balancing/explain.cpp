@@ -32,7 +32,7 @@ term_inputs term_inputs_of(const replica_estimates& estimates, replica_index i, 
           .relative_cost = inputs.costs.relative(inputs.cost),
           .load = inputs.load,
           .median_load = inputs.median_load,
-          .distance = inputs.distance};
+          .distance = estimates.info(i).distance};
 }
 
 /// Returns the reason why replica `i` is currently excluded, or an empty string if it can be picked.

@@ -30,7 +30,7 @@ class probing {
 
   // --- Token bucket ---
 
-  /// Adds `options::probes_per_call` tokens to the probe budget. Call it whenever a replica is picked.
+  /// Adds `options::probes_per_call` tokens to the probe budget. Call it for each pick that depends on load.
   void on_pick();
   /// Charges the budget for load probes when a busy replica returns a request unexecuted, with a load report.
   /// The charge is one token, plus `probes_per_call` to cancel out the tokens that `on_pick` adds when the

@@ -74,12 +74,13 @@ void replica_estimates::update_load(replica_index i, forecast& expected) const {
 }
 
 score_inputs replica_estimates::inputs(replica_index i, const forecast& expected) const {
+  const auto distance_index = static_cast<std::size_t>(table_->distance_to(i));
   score_inputs inputs{.ejected = is_ejected(i),
                       .cost = expected.cost,
                       .costs = costs(),
                       .load = expected.load,
-                      .median_load = baseline().median_load[static_cast<std::size_t>(table_->distance_to(i))],
-                      .distance = table_->distance_to(i),
+                      .median_load = baseline().median_load[distance_index],
+                      .zone = baseline().zone_terms[distance_index],
                       .suspected = table_->has_flag(i, health_flag::suspected),
                       .metrics = stats_->metrics().weighted_sum(i, baseline().now_seconds)};
   if (const stream_stats& streams = method_->streams(); !streams.empty()) {

@@ -154,7 +154,7 @@ std::optional<picked_replica> replica_set::pick(policy& pick_policy, const pick_
 
 picked_replica replica_set::apply_policy(policy& pick_policy, const candidates& replicas,
                                          const pick_args& args, random_source& random) {
-  probing_.on_pick();
+  if (!args.pinned_node && pick_policy.uses_load_reports()) probing_.on_pick();
   const pick_result choice =
       replicas.size() > 1 ? pick_policy.pick(replicas, args, random) : pick_result{replicas[0]};
   picked_replica picked;

@@ -89,7 +89,7 @@ class replica_set {
 
   /// Returns the replica to ask for its current load, or `nullopt` if no such probe is due. The target is one
   /// of the replicas that were eligible in the last pick. On average, `options::probes_per_call` probes are
-  /// due per pick. A probe is skipped if its target has a fresh load report.
+  /// due per pick that load reports can affect. A probe is skipped if its target has a fresh load report.
   std::optional<replica_index> next_probe_target(random_source& random, time_point now);
   /// Records the response to a load probe. Does nothing if no probe to that replica is in flight.
   void on_probe_response(replica_index replica, std::uint32_t generation, const rpc::load_report& load,

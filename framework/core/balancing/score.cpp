@@ -6,9 +6,6 @@ namespace troupe::balancing {
 
 namespace {
 
-/// The values of `score_term::zone`, in the order of `distance`.
-constexpr std::array<double, distance_count> zone_values{0, .25, .6, 1};
-
 constexpr std::size_t index_of(score_term term) { return static_cast<std::size_t>(term); }
 
 /// In the order of `score_term`.
@@ -31,7 +28,7 @@ term_values terms_of(const score_inputs& inputs) {
   terms[index_of(score_term::ejected)] = inputs.ejected ? 1 : 0;
   terms[index_of(score_term::cost)] = inputs.costs.term(inputs.cost);
   terms[index_of(score_term::load)] = (1 + excess / (2 + std::abs(excess))) / 2;
-  terms[index_of(score_term::zone)] = zone_values[static_cast<std::size_t>(inputs.distance)];
+  terms[index_of(score_term::zone)] = inputs.zone;
   terms[index_of(score_term::suspected)] = inputs.suspected ? 1 : 0;
   terms[index_of(score_term::metrics)] = inputs.metrics;
   return terms;

@@ -4,7 +4,7 @@
 // The main term, `cost`, is the expected time until a call succeeds, including the time lost to failures. It
 // multiplies a replica's speed by its requests in flight, as C3 and peak EWMA do. Measured speeds are noisy,
 // so the `load` term also evens out the requests in flight. Both terms saturate, so neither can drown out the
-// others. The remaining terms are fixed penalties for health, locality and affinity.
+// others. The remaining terms are penalties for health, locality and affinity.
 #pragma once
 
 #include <algorithm>
@@ -38,8 +38,8 @@ enum class score_term : std::size_t {
   /// (1 + d / (2 + |d|)) / 2, where d is R minus the median of the replicas at the same distance. For a
   /// streaming method, d includes `stream_stats::excess_load`.
   load,
-  /// The penalty for the replica's distance: 0 if it is on this node, 0.25 in the same zone, 0.6 in the same
-  /// region, and 1 otherwise.
+  /// Keeps calls near their caller. It is 0 for the nearest replicas, and rises at each further distance that
+  /// has replicas. The rise shrinks if the nearer replicas are queueing or slow (stats/method_stats.cpp).
   zone,
   /// For a call with an affinity key, 0 for the replica that the key hashes to and 1 for all others. That
   /// replica is preferred only while its load is at most `options::hash_balance_factor` times the mean.
@@ -87,7 +87,7 @@ struct score_inputs {
   cost_scale costs;
   double load = 0;         // requests in flight at the replica (R)
   double median_load = 0;  // of the replicas at the same distance
-  balancing::distance distance = balancing::distance::same_zone;
+  double zone = 0;
   bool suspected = false;
   double metrics = 0;
 };

@@ -13,7 +13,7 @@
 namespace troupe::net {
 
 struct keepalive_timing {
-  /// A ping is sent after nothing has been received for this long.
+  /// A ping is sent after nothing has been received for at most this long.
   duration interval = 250ms;
   /// See `keepalive_options::timeout`.
   duration timeout = keepalive_options{}.timeout;
@@ -32,24 +32,15 @@ struct keepalive_timing {
 /// and acts on the result. Not thread-safe.
 class keep_alive {
  public:
-  keep_alive(const keepalive_timing& options, time_point now)
-      : options_(options), last_received_(now), last_data_(now) {}
+  keep_alive(const keepalive_timing& options, time_point now) : options_(options), last_received_(now) {}
 
   enum class status { ok, send_ping, became_unresponsive, unresponsive, dead };
 
   /// Records that data was received. Any data counts as a response to a pending ping.
   void on_receive(time_point now) {
-    last_received_ = last_data_ = now;
+    last_received_ = now;
     ping_sent_ = never;
     is_unresponsive_ = false;
-    is_expecting_data_ = false;
-  }
-  /// Records that the owner is waiting for the peer. This disables `postpone_ping` until data is received.
-  void expect_data() { is_expecting_data_ = true; }
-  /// Restarts the wait before the next ping. Does nothing between `expect_data` and the next `on_receive`, or
-  /// after 10 s of silence, because the peer closes a connection that stays idle.
-  void postpone_ping(time_point now) {
-    if (!is_expecting_data_ && now - last_data_ < std::chrono::seconds(10)) last_received_ = now;
   }
   /// Records that this process was paused, and so could not receive. That time does not count as silence.
   void on_local_pause(duration length) {
@@ -60,10 +51,10 @@ class keep_alive {
 
   /// Returns the connection's status at `now`. The caller must send a ping on `send_ping`, and should close
   /// the connection on `dead`. When a ping times out, the first check returns `became_unresponsive`, and
-  /// later checks return `unresponsive`.
-  status check(time_point now) {
+  /// later checks return `unresponsive`. `jitter`, in (0, 1], scales the interval before a ping.
+  status check(time_point now, double jitter = 1) {
     if (ping_sent_ == never) {
-      if (now - last_received_ < options_.interval) return status::ok;
+      if (now - last_received_ < options_.interval * jitter) return status::ok;
       ping_sent_ = now;
       return status::send_ping;
     }
@@ -76,11 +67,9 @@ class keep_alive {
 
  private:
   keepalive_timing options_;
-  time_point last_received_;  // or when a ping was last postponed
-  time_point last_data_;
+  time_point last_received_;
   time_point ping_sent_ = never;
   bool is_unresponsive_ = false;
-  bool is_expecting_data_ = false;
 };
 
 }  // namespace troupe::net

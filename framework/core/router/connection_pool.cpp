@@ -254,7 +254,7 @@ void connection_pool::complete_handshake(peer& remote, const wire::message& mess
   remote.connection->complete_handshake();
   remote.dial_deadline = never;
   remote.renewal = router::link_renewal(context_.connection_limits.max_connection_age,
-                                        remaining_validity(*remote.connection), now);
+                                        remaining_validity(*remote.connection), now, random_.between(.9, 1));
   context_.log->debug("connected to {} at {} with features {}", welcome.name, to_string(remote.address),
                       to_string(features));
   remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
@@ -323,7 +323,7 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
   remote.max_message_size = negotiated->first.max_message_size;
   remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
   remote.renewal = router::link_renewal(context_.connection_limits.max_connection_age,
-                                        remaining_validity(*remote.connection), now);
+                                        remaining_validity(*remote.connection), now, random_.between(.9, 1));
   listener_.on_activity(remote.id, now);
   // A silent connection stays open in case it recovers, but streams that can be resumed leave it at once.
   attempt_owner_.on_connection_replaced(remote.id, attempts, is_silent ? duration::zero() : time_left, now);
@@ -427,11 +427,7 @@ bool connection_pool::liveness::update(const net::connection& connection, durati
 }
 
 const char* connection_pool::check_keepalive(peer& remote, time_point now) {
-  if (attempt_owner_.needs_keepalive(remote.id))
-    remote.health.keepalive.expect_data();
-  else
-    remote.health.keepalive.postpone_ping(now);
-  switch (remote.health.keepalive.check(now)) {
+  switch (remote.health.keepalive.check(now, random_.between(.6, 1))) {
     case keepalive_status::send_ping:
       (void)remote.connection->send(wire::encode(wire::ping{to_micros(now.time_since_epoch())}),
                                     when_full::append);

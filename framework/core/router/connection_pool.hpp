@@ -18,6 +18,7 @@
 
 #include <troupe/endpoint.hpp>
 #include <troupe/ids.hpp>
+#include <troupe/random.hpp>
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
@@ -73,8 +74,6 @@ class connection_pool final : public net::connection::owner {
     /// Returns the attempts that are in flight on `node`, including open streams.
     virtual std::vector<attempt_id> attempts_on(node_id node) const = 0;
     virtual bool is_in_flight(attempt_id attempt, node_id node) const = 0;
-    /// Returns false if the connection to `node` currently needs no keepalive pings.
-    virtual bool needs_keepalive(node_id node) const = 0;
     /// The pool has switched to a new connection to `node`. `attempts` remain on the old connection, which
     /// can stay open for at most `time_left`.
     virtual void on_connection_replaced(node_id node, const std::set<attempt_id>& attempts,
@@ -204,6 +203,8 @@ class connection_pool final : public net::connection::owner {
   net::event_loop& loop_;
   listener& listener_;
   attempt_owner& attempt_owner_;
+  /// Jitters pings and renewals, so that connections that were opened together are not all due at once.
+  random_source random_{context_.seed_for(loop_)};
   std::unordered_map<node_id, peer> peers_;
   std::function<void(std::vector<identity>)> on_peers_alive_;
   time_point next_check_ = never;

@@ -93,6 +93,7 @@ class guarded_policy final : public balancing::policy {
     }
     return {candidates[random.below(candidates.size())]};
   }
+  bool uses_load_reports() const override { return custom_policy_->uses_load_reports(); }
 
  private:
   std::unique_ptr<balancing::policy> custom_policy_;

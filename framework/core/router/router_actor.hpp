@@ -114,9 +114,6 @@ class router_actor final : public runtime::pinned_actor,
   void on_batch_end(time_point) override { end_batch(); }
   std::vector<attempt_id> attempts_on(node_id node) const override;
   bool is_in_flight(attempt_id attempt, node_id node) const override;
-  bool needs_keepalive(node_id node) const override {
-    return core_.needs_keepalive(node) || streams_.has_streams_on(node);
-  }
   void on_connection_replaced(node_id node, const std::set<attempt_id>& attempts, duration time_left,
                               time_point now) override;
   void on_attempts_stranded(node_id node, const std::set<attempt_id>& attempts, time_point now) override;

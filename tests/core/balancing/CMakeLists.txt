@@ -19,6 +19,7 @@ troupe_add_test(balancing
     replica_table_test.cpp
     probing_test.cpp
     replica_set_test.cpp
+    locality_test.cpp
     lowest_score_test.cpp
     score_cache_test.cpp
   LINKS troupe_balancing

@@ -137,9 +137,31 @@ TEST_CASE("a new replica does not inherit the probe in flight of the previous re
   CHECK(fixture.prober.try_start_probe(0, start));
 }
 
-TEST_CASE("a replica is probed only if its load report is older than a typical request takes") {
+TEST_CASE("probes are sent only if they can change a pick") {
+  const auto probes_in_ten_seconds = [](policy_kind kind, double other_load, pick_args args = {}) {
+    test::replica_set_fixture fixture(2, kind);
+    const rpc::load_report load = test::make_load_report(1 + other_load);
+    int probes = 0;
+    for (int i = 0; i < 1000; ++i) {
+      fixture.pick(args);
+      if (const auto target = fixture.replicas.next_probe_target(fixture.random, fixture.now += 10ms)) {
+        fixture.replicas.on_probe_response(*target, fixture.replicas.generation_of(*target), load,
+                                           fixture.now);
+        ++probes;
+      }
+    }
+    return probes;
+  };
+  CHECK(probes_in_ten_seconds(policy_kind::dynamic_score, 1) == 500);
+  CHECK(probes_in_ten_seconds(policy_kind::dynamic_score, 0) == 20);
+  CHECK(probes_in_ten_seconds(policy_kind::dynamic_score, 1, {.pinned_node = {1000}}) == 0);
+  for (const auto kind : {policy_kind::round_robin, policy_kind::weighted, policy_kind::least_request})
+    CHECK(probes_in_ten_seconds(kind, 1) == 0);
+}
+
+TEST_CASE("a busy replica is probed only if its load report is older than a typical request takes") {
   test::replica_set_fixture fixture(2);
-  const rpc::load_report load = test::make_load_report(1, 1, 20ms);
+  const rpc::load_report load = test::make_load_report(2, 1, 20ms);
   for (int i = 0; i < 10; ++i) fixture.complete_call(i % 2 == 0 ? 0 : 1, 20ms, outcome::success, &load);
   const auto probed_replicas = [&] {
     std::set<replica_index> probed;

@@ -306,7 +306,7 @@ TEST_CASE("a pick during a canary release recomputes one score regardless of the
     });
     const auto call_both_versions = [&] {
       for (const auto* fits : {&fixture.stable_fits, &fixture.canary_fits}) {
-        fixture.settings().weight.zone += .001;  // Every recomputed score now differs from the cached one.
+        fixture.settings().weight.load += .001;  // Every recomputed score now differs from the cached one.
         fixture.end_attempt(fixture.begin_attempt({.version_fits = *fits}), fixture.now);
       }
     };

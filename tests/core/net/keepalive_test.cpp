@@ -66,25 +66,3 @@ TEST_CASE("an unresponsive peer is detected within the interval plus the timeout
     CHECK(t <= 750ms);
   }
 }
-
-TEST_CASE("a ping cannot be postponed while data is expected") {
-  keep_alive monitor({.interval = 2s}, at(0s));
-  monitor.expect_data();
-  monitor.on_receive(at(1s));
-  monitor.postpone_ping(at(10s));
-  CHECK(monitor.check(at(10s)) == keep_alive_status::ok);
-  // The owner gives up on its request before the first ping is due.
-  monitor.expect_data();
-  monitor.postpone_ping(at(11s));
-  CHECK(monitor.check(at(12s)) == keep_alive_status::send_ping);
-}
-
-TEST_CASE("a ping is not postponed until the peer closes the connection as idle") {
-  keep_alive monitor({.interval = 2s}, at(0s));
-  for (auto now = 1s; now < 11s; ++now) {
-    monitor.postpone_ping(at(now));
-    CHECK(monitor.check(at(now)) == keep_alive_status::ok);
-  }
-  monitor.postpone_ping(at(11s));
-  CHECK(monitor.check(at(11s)) == keep_alive_status::send_ping);
-}

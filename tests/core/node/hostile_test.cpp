@@ -302,10 +302,13 @@ TEST_CASE("a router probes its replicas for their load and receives responses") 
       if (entry.getName() == name) return entry.getValue();
     return 0;
   };
+  for (node* replica : {&first_replica, &second_replica})  // Idle replicas are not probed.
+    replica->client<lab::Bench>().hold().to_node(replica->self().node).timeout(1min).then([](const auto&) {});
   CHECK(eventually([&] {
     REQUIRE(caller.client<lab::Bench>().echo("x").result().wait());
     return counter(caller, "probe_responses") >= 5;
   }));
+  bench_state->release = true;
   // Both counters keep growing, so the smaller one must be read first.
   const auto responses = counter(caller, "probe_responses");
   CHECK(counter(caller, "probes") >= responses);

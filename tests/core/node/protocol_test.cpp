@@ -50,7 +50,10 @@ TEST_CASE("nodes exchange calls, chunked messages and load queries without a pro
   const auto large_reply = bench.bulk(300'000, byte_vector(200'000)).result().wait();
   REQUIRE_MESSAGE(large_reply, large_reply.error().explain());
   CHECK(large_reply->size() == 300'000);
+  for (node* replica : {&first, &second})  // Idle replicas are not probed.
+    replica->client<lab::Bench>().hold().to_node(replica->self().node).timeout(1min).then([](const auto&) {});
   CHECK(eventually([&] { return bench.echo("x").result().wait() && replica_counter("load_queries") > 0; }));
+  bench_state->release = true;
   CHECK(replica_counter("bad_frames") == 0);
   CHECK(counter(caller, "malformed_responses") == 0);
 }

@@ -47,7 +47,6 @@ struct fake_router : connection_pool::listener, connection_pool::attempt_owner {
   void on_unresponsive(node_id node, time_point) override { unresponsive.push_back(node); }
   std::vector<attempt_id> attempts_on(node_id) const override { return {}; }
   bool is_in_flight(attempt_id, node_id) const override { return attempts_are_in_flight; }
-  bool needs_keepalive(node_id) const override { return true; }
   void on_connection_replaced(node_id, const std::set<attempt_id>&, duration, time_point) override {}
   void on_attempts_stranded(node_id, const std::set<attempt_id>&, time_point) override {}
   void on_attempts_lost(node_id, const std::set<attempt_id>&, const std::string&, time_point) override {}

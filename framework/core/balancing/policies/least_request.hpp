@@ -14,6 +14,7 @@ namespace troupe::balancing {
 class least_request final : public policy {
  public:
   std::string_view name() const override { return "least_request"; }
+  bool uses_load_reports() const override { return false; }
   pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
 };
 

@@ -1,6 +1,7 @@
 #include "balancing/stats/method_stats.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include "balancing/cost_model.hpp"
 #include "balancing/stats/decay.hpp"
@@ -15,6 +16,10 @@ constexpr std::uint32_t success_window = 20;  // calls over which the latency of
 /// any response by about this much.
 constexpr duration slow_floor = 4ms;
 constexpr double weight_decay_seconds = 10;
+constexpr double latencies_per_failure = 10;  // a failure is assumed to cost this many typical calls
+/// The rise of `score_term::zone` at each `distance`. With the default weights, a call leaves its process if
+/// it is expected to take 1.7 times as long there, and its zone or region at 3 times.
+constexpr std::array<double, distance_count> zone_steps{0, 1. / 3, 2. / 3, 2. / 3};
 
 }  // namespace
 
@@ -81,10 +86,12 @@ void method_stats::refresh(const fleet_baseline& fleet, std::span<const replica_
   const replica_times& median = baseline_.median_times;
   const double weight = replica_service_sum_ > 0 ? group_service_sum_ / replica_service_sum_ : 0;
   typical_latency_ = success_samples_ > 0 ? median.network + weight * median.service : 0;
-  baseline_.failure_penalty = std::max(to_seconds(p99_), 10 * std::max(to_seconds(p50_), median.service));
+  baseline_.failure_penalty =
+      std::max(to_seconds(p99_), latencies_per_failure * std::max(to_seconds(p50_), median.service));
   baseline_.success_latency = success_latency_;
   refresh_errors(scratch);
   refresh_costs(replicas, scratch);
+  refresh_zone_terms(replicas, scratch);
   streams_.refresh(replicas, now_seconds, scratch);
 }
 
@@ -127,6 +134,46 @@ void method_stats::refresh_costs(std::span<const replica_stats> replicas, std::v
   }
   baseline_.median_cost = std::max(quartile(scratch, 2, baseline_.median_times.service), 1e-9);
   baseline_.p75_cost = std::max(quartile(scratch, 3, baseline_.median_times.service), 1e-9);
+}
+
+// Each step is divided by the square of the nearer replicas' slowdown: their measured latency, relative to
+// that of a call that does not queue at the farther ones. Requests in flight cannot show this, because a
+// handler that awaits something may or may not delay the next one.
+void method_stats::refresh_zone_terms(std::span<const replica_stats> replicas, std::vector<double>& scratch) {
+  const double now = baseline_.now_seconds;
+  // Errors and a reduced capacity count as slowness.
+  const auto median_latency = [&](std::size_t distance_index, const auto& time_at_replica) {
+    scratch.clear();
+    for (replica_index i = 0; i < replicas.size(); ++i) {
+      const replica_stats& stats = replicas[i];
+      if (!stats.was_tried || stats.distance != static_cast<distance>(distance_index)) continue;
+      const double latency =
+          to_seconds(settings_->cost_floor) + expected_speed(stats, baseline_).times.network +
+          expected_time(time_at_replica(stats), stats.reported_times_weight(now, baseline_.min_lifetime),
+                        baseline_.median_times.service);
+      const double errors =
+          1 - counts_[i].success_rate(baseline_, *settings_) + counts_[i].extra_error_share(baseline_);
+      const double capacity =
+          stats.weight * slow_start_share(stats, now, *settings_) * (1 - stats.capacity_cut(now));
+      scratch.push_back(latency * (1 + latencies_per_failure * errors) / capacity);
+    }
+    return quartile(scratch, 2, 0);
+  };
+  std::array<bool, distance_count> has_replicas{};
+  for (const replica_stats& stats : replicas)
+    has_replicas[static_cast<std::size_t>(stats.distance)] |= stats.was_tried;
+  for (std::size_t near = 0, far = 1; far < distance_count; ++far) {
+    if (!has_replicas[far]) continue;
+    if (has_replicas[near]) {
+      const double slowdown =
+          std::max(1., median_latency(near, [](const auto& stats) { return stats.latency; }) /
+                           median_latency(far, [](const auto& stats) { return stats.times.service; }));
+      baseline_.zone_terms[far] = baseline_.zone_terms[near] + zone_steps[far] / (slowdown * slowdown);
+    }
+    near = far;
+  }
+  if (const double largest = std::ranges::max(baseline_.zone_terms); largest > 1)
+    for (double& term : baseline_.zone_terms) term /= largest;
 }
 
 }  // namespace troupe::balancing

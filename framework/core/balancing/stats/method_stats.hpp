@@ -99,6 +99,7 @@ class method_stats {
  private:
   void refresh_errors(std::vector<double>& scratch);
   void refresh_costs(std::span<const replica_stats> replicas, std::vector<double>& scratch);
+  void refresh_zone_terms(std::span<const replica_stats> replicas, std::vector<double>& scratch);
 
   const options* settings_;
   balancing::outlier_detector outliers_;

@@ -44,6 +44,7 @@ struct pick_baseline {
   double success_latency = 0;  // the mean round-trip time of a successful call; 0 if unknown
   double min_error_share = 0;  // the lowest share of application errors of any replica
   double p25_error_share = 0;  // lower quartile of the replicas' shares of application errors
+  std::array<double, distance_count> zone_terms{};  // `score_term::zone` at each distance
 };
 
 }  // namespace troupe::balancing

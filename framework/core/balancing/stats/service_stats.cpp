@@ -240,6 +240,16 @@ const method_stats& service_stats::prepare_pick(std::uint32_t group, time_point 
   return method;
 }
 
+bool service_stats::has_fresh_report(replica_index replica, time_point now) const {
+  // An idle replica among idle replicas most likely stays idle. If it does not, it redirects the next call.
+  constexpr double idle_fresh_seconds = 1;
+  const replica_stats& stats = replicas_[replica];
+  const pick_baseline& fleet = fleet_.values();
+  const bool is_idle = stats.other_load == 0 && fleet.median_other_load == 0;
+  return stats.reported_at >= 0 && seconds_at(now) - stats.reported_at <
+                                       std::max(fleet.report_fresh_time, is_idle ? idle_fresh_seconds : 0);
+}
+
 void service_stats::expire_ejection(replica_index replica, std::uint32_t group, time_point now) {
   methods_[group]->outliers().expire_ejection(replica, now);
 }

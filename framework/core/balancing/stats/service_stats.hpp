@@ -76,11 +76,8 @@ class service_stats {
   const metric_terms& metrics() const { return metrics_; }
   std::size_t size() const { return replicas_.size(); }
   const replica_stats& for_replica(replica_index replica) const { return replicas_[replica]; }
-  /// Returns true if the replica's last load report is so recent that a probe would add little to it.
-  bool has_fresh_report(replica_index replica, time_point now) const {
-    const double reported_at = replicas_[replica].reported_at;
-    return reported_at >= 0 && seconds_at(now) - reported_at < fleet_.values().report_fresh_time;
-  }
+  /// Returns true if a probe would add little to the replica's last load report.
+  bool has_fresh_report(replica_index replica, time_point now) const;
   /// Returns the statistics of one method group, which is normally a single RPC method. REQUIRES: a replica
   /// has been picked, or an attempt recorded, for the group.
   const method_stats& for_group(std::uint32_t group) const { return *methods_[group]; }

@@ -2,7 +2,7 @@
 //
 // Only a new handshake reveals whether the peer has renewed its certificate. The client therefore dials each
 // time half of the remaining validity has elapsed, and keeps the new connection only if it is valid for
-// longer. A certificate that is never renewed costs a logarithmic number of handshakes (13 for one hour).
+// longer. A certificate that is never renewed costs a logarithmic number of handshakes (15 for one hour).
 #pragma once
 
 #include <chrono>
@@ -17,10 +17,11 @@ class link_renewal {
  public:
   /// Creates a schedule that is never due.
   link_renewal() = default;
-  /// Creates the replacement schedule for a connection that was established at `now`. `validity` is the time
-  /// left until a certificate of either peer expires.
-  link_renewal(duration max_connection_age, duration validity, time_point now)
-      : too_old_at_(now + max_connection_age),
+  /// Creates the replacement schedule for a connection that was established at `now`. `jitter`, in (0, 1],
+  /// scales every wait.
+  link_renewal(duration max_connection_age, duration validity, time_point now, double jitter)
+      : jitter_(jitter),
+        too_old_at_(now + jittered(max_connection_age)),
         retry_at_(too_old_at_),
         threshold_(threshold_after(validity)) {}
 
@@ -31,17 +32,19 @@ class link_renewal {
   /// does not replace the connection.
   void on_dial(duration validity, time_point now) {
     threshold_ = threshold_after(validity);
-    if (is_too_old(now)) retry_at_ = now + retry_interval;
+    if (is_too_old(now)) retry_at_ = now + jittered(retry_interval);
   }
 
  private:
   static constexpr duration retry_interval = std::chrono::minutes(1);
   static constexpr duration min_threshold = std::chrono::milliseconds(250);
 
-  static duration threshold_after(duration validity) {
-    return validity / 2 >= min_threshold ? validity / 2 : duration::min();
+  duration jittered(duration wait) const { return std::chrono::duration_cast<duration>(wait * jitter_); }
+  duration threshold_after(duration validity) const {
+    return validity / 2 >= min_threshold ? validity - jittered(validity / 2) : duration::min();
   }
 
+  double jitter_ = 1;
   time_point too_old_at_ = never;
   time_point retry_at_ = never;
   /// Dial a replacement connection once the time left until a certificate expires has dropped to this value.

@@ -39,16 +39,6 @@ void router_core::on_node_changed(const node_view& view, time_point now, actions
   calls_.restart_parked(id, now, out);
 }
 
-bool router_core::needs_keepalive(node_id node) const {
-  const node_state* state = peers_.nodes().find(node);
-  // The responses to pings are what keeps a node usable that only other members cannot reach.
-  if (state == nullptr || state->suspected) return true;
-  return std::ranges::any_of(state->replicas, [this](const node_state::replica& replica) {
-    const service_state& service = services_[replica.service];
-    return service.usage == service_state::use::called || service.replicas.local_in_flight(replica.index) > 0;
-  });
-}
-
 void router_core::on_link_up(node_id node, time_point now, actions& out) {
   now = advance_clock(now);
   if (peers_.on_link_up(node, now)) calls_.restart_parked(node, now, out);

@@ -82,9 +82,6 @@ class router_core {
   /// idempotent calls in flight on it are hedged immediately.
   void on_keepalive_timeout(node_id node, time_point now, actions& out);
 
-  /// Returns false if the node is not suspected, and its connection serves only calls that name it, of which
-  /// none is in flight. Such calls have no other replica to go to, so they gain nothing from frequent pings.
-  bool needs_keepalive(node_id node) const;
   /// Returns the attempts in flight on the node. O(calls).
   std::vector<attempt_id> attempts_on(node_id node) const { return calls_.attempts_on(node); }
   bool is_in_flight(attempt_id attempt, node_id node) const { return calls_.is_in_flight(attempt, node); }

@@ -186,9 +186,6 @@ class candidates : public replica_estimates {
   /// -1, which beats every score, if the replica is new or its ejection has just ended, so that it gets one
   /// trial call.
   float score(replica_index i) const;
-  /// Returns the lowest (best) score among the candidates. The result is -1 if a new or previously ejected
-  /// replica is due for a call that tests it. O(size).
-  float lowest_score() const;
   /// Picks uniformly among the candidates whose score is within `options::score_tolerance` of the lowest, and
   /// also reports the runner-up's score. O(size).
   pick_result pick_lowest(random_source& random) const;
@@ -259,6 +256,9 @@ class policy {
   /// Returns a copy of this policy if `pick` changes its state (as in round robin), and null otherwise.
   /// `troupe explain` runs the copy to predict the next pick without affecting real calls.
   virtual std::unique_ptr<policy> clone_for_explain() const { return nullptr; }
+  /// Returns false if `pick` ignores the load and latency that replicas report. The router then sends no load
+  /// probes.
+  virtual bool uses_load_reports() const { return true; }
 };
 
 using policy_factory = std::function<std::unique_ptr<policy>()>;

@@ -34,7 +34,7 @@ enum class policy_kind : std::uint8_t {
 struct weights {
   double cost = 1;      // the expected time until a call succeeds
   double load = .1875;  // the requests in flight at the replica
-  double zone = .125;   // the distance to the replica
+  double zone = .375;   // the distance to the replica, unless nearer replicas are queueing or slow
   /// How strongly calls with an affinity key prefer the replica that the key hashes to. Keep this below half
   /// of `cost`. Otherwise the calls stay with that replica however slow or unreliable it is, until it is
   /// ejected.

@@ -217,20 +217,3 @@ TEST_CASE("a call is recorded under the first reason that applies") {
   call.sampled = true;
   CHECK(reason_for(call.attempt(1)) == reason::sampled);
 }
-
-TEST_CASE("a connection that serves only pinned calls needs keepalive pings only while one is in flight") {
-  router_fixture fixture;
-  fixture.connect_nodes(1);
-  const auto node = node_number(1);
-  CHECK_FALSE(fixture.core.needs_keepalive(node));
-  auto pinned = fixture.spec(rpc::idempotency::none, 500ms);
-  pinned.pinned_node = node;
-  (void)fixture.core.begin(pinned, fixture.now, fixture.out);
-  CHECK(fixture.core.needs_keepalive(node));
-  fixture.respond(fixture.last<send_attempt>().attempt);
-  CHECK_FALSE(fixture.core.needs_keepalive(node));
-  // Once the node's replica can be picked, the router must notice if it freezes.
-  (void)fixture.start_call();
-  fixture.respond(fixture.last<send_attempt>().attempt);
-  CHECK(fixture.core.needs_keepalive(node));
-}

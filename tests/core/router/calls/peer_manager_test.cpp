@@ -127,7 +127,7 @@ TEST_CASE("a change in the services of a node causes its replicas to be added, u
 TEST_CASE("a connection is due for replacement at its maximum age and then once per minute") {
   const duration validity = 24h * 365;
   const time_point start{1000s};
-  link_renewal renewal(12h, validity, start);
+  link_renewal renewal(12h, validity, start, 1);
   CHECK_FALSE(renewal.is_due(validity - 12h + 1s, start + 12h - 1s));
   REQUIRE(renewal.is_due(validity - 12h, start + 12h));
   CHECK(renewal.is_too_old(start + 12h));
@@ -136,9 +136,17 @@ TEST_CASE("a connection is due for replacement at its maximum age and then once 
   CHECK(renewal.is_due(validity - 12h - 60s, start + 12h + 60s));
 }
 
+TEST_CASE("connections that were opened together are replaced at different times") {
+  const time_point start{1000s};
+  for (const double jitter : {.9, 1.}) {
+    CHECK(link_renewal(12h, 100h, start, jitter).is_due(89h, start + 11h) == (jitter < 1));
+    CHECK(link_renewal(12h, 1h, start, jitter).is_due(32min, start + 28min) == (jitter < 1));
+  }
+}
+
 TEST_CASE("a certificate that is not renewed causes one dial each time its remaining validity halves") {
   const time_point start{1000s};
-  link_renewal renewal(12h, 1h, start);
+  link_renewal renewal(12h, 1h, start, 1);
   std::vector<duration> validity_at_dial;
   for (duration age = 0s; age < 1h; age += 50ms) {
     if (!renewal.is_due(1h - age, start + age)) continue;
