@@ -12,6 +12,7 @@
 #include "net/connector.hpp"
 #include "net/tls_certificates.hpp"
 #include "net/tls_transport_socket.hpp"
+#include "wire/chunks.hpp"
 
 namespace troupe::net {
 
@@ -56,11 +57,10 @@ std::unique_ptr<SSL_CTX, tls::deleter> tls::make_context() const {
   // unnoticed.
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_IGNORE_UNEXPECTED_EOF);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-  SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
-                                SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_session_id_context(context, &session_context, 1);
   SSL_CTX_set_read_ahead(context, 1);
-  SSL_CTX_set_default_read_buffer_len(context, 64 << 10);
+  SSL_CTX_set_default_read_buffer_len(context, wire::max_unchunked_bytes);
   SSL_CTX_set_psk_use_session_callback(context, tls_transport_socket::on_use_psk);
   SSL_CTX_set_psk_find_session_callback(context, tls_transport_socket::on_find_psk);
   if (credentials_) {

@@ -11,6 +11,7 @@
 #include <openssl/x509.h>
 
 #include "net/tls_certificates.hpp"
+#include "wire/chunks.hpp"
 
 namespace troupe::net {
 
@@ -28,7 +29,7 @@ constexpr int alert_offset = SSL_AD_REASON_OFFSET;
 constexpr std::array<unsigned char, 7> access_denied_alert{0x15, 3, 3, 0, 2, 2, 49};
 constexpr std::size_t max_record_bytes = 16 << 10;
 /// The amount of plaintext that is encrypted for one system call.
-constexpr std::size_t write_batch_bytes = 64 << 10;
+constexpr std::size_t write_batch_bytes = wire::max_unchunked_bytes;
 /// The number of records after which the traffic key is updated. It is below the safety limit of AES-GCM (RFC
 /// 8446, 5.5).
 constexpr std::uint64_t max_records_per_key = 1 << 23;
@@ -54,6 +55,37 @@ SSL_SESSION* make_psk_session(ssl_st* ssl, const tls::pre_shared_key& psk) {
   SSL_SESSION_free(session);
   return nullptr;
 }
+
+/// Cuts the pieces of a vectored write into records. It joins pieces by copying them, which is much cheaper
+/// than a separate record for each header.
+class piece_reader {
+ public:
+  explicit piece_reader(std::span<const iovec> pieces) : next_(pieces.begin()) {}
+
+  /// Returns the next `size` bytes, which are valid until the next call. REQUIRES: They exist, and `size` is
+  /// between 1 and `max_record_bytes`.
+  std::span<const std::byte> read(std::size_t size) {
+    auto part = read_from_one_piece(size);
+    if (part.size() == size) return part;
+    for (std::size_t filled = 0;; part = read_from_one_piece(size - filled)) {
+      std::copy(part.begin(), part.end(), joined_.data() + filled);
+      filled += part.size();
+      if (filled == size) return {joined_.data(), size};
+    }
+  }
+
+ private:
+  std::span<const std::byte> read_from_one_piece(std::size_t max_size) {
+    for (; rest_.empty(); ++next_) rest_ = {static_cast<const std::byte*>(next_->iov_base), next_->iov_len};
+    const auto part = rest_.first(std::min(max_size, rest_.size()));
+    rest_ = rest_.subspan(part.size());
+    return part;
+  }
+
+  std::span<const iovec>::iterator next_;
+  std::span<const std::byte> rest_;
+  std::array<std::byte, max_record_bytes> joined_;
+};
 
 }  // namespace
 
@@ -145,6 +177,8 @@ io_result tls_transport_socket::continue_handshake() {
     return fail(authenticated.error().message);
   }
   phase_ = phase::open;
+  buffer_permit_ = tls_.acquire_buffer_permit();
+  if (buffer_permit_) SSL_clear_mode(session_.get(), SSL_MODE_RELEASE_BUFFERS);
   // Data that arrived with the last handshake message is already buffered in OpenSSL, so the socket will not
   // become readable for it.
   has_pending_input_ = SSL_has_pending(session_.get()) == 1;
@@ -224,9 +258,9 @@ io_result tls_transport_socket::read(std::span<std::byte> buffer) {
   if (phase_ == phase::plaintext) return read_plaintext(buffer);
   io_result read_result;
   has_pending_input_ = false;
+  clear_openssl_errors();
   while (read_result.bytes < buffer.size()) {
     std::size_t transferred = 0;
-    clear_openssl_errors();
     const auto ssl_result = SSL_read_ex(session_.get(), buffer.data() + read_result.bytes,
                                         buffer.size() - read_result.bytes, &transferred);
     read_result.bytes += transferred;
@@ -260,28 +294,25 @@ io_result tls_transport_socket::write(std::span<const iovec> pieces) {
 }
 
 std::size_t tls_transport_socket::encrypt(std::span<const iovec> pieces) {
-  std::size_t consumed = 0;
-  for (const auto& piece : pieces) {
-    const auto* const first = static_cast<const std::byte*>(piece.iov_base);
-    for (std::size_t offset = 0; offset < piece.iov_len;) {
-      if (consumed >= write_batch_bytes) return consumed;
-      if (++records_since_rekey_ >= max_records_per_key) {
-        records_since_rekey_ = 0;
-        SSL_key_update(session_.get(), SSL_KEY_UPDATE_NOT_REQUESTED);
-      }
-      std::size_t transferred = 0;
-      clear_openssl_errors();
-      const auto ssl_result = SSL_write_ex(session_.get(), first + offset,
-                                           std::min(piece.iov_len - offset, max_record_bytes), &transferred);
-      if (ssl_result != 1) {
-        (void)to_io_result(ssl_result);
-        return consumed;
-      }
-      offset += transferred;
-      consumed += transferred;
-    }
+  std::size_t total = 0;
+  for (const auto& piece : pieces) total += piece.iov_len;
+  total = std::min(total, write_batch_bytes);
+  ciphertext_.reserve(total + (total / max_record_bytes + 1) * SSL3_RT_SEND_MAX_ENCRYPTED_OVERHEAD);
+  piece_reader reader(pieces);
+  for (std::size_t consumed = 0; consumed < total; consumed += max_record_bytes)
+    if (!encrypt_record(reader.read(std::min(total - consumed, max_record_bytes)))) return consumed;
+  return total;
+}
+
+bool tls_transport_socket::encrypt_record(std::span<const std::byte> plaintext) {
+  if (++records_since_rekey_ >= max_records_per_key) {
+    records_since_rekey_ = 0;
+    SSL_key_update(session_.get(), SSL_KEY_UPDATE_NOT_REQUESTED);
   }
-  return consumed;
+  // `on_bio_write` accepts everything, so any failure is permanent, whatever the error queue holds.
+  if (SSL_write(session_.get(), plaintext.data(), static_cast<int>(plaintext.size())) > 0) return true;
+  failure_reason_ = describe_last_error();
+  return false;
 }
 
 io_result tls_transport_socket::flush_ciphertext() {
@@ -293,7 +324,8 @@ io_result tls_transport_socket::flush_ciphertext() {
   }
   ciphertext_.clear();
   flushed_bytes_ = 0;
-  if (ciphertext_.capacity() > 2 * write_batch_bytes) ciphertext_.shrink_to_fit();
+  if (ciphertext_.capacity() > (buffer_permit_ ? 2 * write_batch_bytes : max_record_bytes))
+    ciphertext_.shrink_to_fit();
   return {};
 }
 

@@ -69,6 +69,8 @@ class tls_transport_socket final : public transport_socket {
   /// Encrypts a prefix of `pieces` that is large enough for one system call. Returns the number of plaintext
   /// bytes consumed.
   std::size_t encrypt(std::span<const iovec> pieces);
+  /// Appends one record to `ciphertext_`. Returns false if the session has failed.
+  bool encrypt_record(std::span<const std::byte> plaintext);
   /// Writes the buffered ciphertext to `inner_`. Returns `want_write` if some of it remains.
   io_result flush_ciphertext();
   io_result fail(std::string reason);
@@ -110,6 +112,7 @@ class tls_transport_socket final : public transport_socket {
   /// peer asked for if this node accepted.
   std::optional<tls::pre_shared_key> psk_;
   std::size_t handshake_bytes_ = 0;
+  std::shared_ptr<const void> buffer_permit_;  // See `tls::acquire_buffer_permit`.
   /// The outcome of OpenSSL's last read from `inner_`.
   io_result::status inner_read_status_ = io_result::status::ok;
   std::vector<std::byte> ciphertext_;  // Ciphertext that is waiting to be written.

@@ -18,7 +18,9 @@ namespace troupe::wire {
 
 namespace {
 
-constexpr std::size_t slab_bytes = 64 << 10;
+// A receive buffer (slab) of this size fits any frame that is not sent in chunks. A larger one is released
+// once its frame is complete. Otherwise the connection would hold the memory until it closes.
+constexpr std::size_t slab_bytes = max_unchunked_bytes;
 constexpr std::size_t min_read_bytes = 4 << 10;
 // Receive buffers (slabs) are not reused under ThreadSanitizer, which does not understand memory fences and
 // would report the reuse as a data race.
@@ -27,9 +29,6 @@ constexpr bool slabs_are_reused = false;
 #else
 constexpr bool slabs_are_reused = true;
 #endif
-// A receive buffer (slab) larger than this is released once its frame is complete. Otherwise the connection
-// would hold the memory until it closes.
-constexpr std::size_t max_retained_slab_bytes = max_unchunked_bytes;
 // Frames up to this size are copied into memory from `pool_allocator`.
 constexpr std::size_t max_pooled_frame_bytes = 1984;
 
@@ -96,9 +95,8 @@ std::span<std::byte> frame_splitter::read_buffer() {
   // Allocate the buffer for a large frame at its full size, because growing it would leave copies in memory.
   // Pages become resident only when written. The extra `min_read_bytes` avoid a reallocation for the last
   // read.
-  const auto needed_bytes = pending_frame_bytes_ > max_retained_slab_bytes
-                                ? pending_frame_bytes_ + min_read_bytes
-                                : pending_frame_bytes_;
+  const auto needed_bytes =
+      pending_frame_bytes_ > slab_bytes ? pending_frame_bytes_ + min_read_bytes : pending_frame_bytes_;
   if (!slab_ || capacity_ - end_ < min_read_bytes || capacity_ - start_ < needed_bytes)
     reallocate_slab(needed_bytes);
   // If another chunk of a large message is likely to follow, read only the chunk's header. The next read can
@@ -106,8 +104,7 @@ std::span<std::byte> frame_splitter::read_buffer() {
   const bool expects_chunk_header = pending == 0 && chunks_ != nullptr && chunks_->bytes() > 0;
   // Limit the size of a read, so that a connection that reaches a memory limit is paused before it overshoots
   // by much.
-  return {bytes() + end_,
-          expects_chunk_header ? chunk_header_bytes : std::min(capacity_ - end_, max_retained_slab_bytes)};
+  return {bytes() + end_, expects_chunk_header ? chunk_header_bytes : std::min(capacity_ - end_, slab_bytes)};
 }
 
 void frame_splitter::reallocate_slab(std::size_t min_capacity) {
@@ -138,7 +135,7 @@ result<void> frame_splitter::commit(std::size_t size, std::vector<frame>& frames
     if (!*consumed) break;
   }
   // Release an oversized buffer now, because the connection may stay idle and never read again.
-  if (capacity_ > max_retained_slab_bytes && start_ > 0) reallocate_slab(0);
+  if (capacity_ > slab_bytes && start_ > 0) reallocate_slab(0);
   return {};
 }
 

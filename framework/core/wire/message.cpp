@@ -7,6 +7,8 @@
 
 #include <kj/debug.h>
 
+#include "wire/malloc_thresholds.hpp"
+
 namespace troupe::wire {
 
 namespace {
@@ -15,6 +17,8 @@ constexpr std::size_t word_bytes = sizeof(capnp::word);
 /// Cap'n Proto may traverse only as many words of a defective payload as it has, plus this many.
 constexpr std::uint64_t extra_traversal_words = 1024;
 constexpr std::uint64_t no_traversal_limit = std::numeric_limits<std::uint64_t>::max();
+/// Up to this size, it is cheaper to zero the space for a frame than to append its parts one by one.
+constexpr std::size_t max_zeroed_frame_bytes = 1024;
 
 /// Writes to memory that is zeroed and large enough.
 struct byte_writer {
@@ -45,6 +49,17 @@ void write_frame(std::byte* output, const outgoing_message& message) {
   byte_writer{output + message.head_bytes()}.put_segments(message.payload());
 }
 
+[[gnu::noinline]] void append_large_frame(std::vector<std::byte>& output, const outgoing_message& message) {
+  const auto end = output.size() + message.frame_bytes();
+  raise_malloc_thresholds_for(end);
+  if (end > output.capacity()) output.reserve(std::max(end, 2 * output.size()));
+  message.append_head(output);
+  for (const auto& segment : message.payload()) {
+    const auto bytes = bytes_of(segment);
+    output.insert(output.end(), bytes.begin(), bytes.end());
+  }
+}
+
 std::size_t header_size_of(frame_kind kind) {
   if (kind == frame_kind::request) return sizeof(request_header);
   if (kind == frame_kind::reply || kind == frame_kind::load_response) return sizeof(reply_header);
@@ -72,6 +87,7 @@ void outgoing_message::append_head(std::vector<std::byte>& output) const {
 }
 
 void append_frame(std::vector<std::byte>& output, const outgoing_message& message) {
+  if (message.frame_bytes() > max_zeroed_frame_bytes) return append_large_frame(output, message);
   const auto offset = output.size();
   output.resize(offset + message.frame_bytes());
   write_frame(output.data() + offset, message);

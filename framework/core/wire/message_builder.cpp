@@ -9,6 +9,9 @@
 
 #include <troupe/detail/pool_allocator.hpp>
 
+#include "wire/malloc_thresholds.hpp"
+#include "wire/values/pending_blob.hpp"
+
 namespace troupe::wire {
 
 namespace {
@@ -18,6 +21,20 @@ constexpr std::uint32_t max_doubling_words = (64u << 10) / sizeof(capnp::word);
 constexpr std::uint32_t default_first_words = 64;
 // The largest block that `block_pool` reuses. A waiting request is not charged for more than this.
 constexpr std::uint32_t max_reserved_words = (2u << 10) / sizeof(capnp::word);
+
+/// Returns memory for a link and a segment of `words`, or null. It is zeroed, except for the bytes of a
+/// pending blob. Those follow one word, the landing pad of the far pointer to the blob.
+void* allocate_segment_block(std::size_t words) {
+  constexpr auto blob_start = 2 * sizeof(capnp::word);
+  const auto bytes = (1 + words) * sizeof(capnp::word), blob_end = blob_start + pending_blob_bytes;
+  raise_malloc_thresholds_for(bytes);
+  if (pending_blob_bytes == 0 || blob_end > bytes) return std::calloc(bytes, 1);
+  auto* const block = static_cast<std::byte*>(std::malloc(bytes));
+  if (block == nullptr) return nullptr;
+  std::memset(block, 0, blob_start);
+  std::memset(block + blob_end, 0, bytes - blob_end);
+  return block;
+}
 
 }  // namespace
 
@@ -53,7 +70,7 @@ kj::ArrayPtr<capnp::word> message_builder::allocateSegment(capnp::uint min_words
   const auto words =
       std::max(min_words, allocated_words_ <= max_doubling_words ? allocated_words_ : allocated_words_ / 4);
   static_assert(sizeof(later_segment) == sizeof(capnp::word));
-  void* const block = std::calloc(std::size_t{words} + 1, sizeof(capnp::word));
+  void* const block = allocate_segment_block(words);
   if (block == nullptr) throw std::bad_alloc();
   last_segment_ = ::new (block) later_segment{last_segment_};
   allocated_words_ += words;

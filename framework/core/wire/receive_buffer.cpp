@@ -5,6 +5,7 @@
 #include <sys/mman.h>
 
 #include "wire/chunks.hpp"
+#include "wire/malloc_thresholds.hpp"
 
 namespace troupe::wire {
 
@@ -25,6 +26,7 @@ std::shared_ptr<capnp::word[]> allocate_receive_buffer(std::size_t words) {
     if (mapped != MAP_FAILED)
       return {static_cast<capnp::word*>(mapped), [bytes](capnp::word* buffer) { ::munmap(buffer, bytes); }};
   }
+  raise_malloc_thresholds_for(bytes);
   auto* const allocated = static_cast<capnp::word*>(::operator new(bytes));
   heap_bytes.fetch_add(bytes, std::memory_order_relaxed);
   return {allocated, [bytes](capnp::word* buffer) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "wire/kj_errors.hpp"
+#include "wire/malloc_thresholds.hpp"
 
 namespace troupe::wire {
 
@@ -25,6 +26,7 @@ kj::ArrayPtr<capnp::word> item_envelope::allocateSegment(capnp::uint min_words) 
       std::max<std::size_t>({min_words, is_first ? expected_words_ : allocated_words_, scratch_words});
   allocated_words_ += words;
   if (is_first && words == scratch_words) return {scratch_.data(), scratch_.size()};
+  raise_malloc_thresholds_for(words * sizeof(capnp::word));
   if (is_first && words >= min_in_place_words) {
     frame_.resize(head_bytes + words * sizeof(capnp::word));
     return {reinterpret_cast<capnp::word*>(frame_.data() + head_bytes), words};

@@ -16,6 +16,7 @@
 #include <troupe/random.hpp>
 
 #include "core/wire/forged_message.hpp"
+#include "wire/chunks.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/receive_buffer.hpp"
 
@@ -25,7 +26,7 @@ using wire::frame_splitter;
 
 namespace {
 
-constexpr std::size_t slab_bytes = 64 << 10;
+constexpr std::size_t slab_bytes = wire::max_unchunked_bytes;
 
 /// Returns a frame header that declares a size of `words`.
 std::vector<std::byte> header(std::uint32_t words, std::uint32_t magic = wire::frame_magic) {
@@ -162,6 +163,15 @@ TEST_CASE("a large frame is read in small pieces into a buffer that never moves"
   REQUIRE(feed(splitter, std::span(bytes).subspan(8), frames, 1000));
   REQUIRE(frames.size() == 1);
   CHECK(reinterpret_cast<const std::byte*>(frames[0].words.data()) == buffer.data());
+}
+
+TEST_CASE("a frame with a 64 KiB payload stays in the buffer that it was read into") {
+  auto splitter = make_splitter();
+  std::vector<frame> frames;
+  const auto* const buffer = splitter.read_buffer().data();
+  REQUIRE(feed(splitter, frame_of((64 << 10) / 8 + 20, 1), frames));
+  REQUIRE(frames.size() == 1);
+  CHECK(reinterpret_cast<const std::byte*>(frames[0].words.data()) == buffer + wire::header_bytes);
 }
 
 TEST_CASE("a large frame arrives intact for any read size") {

@@ -4,10 +4,17 @@
 
 #include <algorithm>
 #include <cstring>
+#include <string>
 
 #include <capnp/any.h>
 #include <capnp/serialize.h>
 #include <doctest/doctest.h>
+#include <sys/resource.h>
+
+#include <troupe/detail/sanitizers.hpp>
+#include <troupe/values.hpp>
+
+#include "wire/receive_buffer.hpp"
 
 using namespace troupe;
 
@@ -32,6 +39,47 @@ TEST_CASE("results that a handler does not write are zero at every size") {
     }
   }
 }
+
+TEST_CASE("a message with large strings and byte arrays contains nothing of earlier messages") {
+  constexpr char secret = '\xa5';
+  for (const std::size_t size : {1025, 2048, 5007, 70'000, 300'001})
+    for (const char fill : {secret, 'x'}) {
+      CAPTURE(size);
+      // The later blobs get segments with spare room, into which Cap'n Proto puts the unwritten fields.
+      wire::message_builder builder;
+      auto fields = builder.initRoot<capnp::AnyPointer>().initAsAnyStruct(0, 12).getPointerSection();
+      const std::string text(fill == secret ? size : size - 1, fill);
+      for (capnp::uint i = 0; i < fields.size(); i += 3) {
+        detail::write_blob(fields[i], text);
+        detail::write_blob(fields[i + 1], to_bytes(text));
+        auto unwritten = fields[i + 2].initAs<capnp::Data>(static_cast<capnp::uint>(size));
+        CHECK(std::ranges::count(unwritten, 0) == size);
+        std::ranges::fill(unwritten, fill);
+        CHECK(fields[i].asReader().getAs<capnp::Text>().cStr() == text);
+      }
+      if (fill != secret)
+        for (const auto& segment : builder.segments())
+          CHECK(std::ranges::count(segment.asChars(), secret) == 0);
+    }
+}
+
+#if !TROUPE_HAS_ASAN && !TROUPE_HAS_TSAN  // The sanitizers replace malloc.
+TEST_CASE("a series of large calls reuses its memory") {
+  constexpr std::size_t bytes = 1 << 20;
+  const auto count_page_faults_after = [](int calls) {
+    for (int i = 0; i < calls; ++i) {
+      const auto request = wire::allocate_receive_buffer(bytes / sizeof(capnp::word));
+      const std::string params(bytes, 'x');
+      CHECK((to_bytes(params) == to_bytes(params)));
+    }
+    rusage usage{};
+    ::getrusage(RUSAGE_THREAD, &usage);
+    return usage.ru_minflt;
+  };
+  const auto warm_up_faults = count_page_faults_after(5);
+  CHECK(count_page_faults_after(20) - warm_up_faults < 1000);  // One call writes 768 pages.
+}
+#endif
 
 TEST_CASE("a message has no segment until it has a root, and a small message has one") {
   wire::message_builder builder;

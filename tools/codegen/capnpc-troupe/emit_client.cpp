@@ -111,11 +111,11 @@ std::string emit_plain_body(const service_interface& service, std::size_t index,
 )",
                             variables);
   for (const auto& argument : plain)
-    text += expand(argument.passing == argument::passing::by_value
-                       ? "    params.set$member$($name$);\n"
-                       : "    ::troupe::detail::assign(params.init$member$(::troupe::detail::checked_size("
-                         "$name$.size())), $name$);\n",
-                   {{"member", argument.member}, {"name", argument.name}});
+    if (argument.blob_offset)
+      text += "    ::troupe::detail::struct_writer(::kj::cp(params)).pointer({.offset = " +
+              std::to_string(*argument.blob_offset) + "}, " + argument.name + ");\n";
+    else
+      text += "    params.set" + argument.member + "(" + argument.name + ");\n";
   return text + "  }));\n}\n\n";
 }
 

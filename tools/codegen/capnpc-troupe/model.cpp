@@ -455,8 +455,7 @@ class schema_reader {
       parameter.member = title_case(member_name(field));
       parameter.cpp_type = argument_type(names_, type);
       if (parameter.cpp_type.empty()) all_are_plain = false;
-      if (type.isText()) parameter.passing = argument::passing::text;
-      if (type.isData()) parameter.passing = argument::passing::data;
+      if (type.isText() || type.isData()) parameter.blob_offset = field.getSlot().getOffset();
       arguments.push_back(std::move(parameter));
       if (!field.getSlot().getHadExplicitDefault()) target.overloads.clear();
       if (all_are_plain) target.overloads.push_back(arguments);

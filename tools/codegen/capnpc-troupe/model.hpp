@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,12 +19,10 @@ namespace troupe::capnpc {
 
 /// One parameter of a zero-copy stub overload that takes plain C++ values.
 struct argument {
-  enum class passing { by_value, text, data };
-
-  std::string name;      // The C++ parameter name, such as "user".
-  std::string member;    // The name as used in accessors, such as "User" in `setUser` and `initUser`.
-  std::string cpp_type;  // For example, "bool" or "::shop::Color".
-  argument::passing passing = passing::by_value;
+  std::string name;                          // The C++ parameter name, such as "user".
+  std::string member;                        // The name as used in accessors, such as "User" in `setUser`.
+  std::string cpp_type;                      // For example, "bool" or "::shop::Color".
+  std::optional<std::uint32_t> blob_offset;  // The index of the pointer, for `Text` and `Data`.
 };
 
 /// The parameters or the results of a method, as value types.

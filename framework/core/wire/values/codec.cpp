@@ -11,6 +11,7 @@
 
 #include "base/format_bytes.hpp"
 #include "base/nesting_limit.hpp"
+#include "wire/values/pending_blob.hpp"
 
 namespace troupe {
 
@@ -51,6 +52,17 @@ kj::Array<capnp::word> aligned_copy(std::string_view encoded) {
   auto words = kj::heapArray<capnp::word>(encoded.size() / sizeof(capnp::word));
   std::copy_n(encoded.begin(), words.asChars().size(), words.asChars().begin());
   return words;
+}
+
+/// Creates a `capnp::Text` or `capnp::Data`. The caller must write all `size` bytes, which may be
+/// uninitialized.
+template <class Blob>
+auto* init_for_overwrite(capnp::AnyPointer::Builder& target, std::size_t size) {
+  constexpr capnp::uint max_zeroed_bytes = 1024;
+  if (size <= max_zeroed_bytes) return target.initAs<Blob>(checked_size(size)).begin();
+  wire::pending_blob_bytes = size;
+  KJ_DEFER(wire::pending_blob_bytes = 0);
+  return target.initAs<Blob>(checked_size(size)).begin();
 }
 
 }  // namespace
@@ -182,12 +194,12 @@ capnp::uint checked_size(std::size_t size) {
 }
 
 void write_blob(capnp::AnyPointer::Builder target, std::string_view text) {
-  std::copy(text.begin(), text.end(), target.initAs<capnp::Text>(checked_size(text.size())).begin());
+  std::copy(text.begin(), text.end(), init_for_overwrite<capnp::Text>(target, text.size()));
 }
 
 void write_blob(capnp::AnyPointer::Builder target, std::span<const std::byte> data) {
-  auto copy = target.initAs<capnp::Data>(checked_size(data.size()));
-  std::copy(data.begin(), data.end(), reinterpret_cast<std::byte*>(copy.begin()));
+  auto* const copy = init_for_overwrite<capnp::Data>(target, data.size());
+  std::copy(data.begin(), data.end(), reinterpret_cast<std::byte*>(copy));
 }
 
 struct_layout size_with(struct_layout known, const unknown_fields& unknown) {

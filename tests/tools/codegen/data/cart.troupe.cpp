@@ -133,28 +133,28 @@ namespace troupe {
 ::troupe::call<::shop::zero_copy::Cart::GetResults> client<::shop::zero_copy::Cart>::get(::troupe::text_argument user) const {
   return ::troupe::call<::shop::zero_copy::Cart::GetResults>(this->make_call(descriptor(), 0, nullptr, [&](::capnp::AnyPointer::Builder target_) {
     [[maybe_unused]] auto params = target_.initAs<::shop::zero_copy::Cart::GetParams>();
-    ::troupe::detail::assign(params.initUser(::troupe::detail::checked_size(user.size())), user);
+    ::troupe::detail::struct_writer(::kj::cp(params)).pointer({.offset = 0}, user);
   }));
 }
 
 ::troupe::call<::shop::zero_copy::Cart::GetResults> client<::shop::zero_copy::Cart>::get(const ::troupe::context& ctx, ::troupe::text_argument user) const {
   return ::troupe::call<::shop::zero_copy::Cart::GetResults>(this->make_call(descriptor(), 0, &ctx, [&](::capnp::AnyPointer::Builder target_) {
     [[maybe_unused]] auto params = target_.initAs<::shop::zero_copy::Cart::GetParams>();
-    ::troupe::detail::assign(params.initUser(::troupe::detail::checked_size(user.size())), user);
+    ::troupe::detail::struct_writer(::kj::cp(params)).pointer({.offset = 0}, user);
   }));
 }
 
 ::troupe::call<::shop::zero_copy::Cart::CheckoutResults> client<::shop::zero_copy::Cart>::checkout(::troupe::text_argument user) const {
   return ::troupe::call<::shop::zero_copy::Cart::CheckoutResults>(this->make_call(descriptor(), 2, nullptr, [&](::capnp::AnyPointer::Builder target_) {
     [[maybe_unused]] auto params = target_.initAs<::shop::zero_copy::Cart::CheckoutParams>();
-    ::troupe::detail::assign(params.initUser(::troupe::detail::checked_size(user.size())), user);
+    ::troupe::detail::struct_writer(::kj::cp(params)).pointer({.offset = 0}, user);
   }));
 }
 
 ::troupe::call<::shop::zero_copy::Cart::CheckoutResults> client<::shop::zero_copy::Cart>::checkout(const ::troupe::context& ctx, ::troupe::text_argument user) const {
   return ::troupe::call<::shop::zero_copy::Cart::CheckoutResults>(this->make_call(descriptor(), 2, &ctx, [&](::capnp::AnyPointer::Builder target_) {
     [[maybe_unused]] auto params = target_.initAs<::shop::zero_copy::Cart::CheckoutParams>();
-    ::troupe::detail::assign(params.initUser(::troupe::detail::checked_size(user.size())), user);
+    ::troupe::detail::struct_writer(::kj::cp(params)).pointer({.offset = 0}, user);
   }));
 }
 

@@ -1,7 +1,6 @@
 // The header that generated stubs and service base classes include, with the helpers that only they use.
 #pragma once
 
-#include <algorithm>
 #include <array>
 #include <concepts>
 #include <cstddef>
@@ -44,14 +43,6 @@ class data_argument : public std::span<const std::byte> {
 };
 
 namespace detail {
-
-/// Copies an argument of a zero-copy stub. REQUIRES: `target` has the same size.
-inline void assign(capnp::Text::Builder target, std::string_view value) {
-  std::copy(value.begin(), value.end(), target.begin());
-}
-inline void assign(capnp::Data::Builder target, std::span<const std::byte> value) {
-  std::copy(value.begin(), value.end(), reinterpret_cast<std::byte*>(target.begin()));
-}
 
 /// Passes the request's parameters to `read`, and charges their memory to the caller. If that fails, fails
 /// the request and returns false.
