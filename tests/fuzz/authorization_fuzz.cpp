@@ -35,9 +35,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (!claim.empty()) envelope.set_on_behalf_of(claim);
     const wire::message message(wire::copy_to_frame(envelope.message()), wire::frame_limits{});
     const auto head = wire::read_request_head(message);
-    fuzz::expect(reference::actual(authorizer, sender, head.on_behalf_of, head.method.interface_id,
-                                   head.method.ordinal) == reference::expected(sender, claim, id, ordinal),
-                 "the authorizer agrees with the reference");
+    fuzz::expect(
+        reference::actual(authorizer, sender, head.on_behalf_of, head.method_key.interface_id,
+                          head.method_key.ordinal) == reference::expected(sender, claim, id, ordinal),
+        "the authorizer agrees with the reference");
   }
   return 0;
 }

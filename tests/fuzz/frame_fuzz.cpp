@@ -150,8 +150,8 @@ void check_request(const wire::message& message) {
   const auto request = wire::read_request(message);
   if (!request) return;
   const auto& head = *request;
-  consume(head.attempt.attempt.value ^ head.attempt.call.value ^ head.service_key ^ head.method.interface_id ^
-          head.method.ordinal);
+  consume(head.attempt.attempt.value ^ head.attempt.call.value ^ head.service_key ^
+          head.method_key.interface_id ^ head.method_key.ordinal);
   expect(head.attempt.remaining >= 0s && head.attempt.remaining <= 24h,
          "the remaining time is between 0 and 24 hours");
   expect(head.attempt.criticality <= rpc::criticality::critical, "the criticality is a valid enumerator");
@@ -170,7 +170,7 @@ void check_request(const wire::message& message) {
   }
   // Copy the parameters into a new request, as a call to a service in the same process does.
   wire::request_envelope copy;
-  copy.begin({"shop.Cart", head.method.interface_id, head.method.ordinal});
+  copy.begin({"shop.Cart", head.method_key.interface_id, head.method_key.ordinal});
   copy.params().set(params);
   copy.stamp(head.attempt, head.trace);
   consume(wire::copy_to_frame(copy.message()).words.size());

@@ -54,7 +54,7 @@ task<> attached_service::dispatch(context& ctx, std::uint64_t /*interface_id*/, 
   const auto& view = method->mapping->method();
   // The request may have waited in the queue since the schema was replaced.
   if (!problem_.empty()) co_return ctx.reject(code::unavailable, problem_);
-  if (request.method().layout != view.info.layout)
+  if (request.head.method->layout != view.info.layout)
     co_return ctx.reject(code::unavailable, "the gRPC server's schema has just changed");
   const auto metadata =
       metadata_for_server(ctx.all_metadata(), {ctx.call_id(), ctx.peer_identity(), ctx.user(), ctx.trace()});
@@ -64,7 +64,8 @@ task<> attached_service::dispatch(context& ctx, std::uint64_t /*interface_id*/, 
   // A call that cannot be retried loses nothing by waiting, so it gives a paused server more time.
   const auto& give_up = view.info.traits.idempotency == rpc::idempotency::none ? is_lost_ : is_unresponsive_;
   const auto first = co_await when_any(call.run(), give_up.wait());
-  if (first.index() == 1) request.abandon("the gRPC server has stopped responding");
+  if (first.index() == 1)
+    request.response.fail(server::failure::abandoned("the gRPC server has stopped responding"));
 }
 
 }  // namespace troupe::attach

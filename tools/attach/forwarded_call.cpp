@@ -93,7 +93,7 @@ task<> forwarded_call::run_stream() {
   else
     (void)call_.write(std::exchange(request, {}), /*is_last=*/true);
   if (method_.result_item_type) {
-    detail::context_access::request(ctx_).results().initAs<capnp::DynamicStruct>(method_.results);
+    detail::context_access::request(ctx_).response.results().initAs<capnp::DynamicStruct>(method_.results);
     responses_.emplace(ctx_);
   }
   (void)co_await when_any(receive_responses(), send_requests(), open_silent_stream());
@@ -168,7 +168,7 @@ task<> forwarded_call::forward_message() {
       });
   const auto root = message->getRoot<capnp::AnyPointer>().asReader();
   has_results_ = !responses_;
-  if (has_results_) co_return detail::context_access::request(ctx_).results().set(root);
+  if (has_results_) co_return detail::context_access::request(ctx_).response.results().set(root);
   co_await responses_->send(root);
 }
 
@@ -193,8 +193,8 @@ void forwarded_call::report_status() {
     return ctx_.reject(status.code == code::deadline_exceeded ? status.code : code::unavailable,
                        "cannot reach the gRPC server: " + status.message);
   if (call_.is_broken())
-    return detail::context_access::request(ctx_).abandon("the connection to the gRPC server was lost: " +
-                                                         status.message);
+    return detail::context_access::request(ctx_).response.fail(
+        server::failure::abandoned("the connection to the gRPC server was lost: " + status.message));
   copy_metadata(call_.trailers(), &context::add_trailer);
   if (status.code != code::ok) return ctx_.fail(status.code, status.message);
   if (!responses_ && !has_results_) ctx_.fail(code::internal, "the server ended the call without a response");

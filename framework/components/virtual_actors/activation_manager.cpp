@@ -154,7 +154,7 @@ task<turn_outcome> activation_manager::confirm(activation& actor, const turn& re
   // The store is not the cause of a timeout if the call has spent most of its time elsewhere.
   const auto* const ctx = request.call_context;
   const bool blames_store =
-      ctx != nullptr && 2 * ctx->remaining() > detail::context_access::request(*ctx).timeout();
+      ctx != nullptr && 2 * ctx->remaining() > detail::context_access::request(*ctx).head.attempt.remaining;
   const auto patience = blames_store ? ctx->remaining() / 20 * 19 : duration(24h);
   const auto give_up_at = runtime_.now() + patience;
   if (gate) (void)co_await with_timeout(patience, wait_for_gate(gate)).result();

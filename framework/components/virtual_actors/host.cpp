@@ -67,13 +67,14 @@ call_identity identify_call(const context& ctx, const wire::deduplication& field
                                              format_duration(retention) +
                                              " (hosting.actors.idempotency_window)");
   // The peer's authenticated identity is included, because it can claim any node id and router id.
-  const auto& peer = request.peer().principal;
+  const auto& peer = request.head.caller->peer.principal;
   call_identity identity{
-      .caller = encode_number(request.caller().node.value) + encode_number(fields.router) + peer + '\0',
+      .caller =
+          encode_number(request.head.caller->id.node.value) + encode_number(fields.router) + peer + '\0',
       .sequence = fields.sequence,
       .oldest_open = std::min(fields.oldest_open, fields.sequence),
       .lost_attempts = fields.lost_attempts,
-      .keep_until = now + to_micros(std::min(request.timeout(), retention)) + margin};
+      .keep_until = now + to_micros(std::min(request.head.attempt.remaining, retention)) + margin};
   // A node, including a gateway, acknowledges its results. A client may choose not to.
   if (is_external_principal(peer)) identity.account = hash_of(identity.caller.substr(16)) | 1;
   add_idempotency_key(identity, ctx, now + to_micros(runtime.options.idempotency_window) + margin);
@@ -91,9 +92,9 @@ struct attempt_identity {
 attempt_identity identify_attempt(const context& ctx, const method_descriptor& method,
                                   const runtime_context& runtime) {
   const auto& request = detail::context_access::request(ctx);
-  const auto fields = wire::read_deduplication(request.message());
+  const auto fields = wire::read_deduplication(request.message);
   if (!fields || method.is_interleaved) return {};
-  if (fields->delivery != 0 && !request.delivers_message())
+  if (fields->delivery != 0 && !request.head.caller->is_stored)
     throw framework_error(code::permission_denied, "only an actor's owner may deliver its durable messages");
   attempt_identity attempt{.delivery = fields->delivery};
   if (fields->lost_attempts > 0) attempt.retry_age = fields->age;
@@ -103,7 +104,7 @@ attempt_identity identify_attempt(const context& ctx, const method_descriptor& m
 }
 
 sharding::shard shard_of_request(const method_descriptor& method, const server::incoming_request& request) {
-  return sharding::shard_of(method.affinity(request.params()));
+  return sharding::shard_of(method.affinity(request.head.params));
 }
 
 task<> skip_handler() { co_return; }
@@ -111,9 +112,9 @@ task<> skip_handler() { co_return; }
 task<> run_handler(activation& actor, context& ctx, const method_descriptor& method) {
   auto& request = detail::context_access::request(ctx);
   detail::context_access::set_activation(ctx, &actor, method.is_interleaved);
-  auto handler =
-      actor.object()->dispatch(ctx, method.interface_id, method.ordinal, request.params(), request.results());
-  if (!is_read_only(method) || method.is_streaming || request.delivers_message()) return handler;
+  auto handler = actor.object()->dispatch(ctx, method.interface_id, method.ordinal, request.head.params,
+                                          request.response.results());
+  if (!is_read_only(method) || method.is_streaming || request.head.caller->is_stored) return handler;
   return run_read(actor, ctx, std::move(handler));
 }
 
@@ -126,7 +127,8 @@ bool passes_screening(activation& actor, context& ctx, const result<void>& admit
   if (admitted) return true;
   const auto message = "the request was not executed: " + admitted.error().message;
   if (admitted.error().code == code::unavailable)
-    detail::context_access::request(ctx).redirect_to_owner(actor.storage().runtime().self, message);
+    detail::context_access::request(ctx).response.fail(
+        server::failure::redirected_to_owner(actor.storage().runtime().self, message));
   else
     ctx.fail(error{admitted.error().code, message});
   return false;
@@ -144,7 +146,7 @@ task<bool> begin_attempt(activation& actor, context& ctx, const method_descripto
   if (attempt.call) {
     const auto earlier = co_await actor.find_earlier_attempt(*attempt.call);
     if (!earlier) co_return ctx.fail(earlier.error().code, earlier.error().message), false;
-    if (*earlier) co_return request.results().set((*earlier)->get()), false;
+    if (*earlier) co_return request.response.results().set((*earlier)->get()), false;
   }
   if (may_be_suspect(actor, attempt)) {
     const auto admitted = co_await actor.screen_call(name_of_call(ctx), attempt.retry_age);
@@ -166,8 +168,8 @@ task<> run_handler_once(activation& actor, context& ctx, const method_descriptor
     const bool must_run = co_await begin_attempt(actor, ctx, method, attempt);
     if (!must_run) co_return;
     co_await run_handler(actor, ctx, method);
-    if (!request.failed()) {
-      co_await actor.complete_call(request.results().asReader());
+    if (!request.response.failed()) {
+      co_await actor.complete_call(request.response.results().asReader());
       co_return co_await actor.commit_turn();
     }
   } catch (const restart_service& restart) {
@@ -188,7 +190,7 @@ task<> run_handler_once(activation& actor, context& ctx, const method_descriptor
 std::size_t choose_instance(const instance_group& group, const interface_descriptor& interface,
                             const server::incoming_request& request) {
   if (group.size() == 1) return 0;  // saves reading the key
-  const auto* const method = interface.find_by_number(request.method().number);
+  const auto* const method = interface.find_by_number(request.head.method->number);
   sharding::shard shard = 0;
   if (method != nullptr)
     (void)wire::catch_kj_errors("invalid key", [&] { shard = shard_of_request(*method, request); });
@@ -219,7 +221,7 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
   const auto attempt = identify_attempt(ctx, method, manager_.runtime());
   const auto work = [&](activation& actor) {
     // An interceptor may have given up on the request while it waited for the actor.
-    if (request.has_outcome()) return skip_handler();
+    if (request.response.has_outcome()) return skip_handler();
     const bool needs_screening = may_be_suspect(actor, attempt);
     const bool has_own_turn = !method.is_interleaved && actor.scheduling.joined_reads == 0;
     if (!is_read_only(method) || attempt.delivery != 0 || (needs_screening && has_own_turn))
@@ -232,12 +234,12 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
     if (!method.is_interleaved) actor.begin_call(nullptr, true);
     return run_handler(actor, ctx, method);
   };
-  turn call{.key = method.key(request.params()),
+  turn call{.key = method.key(request.head.params),
             .shard = shard_of_request(method, request),
             .work = std::cref(work),
             .is_awaited = [&ctx](time_point now) { return !ctx.cancelled() && now < ctx.deadline(); },
             .mean_duration = &mean_durations_[static_cast<std::size_t>(&method - interface_.methods.data())],
-            .chain_started = request.chain().empty() ? never : request.chain_start(),
+            .chain_started = request.head.chain.empty() ? never : request.head.chain_start(),
             .needs_object = !attempt.call && attempt.delivery == 0 && !attempt.retry_age,
             .ignores_queue_limit = attempt.delivery != 0,
             .is_delivery = attempt.delivery != 0,
@@ -257,12 +259,12 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
   KJ_DEFER(detail::context_access::set_activation(ctx, nullptr));
   KJ_DEFER(if (method.is_streaming) detail::context_access::stream(ctx)->drop_gated_output());
   auto running = method.is_interleaved ? manager_.run_interleaved(call, method.is_streaming)
-                                       : manager_.run_turn(call, request.execution_start());
+                                       : manager_.run_turn(call, request.execution.started_at());
   const auto outcome = co_await std::move(running);
   if (const auto* const redirect = std::get_if<redirection>(&outcome))
-    request.redirect_to_owner(redirect->owner, redirect->reason);
+    request.response.fail(server::failure::redirected_to_owner(redirect->owner, redirect->reason));
   else if (const auto* const abandonment = std::get_if<abandoned>(&outcome))
-    request.abandon(abandonment->reason);
+    request.response.fail(server::failure::abandoned(abandonment->reason));
 }
 
 }  // namespace troupe::virtual_actors

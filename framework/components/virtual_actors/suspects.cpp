@@ -91,10 +91,10 @@ suspect_limiter::permit suspect_limiter::try_start(std::uint32_t last_limit) {
 
 std::uint64_t fingerprint_of(const context& ctx) {
   auto& request = detail::context_access::request(ctx);
-  if (request.fingerprint != 0) return request.fingerprint;
-  const auto params = request.params().getAs<capnp::AnyStruct>().canonicalize();
-  const auto method = mix(request.method().interface_id) + request.method().ordinal;
-  return request.fingerprint = hash_of(params.begin(), params.asBytes().size(), method) | 1;
+  if (request.execution.fingerprint != 0) return request.execution.fingerprint;
+  const auto params = request.head.params.getAs<capnp::AnyStruct>().canonicalize();
+  const auto method = mix(request.head.method->interface_id) + request.head.method->ordinal;
+  return request.execution.fingerprint = hash_of(params.begin(), params.asBytes().size(), method) | 1;
 }
 
 std::string name_of_call(const context& ctx) {

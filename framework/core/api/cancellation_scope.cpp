@@ -53,7 +53,7 @@ void cancellation_scope::on_cancelled(const server::incoming_request& request) {
   interrupt_waits();
   // If the caller timed out, leave the downstream calls to expire at the deadline that they inherited. Load
   // balancing then counts a timeout against each slow replica, whereas a cancelled call is not counted.
-  if (request.has_caller_timed_out(runtime::now())) return;
+  if (request.head.has_caller_timed_out(runtime::now())) return;
   const std::lock_guard lock(mutex_);
   for (const auto& tracked : calls_)
     if (auto call = tracked.call.lock()) tracked.channel->cancel(std::move(call));

@@ -21,9 +21,10 @@ namespace {
 /// upstream services in the call, and copies the request's load-shedding priority. Fails `outgoing` if the
 /// chain is too long, or if it forms a cycle and the method rejects cycles.
 void extend_call_chain(router::outgoing_call& outgoing, const server::incoming_request& parent) {
-  const auto chain = outgoing.envelope().set_chain(parent.chain(), parent.method().service, parent.flow());
-  outgoing.envelope().set_shedding_priority(parent.shedding_priority());
-  outgoing.spec.chain_started = parent.chain_start();
+  const auto chain =
+      outgoing.envelope().set_chain(parent.head.chain, parent.head.method->service, parent.head.flow());
+  outgoing.envelope().set_shedding_priority(parent.head.shedding_priority);
+  outgoing.spec.chain_started = parent.head.chain_start();
   const bool is_cycle = rpc::is_in_chain(outgoing.spec.service_name, chain);
   outgoing.spec.is_reentrant = is_cycle && outgoing.spec.traits.on_call_cycle == rpc::call_cycle::admit;
   const auto reject = [&](const std::string& reason) {
@@ -105,7 +106,7 @@ detail::unsent_call client_base::make_call(const interface_descriptor& interface
   call->gate = actor != nullptr ? actor->gate() : running_gate();
   if (const auto* const running = ctx != nullptr ? ctx : detail::handler_scope::current;
       running != nullptr && detail::context_access::has_request(*running))
-    call->failed_after_retry = detail::context_access::request(*running).nested_retry_flag();
+    call->failed_after_retry = detail::context_access::request(*running).response.nested_retry_flag();
   if (ctx != nullptr) inherit_context(call, *ctx, channel_);
 
   const auto params = call->params();

@@ -87,10 +87,13 @@ duration context::remaining() const { return deadline() - runtime::now(); }
 
 time_point context::deadline() const {
   if (!request_) return background_->deadline;
-  return stream_ && stream_->has_started() ? never : request_->deadline();
+  return stream_ && stream_->has_started() ? never : request_->head.deadline();
 }
 
-time_point context::client_deadline() const { return request_ ? request_->client_deadline() : never; }
+time_point context::client_deadline() const {
+  const auto offset = request_ ? wire::read_client_deadline_offset(request_->message) : std::nullopt;
+  return offset ? request_->head.deadline() + *offset : never;
+}
 
 const std::shared_ptr<server::result_stream>& detail::context_access::stream(context& ctx) {
   if (!ctx.stream_) ctx.stream_ = std::make_shared<server::result_stream>(*ctx.request_);
@@ -122,27 +125,31 @@ void detail::context_access::track_read(const context& ctx, const router::call_p
 bool context::cancelled() const { return request_ ? request_->cancelled() : background_->cancelled; }
 
 rpc::criticality context::criticality() const {
-  return request_ ? request_->criticality() : rpc::criticality::normal;
+  return request_ ? request_->head.attempt.criticality : rpc::criticality::normal;
 }
 
-unsigned context::attempt() const { return request_ ? request_->attempt_number() : 1; }
+unsigned context::attempt() const { return request_ ? request_->head.attempt.number : 1; }
 
-const std::string& context::caller() const { return request_ ? request_->caller_name() : empty_string(); }
+const std::string& context::caller() const { return request_ ? request_->head.caller->name : empty_string(); }
 
 const std::string& context::node_name() const { return channel_->node_name; }
 
-const principal* context::peer_identity() const { return request_ ? request_->peer_identity() : nullptr; }
-
-const end_user* context::user() const { return request_ ? request_->user() : nullptr; }
-
-const std::string& context::forwarded_by() const {
-  return request_ ? request_->forwarded_by() : empty_string();
+const principal* context::peer_identity() const {
+  return request_ && request_->head.caller->peer_identity ? &*request_->head.caller->peer_identity : nullptr;
 }
 
-std::string_view context::call_chain() const { return request_ ? request_->chain() : std::string_view(); }
+const end_user* context::user() const {
+  return request_ && request_->head.caller->user ? &*request_->head.caller->user : nullptr;
+}
+
+const std::string& context::forwarded_by() const {
+  return request_ ? request_->head.caller->forwarded_by : empty_string();
+}
+
+std::string_view context::call_chain() const { return request_ ? request_->head.chain : std::string_view(); }
 
 std::string context::call_id() const {
-  return request_ ? call_name(request_->caller(), request_->call()) : std::string();
+  return request_ ? call_name(request_->head.caller->id, request_->head.attempt.call) : std::string();
 }
 
 std::string context::origin_identity() const {
@@ -151,27 +158,27 @@ std::string context::origin_identity() const {
   // Trust the origin identity in the request only if the caller is a node or has no certificate. A client
   // with a certificate cannot claim another identity.
   if (peer == nullptr || peer->kind == principal_kind::node)
-    if (const auto claimed = wire::read_origin_identity(request_->message()); !claimed.empty())
+    if (const auto claimed = wire::read_origin_identity(request_->message); !claimed.empty())
       return std::string(claimed);
   return peer != nullptr ? to_string(*peer) : std::string();
 }
 
-trace_context context::trace() const { return request_ ? request_->trace() : trace_context(); }
+trace_context context::trace() const { return request_ ? request_->head.trace : trace_context(); }
 
 duration context::chain_age() const {
-  return request_ ? runtime::now() - request_->chain_start() : duration::zero();
+  return request_ ? runtime::now() - request_->head.chain_start() : duration::zero();
 }
 
 std::string_view context::metadata(std::string_view key) const {
-  return request_ ? wire::read_metadata(request_->message(), key) : std::string_view();
+  return request_ ? wire::read_metadata(request_->message, key) : std::string_view();
 }
 
 std::vector<std::string_view> context::metadata_values(std::string_view key) const {
-  return request_ ? wire::read_metadata_values(request_->message(), key) : std::vector<std::string_view>();
+  return request_ ? wire::read_metadata_values(request_->message, key) : std::vector<std::string_view>();
 }
 
 metadata_list context::all_metadata() const {
-  return request_ ? wire::read_all_metadata(request_->message()) : metadata_list();
+  return request_ ? wire::read_all_metadata(request_->message) : metadata_list();
 }
 
 void context::add_header(std::string_view key, std::string_view value) {
@@ -186,7 +193,7 @@ void context::add_trailer(std::string_view key, std::string_view value) {
 
 void context::add_response_metadata(bool is_header, std::string_view key, std::string_view value) {
   if (!request_) throw std::logic_error("a header or trailer was added in a task that has no request");
-  auto& metadata = request_->response_metadata;
+  auto& metadata = request_->response.metadata;
   if (!metadata) metadata = std::make_unique<rpc::response_metadata>();
   const auto added = rpc::add_response_entry(is_header ? metadata->headers : metadata->trailers, key, value);
   if (!added) throw std::invalid_argument(added.error().message);
@@ -247,17 +254,18 @@ void context::fail(code code, std::string_view message, const error_details& det
     log().warn(
         "dropped the details of the error '{}'; declare their type with a result `error :Troupe.Error(T)`",
         message);
-  request_->fail({.code = code,
-                  .outcome = rpc::attempt_outcome::responded,
-                  .message = message,
-                  .details_type = is_declared ? details.type_id() : 0,
-                  .details = is_declared ? details.bytes() : std::span<const std::byte>(),
-                  .is_message_public = true});
+  request_->response.fail(
+      server::failure({.code = code,
+                       .outcome = rpc::attempt_outcome::responded,
+                       .message = message,
+                       .details_type = is_declared ? details.type_id() : 0,
+                       .details = is_declared ? details.bytes() : std::span<const std::byte>(),
+                       .is_message_public = true}));
 }
 
 void context::fail(const error& failure) {
   if (!request_) throw framework_error(failure.code, failure.message);
-  request_->fail(failure.code, failure.message, rpc::attempt_outcome::responded);
+  request_->response.fail(server::failure::executed(failure.code, failure.message));
 }
 
 void context::fail_with_advice(const call_error& failure) {
@@ -265,27 +273,28 @@ void context::fail_with_advice(const call_error& failure) {
   // Details of another type belong to a downstream service, and are not part of this method's contract.
   const auto details =
       failure.details.type_id() == host_.error_type_of(*request_) ? failure.details : error_details();
-  request_->fail({.code = failure.code,
-                  .outcome = rpc::attempt_outcome::responded,
-                  .advice = failure.advice,
-                  .message = failure.message,
-                  .details_type = details.type_id(),
-                  .details = details.bytes(),
-                  .is_message_public = failure.is_message_public});
+  request_->response.fail(server::failure({.code = failure.code,
+                                           .outcome = rpc::attempt_outcome::responded,
+                                           .advice = failure.advice,
+                                           .message = failure.message,
+                                           .details_type = details.type_id(),
+                                           .details = details.bytes(),
+                                           .is_message_public = failure.is_message_public}));
 }
 
 capnp::AnyPointer::Builder context::results_builder() {
   if (!request_) throw std::logic_error("respond() was called in a task that has no request to respond to");
-  if (request_->has_stream())
+  if (request_->response.has_stream())
     throw std::logic_error("respond() was called after the stream had started; only fail() can end it");
-  return request_->reply().reset_results();
+  return request_->response.envelope.reset_results();
 }
 
-void context::skip_handler() { request_->mark_succeeded(); }
+void context::skip_handler() { request_->response.mark_succeeded(); }
 
 void context::reject(code code, std::string_view message) {
   if (!request_) throw application_error(code, std::string(message));
-  request_->fail({.code = code, .message = message, .is_final = request_->are_errors_final()});
+  request_->response.fail(
+      server::failure({.code = code, .message = message, .is_final = request_->response.are_errors_final()}));
 }
 
 // --- Background work -----------------------------------------------------------------------------------
@@ -360,8 +369,8 @@ trace_span context::start_span(std::string_view name) const {
 
 void context::set_span_attribute(std::string_view key, const rpc::attribute_value& value) {
   // Once a stream has started, the server span has ended, and the event loop may be reading its attributes.
-  if (!request_ || request_->has_stream() || !host_.telemetry().spans->is_recording(trace())) return;
-  auto& attributes = request_->span_attributes;
+  if (!request_ || request_->response.has_stream() || !host_.telemetry().spans->is_recording(trace())) return;
+  auto& attributes = request_->execution.span_attributes;
   if (!attributes) attributes = std::make_unique<rpc::span_attributes>();
   attributes->set(key, value);
 }

@@ -50,7 +50,7 @@ void coroutine_host::fail_with_exception(context& ctx, const std::exception_ptr&
 }
 
 const method_descriptor* coroutine_host::find_method(const server::incoming_request& request) const {
-  return service_->interface().find_by_number(request.method().number);
+  return service_->interface().find_by_number(request.head.method->number);
 }
 
 std::uint64_t coroutine_host::error_type_of(const server::incoming_request& request) const {
@@ -66,8 +66,8 @@ bool coroutine_host::is_read_only(const server::incoming_request& request) const
 call_label coroutine_host::label_of(const server::incoming_request& request) const {
   const auto* const method = find_method(request);
   return {service_->interface().service,
-          method != nullptr ? std::string_view(method->name) : "unknown method", request.caller(),
-          request.call()};
+          method != nullptr ? std::string_view(method->name) : "unknown method", request.head.caller->id,
+          request.head.attempt.call};
 }
 
 void coroutine_host::log_failure(context& ctx, const std::string& message) {
@@ -89,21 +89,23 @@ void coroutine_host::log_exception(const std::string& source) {
 }
 
 time_point coroutine_host::start(server::request_ptr request) {
-  if (request->converter && !request->convert_params()) {
+  if (const auto cause = request->head.converter ? request->convert_params() : std::nullopt) {
+    request->response.fail(*cause);
     const auto now = runtime::now();
-    request->complete(request->execution_start(), now);
+    request->complete(request->execution.started_at(), now);
     return now;
   }
   auto& record = in_flight_.emplace_back(*this, std::move(request));
   record.self = std::prev(in_flight_.end());
   auto& incoming = detail::context_access::request(record.ctx);
-  incoming.guard_params();
+  const auto& method = *incoming.head.method;
+  if (!method.has_value_handler.load(std::memory_order_relaxed)) incoming.message.guard(incoming.head.params);
   try {
     const detail::handler_scope scope(&record.ctx);
-    const auto& method = incoming.method();
-    record.body = interceptors_.empty() ? service_->dispatch(record.ctx, method.interface_id, method.ordinal,
-                                                             incoming.params(), incoming.results())
-                                        : interceptors_.serve(record.ctx, *service_);
+    record.body = interceptors_.empty()
+                      ? service_->dispatch(record.ctx, method.interface_id, method.ordinal,
+                                           incoming.head.params, incoming.response.results())
+                      : interceptors_.serve(record.ctx, *service_);
     record.body.start(on_handler_done, &record, &record.ctx);
   } catch (...) {
     // `dispatch` throws if the parameters are unreadable. An exception from the handler is stored in its task
@@ -114,9 +116,9 @@ time_point coroutine_host::start(server::request_ptr request) {
   const auto now = runtime::now();
   background_.reap();
   if (finished_.empty() && !pending_restart_)
-    incoming.suspend(now);
+    incoming.execution.suspend(now);
   else
-    reap(incoming.execution_start(), now);
+    reap(incoming.execution.started_at(), now);
   return now;
 }
 

@@ -11,19 +11,24 @@ namespace troupe::detail {
 bool decode_params(context& ctx, read_function read) {
   auto& request = context_access::request(ctx);
   // Checking first keeps the threads that serve this method from contending for its cache line.
-  if (auto& flag = request.method().has_value_handler; !flag.load(std::memory_order_relaxed)) flag = true;
-  const auto decoded =
-      decode_received(request.params(), request.bytes(), read, "the parameters", code::invalid_argument);
-  if (!decoded) return request.refuse(decoded.error().code, decoded.error().message), false;
-  return request.charge_decoded_params(*decoded);
+  if (auto& flag = request.head.method->has_value_handler; !flag.load(std::memory_order_relaxed)) flag = true;
+  const auto decoded = decode_received(request.head.params, request.message.bytes(), read, "the parameters",
+                                       code::invalid_argument);
+  if (!decoded)
+    return request.response.fail(server::failure::refused(decoded.error().code, decoded.error().message)),
+           false;
+  const auto cause = request.charge_decoded_params(*decoded);
+  if (!cause) return true;
+  request.response.fail(*cause);
+  return false;
 }
 
-bool has_failed(const context& ctx) { return context_access::request(ctx).failed(); }
+bool has_failed(const context& ctx) { return context_access::request(ctx).response.failed(); }
 
 capnp::AnyPointer::Builder stream_head(context& ctx) {
   if (context_access::stream(ctx)->has_started())
     throw std::logic_error("open() was given results after the stream had started; call it before any item");
-  return context_access::request(ctx).results();
+  return context_access::request(ctx).response.results();
 }
 
 }  // namespace troupe::detail

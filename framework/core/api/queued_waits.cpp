@@ -65,8 +65,8 @@ task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, cons
                       ? &detail::context_access::request(*ctx)
                       : nullptr;
   // An open stream has no deadline, so its wait counts as load but is never shed.
-  auto* const stream_service = request != nullptr && request->was_completed()
-                                   ? std::exchange(request, nullptr)->shared_state()
+  auto* const stream_service = request != nullptr && request->execution.is_complete()
+                                   ? std::exchange(request, nullptr)->head.service_state
                                    : nullptr;
   const auto now = runtime::now();
   if (stream_service != nullptr) ++stream_service->stream_waits;
@@ -76,7 +76,8 @@ task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, cons
     --stream_service->stream_waits;
   });
   const auto wait = std::make_shared<queued_wait>(std::move(consume));
-  const auto entry = request != nullptr ? request->as_waiter(now) : admission::queued_request{.arrived = now};
+  const auto entry =
+      request != nullptr ? request->execution.as_waiter(now) : admission::queued_request{.arrived = now};
   if (!source.enqueue(entry, wait, max_waiters)) {
     if (request != nullptr)
       request->note_shed(
@@ -87,8 +88,8 @@ task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, cons
                               std::to_string(max_waiters) + " jobs");
   }
   std::optional<queued_wait::outcome> outcome;
-  if (request != nullptr) request->begin_wait(now);
-  KJ_DEFER(if (request != nullptr) request->end_wait(outcome ? outcome->ended_at : runtime::now()));
+  if (request != nullptr) request->execution.begin_wait(now);
+  KJ_DEFER(if (request != nullptr) request->execution.end_wait(outcome ? outcome->ended_at : runtime::now()));
   try {
     outcome = co_await wait->ended;
   } catch (const operation_cancelled&) {

@@ -33,13 +33,13 @@ class server_interceptors::chain final : public interceptor_chain {
  private:
   task<> run_interceptor(stage& current) override;
   task<> run_target() override;
-  bool has_outcome() const override { return request.has_outcome(); }
+  bool has_outcome() const override { return request.response.has_outcome(); }
   code status() const override {
-    const auto failure = request.reply().failed();
+    const auto failure = request.response.envelope.failed();
     return failure ? failure->code : code::ok;
   }
   bool has_caller_timed_out() const override {
-    return !request.has_stream() && request.has_caller_timed_out(runtime::now());
+    return !request.response.has_stream() && request.head.has_caller_timed_out(runtime::now());
   }
   void fail_as_intended(const std::exception_ptr& exception) override {
     owner_.errors_.fail_with_exception(ctx_, exception);
@@ -61,7 +61,7 @@ class server_interceptors::request_view final : public intercepted_request {
  public:
   request_view(chain& owner, interceptor_chain::stage& current) : chain_(owner), stage_(current) {}
 
-  std::string_view service() const override { return chain_.request.method().service; }
+  std::string_view service() const override { return chain_.request.head.method->service; }
   std::string_view method() const override { return chain_.method.name; }
   bool is_streaming() const override { return chain_.method.is_streaming; }
   task<code> proceed() override { return stage_.proceed(); }
@@ -69,13 +69,13 @@ class server_interceptors::request_view final : public intercepted_request {
     if (const auto schema = chain_.instance.interface().schema) {
       KJ_IF_MAYBE (declaring, schema().findSuperclass(chain_.method.interface_id)) {
         const auto type = declaring->getMethods()[chain_.method.ordinal].getParamType();
-        return chain_.request.params().getAs<capnp::DynamicStruct>(type);
+        return chain_.request.head.params.getAs<capnp::DynamicStruct>(type);
       }
     }
     throw std::logic_error("params() needs a schema; derive the service from its generated base class");
   }
   std::optional<error> failure() const override {
-    const auto failed = chain_.request.reply().failed();
+    const auto failed = chain_.request.response.envelope.failed();
     if (!failed) return std::nullopt;
     return error{failed->code, std::string(failed->message)};
   }
@@ -91,18 +91,18 @@ task<> server_interceptors::chain::run_interceptor(stage& current) {
 }
 
 task<> server_interceptors::chain::run_target() {
-  if (runtime::now() >= request.deadline()) co_return request.expire();
+  if (runtime::now() >= request.head.deadline()) co_return request.response.fail(server::failure::expired());
   if (request.cancelled())
     co_return ctx_.reject(code::cancelled, "the caller cancelled the request before its handler started");
   has_run_handler_ = true;
   try {
-    co_await instance.dispatch(ctx_, method.interface_id, method.ordinal, request.params(),
-                               request.results());
+    co_await instance.dispatch(ctx_, method.interface_id, method.ordinal, request.head.params,
+                               request.response.results());
   } catch (...) {
     owner_.errors_.fail_with_exception(ctx_, std::current_exception());
   }
-  if (request.has_stream()) time_limit_ = runtime::now() + request.timeout();
-  if (const auto failure = request.reply().failed();
+  if (request.response.has_stream()) time_limit_ = runtime::now() + request.head.attempt.remaining;
+  if (const auto failure = request.response.envelope.failed();
       failure && failure->outcome != rpc::attempt_outcome::responded) {
     retry_message_ = failure->message;
     retry_failure_ = failure;
@@ -114,18 +114,18 @@ task<> server_interceptors::chain::run_target() {
 /// that. Otherwise an interceptor that hides error messages would break the redirects of virtual actors, and
 /// a late `reject` would make the router execute a non-idempotent call twice.
 void server_interceptors::chain::preserve_execution_status() {
-  const auto failure = request.reply().failed();
+  const auto failure = request.response.envelope.failed();
   if (retry_failure_) {
     if (failure && failure->outcome == retry_failure_->outcome) return;
-    request.fail(*retry_failure_);
+    request.response.fail(server::failure(*retry_failure_));
   } else if (has_run_handler_ && failure && failure->outcome == rpc::attempt_outcome::rejected) {
-    request.fail(failure->code, failure->message, rpc::attempt_outcome::responded);
+    request.response.fail(server::failure::executed(failure->code, failure->message));
   }
 }
 
 task<> server_interceptors::serve(context& ctx, service& instance) const {
   const auto* const method =
-      instance.interface().find_by_number(detail::context_access::request(ctx).method().number);
+      instance.interface().find_by_number(detail::context_access::request(ctx).head.method->number);
   if (method == nullptr) {
     co_await unimplemented(ctx, "this method");
     co_return;

@@ -15,9 +15,8 @@ namespace troupe {
 inline std::vector<wire::waiting_turn> waiting_turns_of(const context& ctx) {
   if (!detail::context_access::has_request(ctx)) return {};
   const auto& request = detail::context_access::request(ctx);
-  const auto* const peer = request.peer_identity();
-  if (peer != nullptr && peer->kind != principal_kind::node) return {};
-  return wire::read_waiting_turns(request.message());
+  if (!request.head.caller->is_node()) return {};
+  return wire::read_waiting_turns(request.message);
 }
 
 }  // namespace troupe

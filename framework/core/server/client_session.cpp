@@ -2,10 +2,16 @@
 
 namespace troupe::server {
 
-double& client_session::load_of(const hosted_service* service) {
-  for (auto& counter : counters_)
-    if (counter.service == service) return counter.in_flight;
-  return counters_.emplace_back(service_counter{.service = service}).in_flight;
+double client_session::load_of(const hosted_service* service) const {
+  for (const auto& counter : counters_)
+    if (counter.service == service) return *counter.load;
+  return 0;
+}
+
+const std::shared_ptr<double>& client_session::load_total(const hosted_service* service) {
+  for (const auto& counter : counters_)
+    if (counter.service == service) return counter.load;
+  return counters_.emplace_back(service_counter{service, std::make_shared<double>()}).load;
 }
 
 void client_session::add_credit(const wire::credit& credit) const {
@@ -24,25 +30,15 @@ void client_session::cancel(attempt_id attempt) const {
   if (auto* const request = requests.find(attempt)) request->cancel();
 }
 
-bool client_session::detach_stream(attempt_id attempt, request_list& orphans) {
-  const auto found = streams.extract(attempt.value);
-  if (found.empty()) return false;
-  auto& request = *found.mapped().request;
-  request.cancel();
-  load_of(request.dispatch.service) -= request.dispatch.stream_load;
-  request.dispatch.session = nullptr;
-  orphans.add(request);
-  found.mapped().stream->on_reader_gone();
-  return true;
+void client_session::detach_all(request_list& orphans) {
+  while (auto* const request = requests.pop_front()) detach(*request, orphans);
 }
 
-void client_session::detach_all(request_list& orphans) {
-  while (!streams.empty()) detach_stream({streams.begin()->first}, orphans);
-  while (auto* const request = requests.pop_front()) {
-    request->cancel();
-    request->dispatch.session = nullptr;
-    orphans.add(*request);
-  }
+void detach(incoming_request& request, request_list& orphans) {
+  request.cancel();
+  request.dispatch.session = nullptr;
+  request.dispatch.load.reset();
+  orphans.add(request);
 }
 
 }  // namespace troupe::server

@@ -36,8 +36,10 @@ struct client_session {
   // Open streams by attempt id. The peer chooses the ids, so a hash table would be open to hash flooding.
   std::map<std::uint64_t, open_stream> streams;
 
-  /// Returns the counter of this session's requests that are in flight at `service`, other than long polls.
-  double& load_of(const hosted_service* service);
+  /// Returns the load that this session's requests put on `service`. Long polls are no load.
+  double load_of(const hosted_service* service) const;
+  /// Returns the total behind `load_of`, from which to make a `load_ticket`.
+  const std::shared_ptr<double>& load_total(const hosted_service* service);
   /// Passes flow-control credit from the client to its stream. Does nothing if the stream has ended.
   void add_credit(const wire::credit& credit) const;
   /// Passes an uploaded item to the handler of its stream. Returns an error if the client violated the
@@ -45,20 +47,20 @@ struct client_session {
   result<void> add_item(attempt_id attempt, wire::message_ptr item) const;
   /// Cancels the request with this attempt id, if it is still in flight.
   void cancel(attempt_id attempt) const;
-  /// Cancels the stream with this attempt id, and moves its request to the list `orphans`, which keeps it
-  /// until its handler finishes. Returns false if there is no such stream.
-  bool detach_stream(attempt_id attempt, request_list& orphans);
-  /// Cancels all requests and streams and moves them to `orphans`. Call it when the connection has closed,
-  /// before the session is destroyed.
+  /// Applies `detach` to all `requests`. Call it after the connection has closed and its streams are
+  /// cancelled.
   void detach_all(request_list& orphans);
 
  private:
   struct service_counter {
     const hosted_service* service;
-    double in_flight = 0;
+    std::shared_ptr<double> load;
   };
 
   std::vector<service_counter> counters_;  // Short enough for a linear search.
 };
+
+/// Cancels a request whose client has left, and keeps it in `orphans` until its handler finishes.
+void detach(incoming_request& request, request_list& orphans);
 
 }  // namespace troupe::server

@@ -11,16 +11,13 @@
 
 namespace troupe::server {
 
-/// Returns the sender of the durable message that `request` delivers, or null if it delivers none.
-/// REQUIRES: the request comes from `self`, this node, because no peer may name another as its sender.
-std::shared_ptr<const sender> find_stored_sender(const incoming_request& request, const sender& self,
-                                                 std::string_view cluster);
+/// If this node has made `request` to deliver a durable message, makes the message's sender the caller.
+void restore_stored_sender(incoming_request& request, std::string_view cluster);
 
-/// Checks that `caller` may make `request` for the principal and the end user that it names. If so, records
+/// Checks that the caller may make `request` for the principal and the end user that it names. If so, records
 /// them in the request, where the handler's context finds them. Errors: `permission_denied`;
 /// `invalid_argument` if the end user is malformed.
-result<void> authorize_delegated(incoming_request& request, const sender& caller,
-                                 const security::authorizer& authorizer,
-                                 const security::authorizer::method& target, std::string_view cluster);
+result<void> authorize_delegated(incoming_request& request, const security::authorizer& authorizer,
+                                 std::string_view cluster);
 
 }  // namespace troupe::server

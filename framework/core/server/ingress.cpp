@@ -239,8 +239,8 @@ result<void> ingress::read_call_frame(wire::frame&& frame, client_session& sessi
     auto opened = wire::open<incoming_request>(std::move(frame), limits, now);
     if (!opened) return opened.error();
     auto& request = **opened;
-    if (arrivals != nullptr) request.set_arrived(arrivals->estimate(request.sent_micros()));
-    auto* const service = find_service(services_, request.head().service_key);
+    if (arrivals != nullptr) request.head.arrived = arrivals->estimate(request.head.attempt.sent_micros);
+    auto* const service = find_service(services_, request.head.service_key);
     dispatcher_.on_request(std::move(*opened), session, service);
     return {};
   }

@@ -12,9 +12,9 @@ namespace troupe::server {
 
 param_stream::param_stream(incoming_request& request)
     : request_(&request),
-      budget_(request.budget()),
-      converter_(request.converter),
-      receive_window_(request.params_credit()) {}
+      budget_(request.head.caller->budget),
+      converter_(request.head.converter),
+      receive_window_(request.head.params_credit) {}
 
 wire::message_ptr param_stream::take() {
   auto next = items_.take();

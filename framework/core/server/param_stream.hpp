@@ -66,7 +66,7 @@ class param_stream {
   incoming_request* request_;  // Null after `close`.
   /// The memory budget of the caller's process. Null for callers in this process.
   std::shared_ptr<peer_budget> budget_;
-  std::shared_ptr<const wire::layout_converter> converter_;  // See `incoming_request::converter`.
+  std::shared_ptr<const wire::layout_converter> converter_;  // See `request_head::converter`.
   runtime::item_queue<queued_item, error> items_;
   runtime::permit decoded_item_, converted_item_;  // Used by the handler.
   /// The handler uses this to decide when to grant the caller more flow-control credit.

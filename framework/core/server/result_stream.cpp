@@ -28,15 +28,15 @@ struct result_stream::gated_output {
 result_stream::result_stream(incoming_request& request)
     : request_(&request),
       queue_(runtime::run_queue::current()),
-      unsent_(charge_peer(request.budget(), &peer_budget::responses)),
-      window_(request.stream_credit()) {}
+      unsent_(charge_peer(request.head.caller->budget, &peer_budget::responses)),
+      window_(request.head.attempt.stream_credit) {}
 
 result_stream::~result_stream() = default;
 
 attempt_id result_stream::attempt() const { return request_->attempt(); }
 
 const metadata_list& result_stream::headers() const {
-  return request_->response_metadata ? request_->response_metadata->headers : rpc::no_metadata();
+  return request_->response.metadata ? request_->response.metadata->headers : rpc::no_metadata();
 }
 
 void result_stream::open() {
@@ -47,9 +47,9 @@ void result_stream::open() {
 }
 
 void result_stream::send_head() {
-  if (gated_ && request_->failed()) return;
+  if (gated_ && request_->response.failed()) return;
   // In gRPC, such results are the stream's first message, which the headers must precede.
-  has_sent_headers_ |= sends_items_ && !wire::is_default_value(request_->results().asReader());
+  has_sent_headers_ |= sends_items_ && !wire::is_default_value(request_->response.results().asReader());
   request_->begin_stream(runtime::now());
   request_->post_stream_part({.request = request_,
                               .opened = shared_from_this(),
@@ -59,16 +59,16 @@ void result_stream::send_head() {
 void result_stream::send_headers() {
   if (has_sent_headers_ || is_finished()) return;
   has_sent_headers_ = true;
-  if (!request_->has_stream()) return open();  // The initial response will carry them.
+  if (!request_->response.has_stream()) return open();  // The initial response will carry them.
   wire::append_headers_frame(frames_, attempt(), headers());
   unsent_.resize(frames_.size());
   flush();
 }
 
 void result_stream::add(wire::item_envelope& item) {
-  if (request_ == nullptr || !request_->converter) return append(item);
+  if (request_ == nullptr || !request_->head.converter) return append(item);
   wire::item_envelope converted(attempt());
-  request_->converter->convert_response(item.content().asReader(), [&] { return converted.content(); });
+  request_->head.converter->convert_response(item.content().asReader(), [&] { return converted.content(); });
   append(converted);
 }
 
@@ -146,11 +146,11 @@ void result_stream::when_ready(std::function<void()> on_ready) {
 }
 
 bool result_stream::is_backlogged() const {
-  return request_->budget() != nullptr && request_->budget()->is_backlogged();
+  return request_->head.caller->budget != nullptr && request_->head.caller->budget->is_backlogged();
 }
 
 void result_stream::report_stall() {
-  if (!on_ready_ || !has_credit() || awaits_resume_ || request_->budget() == nullptr) return;
+  if (!on_ready_ || !has_credit() || awaits_resume_ || request_->head.caller->budget == nullptr) return;
   awaits_resume_ = true;
   if (stalled_since() == never) stalled_since_.store(runtime::now(), std::memory_order_relaxed);
   request_->post_stream_part({.request = request_, .stalled = shared_from_this()});

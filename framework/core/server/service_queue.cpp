@@ -14,7 +14,7 @@ service_queue::service_queue(const admission::options& options, service_shared_s
       queue_(options, runtime::wall_clock_offset()) {}
 
 bool service_queue::push(request_ptr& request, time_point now) {
-  auto entry = request->as_queued();
+  auto entry = request->head.as_queued();
   entry.max_queue_delay = options_.max_queue_delay;
   const auto guard = lock();
   if (is_shared() && !has_running_instance()) return false;
@@ -124,7 +124,8 @@ request_ptr service_queue::start_next(std::size_t instance, time_point now,
       shared_state_.congested_until.store(queue_.overloaded_until(), std::memory_order_relaxed);
     for (const auto& [id, rejection] : rejected_) {
       auto& shed = *dropped.emplace_back(requests_.take(id));
-      now >= shed.deadline() ? shed.expire() : shed.reject(rejection);
+      shed.response.fail(now >= shed.head.deadline() ? failure::expired()
+                                                     : failure::rejected(rejection, shed.head.kind()));
     }
     rejected_.clear();
     if (!next) return nullptr;
@@ -134,7 +135,7 @@ request_ptr service_queue::start_next(std::size_t instance, time_point now,
       dropped.push_back(std::move(request));
       continue;
     }
-    request->queue_start = *next;
+    request->execution.queue_start = *next;
     ++instances_[instance].unfinished;
     return request;
   }
@@ -147,12 +148,13 @@ void service_queue::record_resumed_work(duration work) {
 
 void service_queue::on_finished(incoming_request& request, time_point now) {
   using enum admission::request_queue::ending;
-  const bool is_complete = request.was_completed() && !request.cancelled() && request.rejection() == nullptr;
-  const auto work = request.was_completed() ? request.timings().executing : 0s;
+  const bool is_complete =
+      request.execution.is_complete() && !request.cancelled() && request.response.rejection() == nullptr;
+  const auto work = request.execution.is_complete() ? request.execution.timings().executing : 0s;
   const auto guard = lock();
-  --instances_[request.started_by().instance].unfinished;
-  request.shows_persistent_timeouts =
-      queue_.finish(request.queue_start, is_complete ? completed : abandoned, work, now);
+  --instances_[request.execution.consumer().instance].unfinished;
+  request.execution.shows_persistent_timeouts =
+      queue_.finish(request.execution.queue_start, is_complete ? completed : abandoned, work, now);
 }
 
 }  // namespace troupe::server

@@ -230,7 +230,7 @@ request_head read_request_head(const message& source) {
   const auto header = source.header<request_header>();
   request_head head{
       .service_key = header.service_key,
-      .method = {header.interface_id, header.ordinal},
+      .method_key = {header.interface_id, header.ordinal},
       .attempt = {.attempt = {header.common.id},
                   .call = {header.call},
                   .number = header.attempt_number,

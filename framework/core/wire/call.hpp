@@ -97,7 +97,7 @@ struct deduplication {
 
 struct request_head {
   std::uint64_t service_key = 0;
-  method_id method;
+  method_id method_key;
   attempt_head attempt;
   std::string_view chain;              // The services waiting for this call; see base/rpc/call_chain.hpp.
   std::string_view background_caller;  // See `request_envelope::set_background_caller`.

@@ -130,7 +130,8 @@ class rejecting_interceptor final : public server_interceptor {
   task<> intercept(context& ctx, intercepted_request& request) override {
     const auto method = request.method();
     if (method == "put" && ctx.attempt() == 1)
-      co_return troupe::detail::context_access::request(ctx).abandon("the save was not confirmed");
+      co_return troupe::detail::context_access::request(ctx).response.fail(
+          troupe::server::failure::abandoned("the save was not confirmed"));
     if (method == "put") co_return ctx.fail(code::resource_exhausted, "the queue is full");
     if (method == "charge") co_return ctx.reject(code::resource_exhausted, "the queue is full");
     co_await request.proceed();

@@ -39,9 +39,10 @@ TEST_CASE("a session cancels one attempt on request and all attempts when its co
 TEST_CASE("a session counts its requests in flight per service") {
   const hosted_service cart({.name = "shop.Cart"}), stock({.name = "shop.Stock"});
   client_session session;
-  ++session.load_of(&cart);
-  ++session.load_of(&stock);
-  ++session.load_of(&cart);
+  const load_ticket first(session.load_total(&cart), 1), second(session.load_total(&stock), 1);
+  std::optional<load_ticket> third(std::in_place, session.load_total(&cart), 1.0F);
   CHECK(session.load_of(&cart) == 2);
   CHECK(session.load_of(&stock) == 1);
+  third.reset();
+  CHECK(session.load_of(&cart) == 1);
 }

@@ -49,11 +49,11 @@ TEST_CASE("a request exposes the admission parameters that its caller set") {
                                     now);
   const auto admission_input = request->as_arriving();
   CHECK(request->attempt() == attempt_id{9});
-  CHECK(request->deadline() == now + 3s);
+  CHECK(request->head.deadline() == now + 3s);
   CHECK(admission_input.criticality == rpc::criticality::sheddable);
-  CHECK(request->kind() == rpc::attempt_kind::subsequent);
+  CHECK(request->head.kind() == rpc::attempt_kind::subsequent);
   CHECK(admission_input.redirect_threshold == 4);
-  CHECK(admission_input.bytes == request->bytes());
+  CHECK(admission_input.bytes == request->message.bytes());
   CHECK(admission_input.bytes > 0);
 }
 
@@ -63,7 +63,7 @@ TEST_CASE("an admitted request returns to the server with its outcome wherever i
     fixture.admit().reset();
     REQUIRE(fixture.returned.size() == 1);
     CHECK(fixture.last().admission_outcome() == request_outcome::expired);
-    CHECK_FALSE(fixture.last().was_completed());
+    CHECK_FALSE(fixture.last().execution.is_complete());
     CHECK(failure_of(fixture.last()).code == code::unavailable);
     CHECK(failure_of(fixture.last()).outcome == rpc::attempt_outcome::rejected);
   }
@@ -77,7 +77,7 @@ TEST_CASE("an admitted request returns to the server with its outcome wherever i
     REQUIRE(fixture.returned.size() == 1);
     CHECK(fixture.shared_state.running.load() == 0);
     CHECK(fixture.last().admission_outcome() == request_outcome::failed);
-    CHECK_FALSE(fixture.last().was_completed());
+    CHECK_FALSE(fixture.last().execution.is_complete());
     // A request that a shutdown interrupted is `lost`, so it may be retried on another replica. A
     // request that was running during a crash is `responded`, because a retry might crash the next replica
     // too.
@@ -87,22 +87,22 @@ TEST_CASE("an admitted request returns to the server with its outcome wherever i
   SUBCASE("it completes with results") {
     auto request = fixture.admit();
     CHECK(request->try_start({}, fixture.now + 2ms));
-    request->complete(request->execution_start(), fixture.now + 5ms);
+    request->complete(request->execution.started_at(), fixture.now + 5ms);
     request.reset();
     CHECK(fixture.last().admission_outcome() == request_outcome::succeeded);
-    CHECK(fixture.last().was_completed());
-    CHECK(fixture.last().timings().queued == 2ms);
-    CHECK(fixture.last().timings().executing == 3ms);
-    CHECK(fixture.last().timings().suspended == 0ms);
+    CHECK(fixture.last().execution.is_complete());
+    CHECK(fixture.last().execution.timings().queued == 2ms);
+    CHECK(fixture.last().execution.timings().executing == 3ms);
+    CHECK(fixture.last().execution.timings().suspended == 0ms);
   }
   SUBCASE("it completes with an error") {
     auto request = fixture.admit();
     CHECK(request->try_start({}, fixture.now));
-    request->fail(code::not_found, "no such cart", rpc::attempt_outcome::responded);
-    request->complete(request->execution_start(), fixture.now);
+    request->response.fail(failure::executed(code::not_found, "no such cart"));
+    request->complete(request->execution.started_at(), fixture.now);
     request.reset();
     CHECK(fixture.last().admission_outcome() == request_outcome::failed);
-    CHECK(fixture.last().was_completed());
+    CHECK(fixture.last().execution.is_complete());
   }
   SUBCASE("its deadline passes before execution") {
     auto request = fixture.admit();
@@ -119,12 +119,12 @@ TEST_CASE("the time that a request is suspended is counted separately from its e
   admitted_request_fixture fixture;
   auto request = fixture.admit();
   CHECK(request->try_start({}, fixture.now + 2ms));
-  request->suspend(fixture.now + 5ms);
+  request->execution.suspend(fixture.now + 5ms);
   CHECK(fixture.shared_state.running.load() == 1);
   request->complete(fixture.now + 90ms, fixture.now + 91ms);
   request.reset();
-  CHECK(fixture.last().timings().executing == 4ms);
-  CHECK(fixture.last().timings().suspended == 85ms);
+  CHECK(fixture.last().execution.timings().executing == 4ms);
+  CHECK(fixture.last().execution.timings().suspended == 85ms);
   CHECK(fixture.shared_state.running.load() == 0);
 }
 
@@ -133,7 +133,7 @@ TEST_CASE("a cancelled request is not executed and counts as timed out if it is 
   SUBCASE("the caller cancels it well before the deadline") {
     auto request = fixture.admit();
     request->cancel();
-    CHECK_FALSE(request->try_start({}, fixture.now + request->timeout() / 2));
+    CHECK_FALSE(request->try_start({}, fixture.now + request->head.attempt.remaining / 2));
     CHECK(failure_of(*request).code == code::cancelled);
     request.reset();
     CHECK(fixture.last().admission_outcome() == request_outcome::expired);
@@ -141,22 +141,23 @@ TEST_CASE("a cancelled request is not executed and counts as timed out if it is 
   SUBCASE("the caller times out first because its clock is slightly ahead") {
     auto request = fixture.admit();
     request->cancel();
-    CHECK_FALSE(request->try_start({}, fixture.now + request->timeout() * 99 / 100));
+    CHECK_FALSE(request->try_start({}, fixture.now + request->head.attempt.remaining * 99 / 100));
     CHECK(failure_of(*request).code == code::deadline_exceeded);
   }
 }
 
 TEST_CASE("a rejection has the status code of its reason and a redirect is not a rejection") {
   const auto draining = make_request({}, {});
-  draining->reject({admission::reject_reason::draining});
+  draining->response.fail(failure::rejected({admission::reject_reason::draining}, draining->head.kind()));
   CHECK(failure_of(*draining).code == code::unavailable);
   const auto overloaded = make_request({}, {});
-  overloaded->reject({admission::reject_reason::queue_timeout});
+  overloaded->response.fail(
+      failure::rejected({admission::reject_reason::queue_timeout}, overloaded->head.kind()));
   CHECK(failure_of(*overloaded).code == code::resource_exhausted);
   CHECK(failure_of(*overloaded).outcome == rpc::attempt_outcome::rejected);
   const auto redirected = make_request({}, {});
-  redirected->redirect_for_load();
-  CHECK(redirected->rejection() == nullptr);
+  redirected->response.fail(failure::redirected_for_load());
+  CHECK(redirected->response.rejection() == nullptr);
   CHECK(failure_of(*redirected).outcome == rpc::attempt_outcome::redirected);
   CHECK_FALSE(redirected->was_admitted());
 }
@@ -164,9 +165,11 @@ TEST_CASE("a rejection has the status code of its reason and a redirect is not a
 TEST_CASE("only a refusal and a rejection by a rate limit are final, and neither was executed") {
   const auto refused = make_request({}, {}), rate_limited = make_request({}, {}),
              overloaded = make_request({}, {});
-  refused->refuse(code::permission_denied, "no");
-  rate_limited->reject({admission::reject_reason::rate_limit});
-  overloaded->reject({admission::reject_reason::in_flight_limit});
+  refused->response.fail(failure::refused(code::permission_denied, "no"));
+  rate_limited->response.fail(
+      failure::rejected({admission::reject_reason::rate_limit}, rate_limited->head.kind()));
+  overloaded->response.fail(
+      failure::rejected({admission::reject_reason::in_flight_limit}, overloaded->head.kind()));
   for (auto* request : {refused.get(), rate_limited.get(), overloaded.get()}) {
     CHECK(failure_of(*request).outcome == rpc::attempt_outcome::rejected);
     CHECK(failure_of(*request).is_final == (request != overloaded.get()));
@@ -176,9 +179,9 @@ TEST_CASE("only a refusal and a rejection by a rate limit are final, and neither
 TEST_CASE("callers behind the same gateway are separate flows") {
   const auto flow_of = [](const char* principal) {
     const auto request = make_request({}, {});
-    request->set_sender(std::make_shared<const sender>(
-        sender{.id = {{7}, {1}}, .name = principal, .forwarded_by = "gateway"}));
-    return request->flow();
+    request->head.caller = std::make_shared<const sender>(
+        sender{.id = {{7}, {1}}, .name = principal, .forwarded_by = "gateway"});
+    return request->head.flow();
   };
   CHECK(flow_of("ann") == flow_of("ann"));
   CHECK(flow_of("ann") != flow_of("bob"));

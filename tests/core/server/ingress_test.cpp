@@ -175,11 +175,11 @@ TEST_CASE("a request reaches its service's queue and the response returns on the
   auto& client = fixture.join();
   fixture.send_request(client, 5);
   REQUIRE(fixture.wait_for_requests(1));
-  CHECK(fixture.queued_requests[0]->caller_name() == "shop-1");
-  CHECK(fixture.queued_requests[0]->caller() == valid_hello().from);
+  CHECK(fixture.queued_requests[0]->head.caller->name == "shop-1");
+  CHECK(fixture.queued_requests[0]->head.caller->id == valid_hello().from);
   fixture.io.on_loop([&] {
     CHECK(fixture.queued_requests[0]->try_start({}, runtime::now()));
-    fixture.queued_requests[0]->complete(fixture.queued_requests[0]->execution_start(), runtime::now());
+    fixture.queued_requests[0]->complete(fixture.queued_requests[0]->execution.started_at(), runtime::now());
     fixture.queued_requests.clear();
   });
   const auto response = client.next_frame(fixture.io);
@@ -402,7 +402,7 @@ TEST_CASE("in-process requests and cancellations need no connection") {
   CHECK(fixture.local_wakes == 1);
   fixture.io.on_loop([&] { fixture.server_ingress->read_local(runtime::now()); });
   REQUIRE(fixture.wait_for_requests(1));
-  CHECK(fixture.queued_requests[0]->caller_name() == fixture.shared.name);
+  CHECK(fixture.queued_requests[0]->head.caller->name == fixture.shared.name);
   send_local(encode(wire::cancel{{5}}));
   fixture.io.on_loop([&] { fixture.server_ingress->read_local(runtime::now()); });
   CHECK(fixture.queued_requests[0]->cancelled());

@@ -93,8 +93,8 @@ TEST_CASE("methods with the same sum of interface id and ordinal have separate s
       {}, authorizer_for({{.interface_id = UINT64_MAX, .ordinal = 1, .name = "slow"}, {.name = "echo"}}));
   fixture.send();
   const auto requests = fixture.take_queued();
-  CHECK(requests.at(0)->method().full_name == "test.Echo.echo");
-  CHECK(requests.at(0)->as_queued().method != fixture.echo.find_method({UINT64_MAX, 1})->number);
+  CHECK(requests.at(0)->head.method->full_name == "test.Echo.echo");
+  CHECK(requests.at(0)->head.as_queued().method != fixture.echo.find_method({UINT64_MAX, 1})->number);
 }
 
 TEST_CASE("a request for an unknown method is not executed and may be retried") {
@@ -123,9 +123,9 @@ TEST_CASE("a queued request counts as in flight and its response carries a load 
   CHECK(fixture.local.load_of(&fixture.echo) == 2);
   auto requests = fixture.take_queued();
   REQUIRE(requests.size() == 2);
-  CHECK(requests[0]->caller_name() == "shop-1");
+  CHECK(requests[0]->head.caller->name == "shop-1");
   CHECK(requests[0]->try_start({}, runtime::now()));
-  requests[0]->complete(requests[0]->execution_start(), runtime::now());
+  requests[0]->complete(requests[0]->execution.started_at(), runtime::now());
   requests[0].reset();
   REQUIRE(fixture.responses.size() == 1);
   CHECK(fixture.drain_notifications == 0);
@@ -145,7 +145,7 @@ TEST_CASE("a long poll is in flight, but load reports leave it out") {
   CHECK(fixture.dispatcher.in_flight() == 2);
   auto requests = fixture.take_queued();
   CHECK(requests.at(0)->try_start({}, runtime::now()));
-  requests[0]->complete(requests[0]->execution_start(), runtime::now() + 1s);
+  requests[0]->complete(requests[0]->execution.started_at(), runtime::now() + 1s);
   requests[0].reset();
   const auto load = fixture.last_reply().load;
   CHECK(load.in_flight == 0);
@@ -238,7 +238,8 @@ TEST_CASE("a handler that overruns its deadline releases its in-flight slot and 
 TEST_CASE("a request that the queue rejects is released and counted by reason") {
   dispatcher_fixture fixture;
   fixture.send();
-  fixture.take_queued().at(0)->reject({.reason = admission::reject_reason::queue_timeout, .count = 12});
+  fixture.take_queued().at(0)->response.fail(failure::rejected(
+      {.reason = admission::reject_reason::queue_timeout, .count = 12}, rpc::attempt_kind::first));
   CHECK(fixture.dispatcher.in_flight() == 0);
   CHECK(fixture.last_reply().load.has(rpc::load_flag::overloaded));
   CHECK(fixture.last_failure().outcome == rpc::attempt_outcome::rejected);
@@ -262,7 +263,7 @@ TEST_CASE("an injected fault delays or fails requests") {
   {
     const auto delayed = fixture.take_queued();
     REQUIRE(delayed.size() == 1);
-    CHECK(delayed[0]->as_queued().arrived == delayed[0]->arrived() + 50ms);
+    CHECK(delayed[0]->head.as_queued().arrived == delayed[0]->head.arrived + 50ms);
   }
   fixture.echo.admission.set_fault({.fail_percent = 100});
   fixture.send();
@@ -277,11 +278,11 @@ TEST_CASE("an injected delay is reported as suspension, so that callers learn to
   fixture.dispatcher.deliver_due(fixture.wake_time);
   const auto requests = fixture.take_queued();
   auto& request = *requests.at(0);
-  REQUIRE(request.try_start({}, request.arrived() + 52ms));
-  request.complete(request.execution_start(), request.execution_start() + 1ms);
-  CHECK(request.timings().queued == 2ms);
-  CHECK(request.timings().executing == 1ms);
-  CHECK(request.timings().suspended == 50ms);
+  REQUIRE(request.try_start({}, request.head.arrived + 52ms));
+  request.complete(request.execution.started_at(), request.execution.started_at() + 1ms);
+  CHECK(request.execution.timings().queued == 2ms);
+  CHECK(request.execution.timings().executing == 1ms);
+  CHECK(request.execution.timings().suspended == 50ms);
 }
 
 TEST_CASE("results above the message size limit are replaced by an error") {
@@ -290,8 +291,8 @@ TEST_CASE("results above the message size limit are replaced by an error") {
   fixture.send({.attempt = 5});
   auto requests = fixture.take_queued();
   CHECK(requests.at(0)->try_start({}, runtime::now()));
-  requests[0]->results().initAs<capnp::Text>(2000);
-  requests[0]->complete(requests[0]->execution_start(), runtime::now());
+  requests[0]->response.results().initAs<capnp::Text>(2000);
+  requests[0]->complete(requests[0]->execution.started_at(), runtime::now());
   requests.clear();
   CHECK(fixture.last_reply().attempt.value == 5);
   CHECK(fixture.last_failure().code == code::resource_exhausted);
@@ -322,7 +323,7 @@ TEST_CASE("a request waits outside the in-flight limit while its caller has unre
   fixture.send({.remaining = 60s});
   auto unread = charge_peer(budget, &peer_budget::responses, 3u << 20);
   auto first = fixture.take_queued();
-  const auto deadline = first.at(0)->deadline();
+  const auto deadline = first.at(0)->head.deadline();
   CHECK_FALSE(first[0]->try_start({}, runtime::now()));
   first.clear();
   CHECK(fixture.responses.empty());
@@ -335,7 +336,7 @@ TEST_CASE("a request waits outside the in-flight limit while its caller has unre
   fixture.dispatcher.deliver_due(fixture.dispatcher.next_delivery());
   auto second = fixture.take_queued();
   REQUIRE(second.size() == 1);
-  CHECK(second[0]->deadline() == deadline);
+  CHECK(second[0]->head.deadline() == deadline);
   REQUIRE(second[0]->try_start({}, runtime::now()));
   second[0]->complete(runtime::now(), runtime::now());
   second.clear();
@@ -359,7 +360,7 @@ TEST_CASE("the error for a caller over its memory budget names the option") {
     auto running = fixture.take_queued();
     REQUIRE(running.at(0)->try_start({}, runtime::now()));
     const auto unread = charge_peer(budget, &peer_budget::responses, 9u << 20);
-    running[0]->results().initAs<capnp::Data>(100'000);
+    running[0]->response.results().initAs<capnp::Data>(100'000);
     running[0]->complete(runtime::now(), runtime::now());
     running.clear();
     CHECK(fixture.last_failure().outcome == rpc::attempt_outcome::lost);

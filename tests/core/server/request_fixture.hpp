@@ -40,14 +40,16 @@ inline std::unique_ptr<incoming_request> make_request(const request_params& para
                   .redirect_threshold = params.redirect_threshold,
                   .remaining = params.remaining},
                  params.trace);
-  return std::make_unique<incoming_request>(wire::copy_to_frame(envelope.message()), wire::frame_limits{},
-                                            now);
+  auto request =
+      std::make_unique<incoming_request>(wire::copy_to_frame(envelope.message()), wire::frame_limits{}, now);
+  request->head.caller = std::make_shared<const sender>();
+  return request;
 }
 
 /// Returns the error in the response to `request`, with the error text cleared. REQUIRES: the request has
 /// failed.
 inline wire::failure failure_of(incoming_request& request) {
-  const wire::message message(wire::copy_to_frame(request.reply().message()), wire::frame_limits{});
+  const wire::message message(wire::copy_to_frame(request.response.envelope.message()), wire::frame_limits{});
   auto failed = wire::read_reply(message)->failed.value();
   failed.message = {};
   return failed;

@@ -116,8 +116,8 @@ TEST_CASE("a request survives a round trip") {
     const auto head = read_request(*message);
     REQUIRE(head);
     CHECK(head->service_key == service_key_of(add_method.service));
-    CHECK(head->method.interface_id == add_method.interface_id);
-    CHECK(head->method.ordinal == add_method.ordinal);
+    CHECK(head->method_key.interface_id == add_method.interface_id);
+    CHECK(head->method_key.ordinal == add_method.ordinal);
     CHECK(head->attempt.attempt.value == ~std::uint64_t{0});
     CHECK(head->attempt.call.value == 7);
     CHECK(head->attempt.number == 255);

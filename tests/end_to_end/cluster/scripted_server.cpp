@@ -64,7 +64,8 @@ class scripted_service final : public service {
     if (loaded_.descriptor.implemented().lacks(interface_id + ordinal))
       co_return ctx.reject(code::unimplemented, "the method is not implemented");
     if (!ctx.metadata("lose").empty())
-      co_return ctx.attempt() == 1 ? troupe::detail::context_access::request(ctx).abandon("lost")
+      co_return ctx.attempt() == 1 ? troupe::detail::context_access::request(ctx).response.fail(
+                                         troupe::server::failure::abandoned("lost"))
                                    : ctx.fail(code::aborted, "the call was retried");
     if (ctx.metadata("method").empty()) co_return;
     if (ctx.metadata("method") != method->info.name ||

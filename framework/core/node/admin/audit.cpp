@@ -15,7 +15,7 @@ std::shared_ptr<spdlog::logger> make_audit_log(spdlog::logger& node_log) {
 
 void write_audit_line(spdlog::logger& node_log, context& ctx, std::string_view service,
                       std::string_view method, const std::string& target) {
-  const auto& address = detail::context_access::request(ctx).caller_address();
+  const auto& address = detail::context_access::request(ctx).head.caller->address;
   const auto* const peer_identity = ctx.peer_identity();
   make_audit_log(node_log)->info("audit: {} called {}.{}{}{} from {}",
                                  peer_identity != nullptr ? to_string(*peer_identity) : ctx.caller(), service,

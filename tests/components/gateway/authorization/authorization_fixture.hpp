@@ -46,7 +46,7 @@ inline task<guard::Caller> describe_caller(context& ctx) {
   co_return {.principal = ctx.peer_identity() != nullptr ? short_name(*ctx.peer_identity()) : "",
              .forwarded_by = ctx.forwarded_by(),
              .criticality = static_cast<std::uint8_t>(ctx.criticality()),
-             .level = troupe::detail::context_access::request(ctx).shedding_priority().value};
+             .level = troupe::detail::context_access::request(ctx).head.shedding_priority.value};
 }
 
 /// Lets a test block a service in its constructor.
