@@ -15,6 +15,7 @@ from pathlib import Path
 BUDGET = Path(__file__).with_name("budget.toml")
 CORE = BUDGET.parents[3] / "framework/core"
 TOLERANCE = {"interface": 0, "size": 0.03, "instructions_per_call": 0.03}
+UPPER_BOUNDS = {"wake_ups_per_call"}  # the sections that have no tolerance, because they depend on timing
 CALLS = 6400
 
 
@@ -46,13 +47,18 @@ def measure_instructions(build, profile, in_flight, style):
     return round((count(2 * CALLS) - count(CALLS)) / CALLS)
 
 
+def measure_wake_ups(build):
+    return {f"{handler}_{name}": float(value) for handler in ("plain", "on_thread")
+            for name, value in zip(("sleeps", "packets"), output_of(build / "bin/budget_wake_ups", handler).split())}
+
+
 def compare(measured, recorded):
     """Prints each figure, and returns whether all match."""
     all_match = True
     for section, figures in measured.items():
         for name, value in figures.items():
             expected = recorded[section][name]
-            if abs(value - expected) <= TOLERANCE[section] * expected:
+            if value <= expected if section in UPPER_BOUNDS else abs(value - expected) <= TOLERANCE[section] * expected:
                 print(f"{section}.{name} is {value} (recorded: {expected})")
                 continue
             all_match = False
@@ -72,6 +78,7 @@ def main():
         measured = {
             "interface": measure_interface(build, Path(scratch, "prefix")),
             "size": {"core_lines": sum(path.read_text().count("\n") for path in CORE.rglob("*.[ch]pp"))},
+            "wake_ups_per_call": measure_wake_ups(build),
             "instructions_per_call": {
                 "1_in_flight": measure_instructions(build, profile, 1, "values"),
                 "64_in_flight": measure_instructions(build, profile, 64, "values"),

@@ -7,3 +7,7 @@ $Cxx.namespace("budget");
 interface Echo $Troupe.service("budget.Echo") {
   echo @0 (body :Data) -> (body :Data) $Troupe.idempotency(idempotent);
 }
+
+interface Caller $Troupe.service("budget.Caller") {
+  runRound @0 () -> ();
+}
