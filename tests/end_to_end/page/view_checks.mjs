@@ -91,7 +91,7 @@ async function checkStatistics(page) {
     const load = /Requests in flight: about [\d.]+; the median is \d/;
     for (const text of [/[µm]s per successful call/, load, /same zone/, /same node/])
       await waitForText(page, "#candidates td", text);
-    await waitForText(page, "#balancing-legend", "In a cluster without zones");
+    await waitForText(page, "#balancing-legend", "nearest to the caller");
   });
 }
 

@@ -166,7 +166,7 @@ TEST_CASE("an idle topic is deleted, and its positions are neither accepted nor 
     const auto empty = start_position(topics);
     const auto old_position = publish(topics, "old");
     auto messages = topics.subscribe("news", old_position).wait();
-    sim.skew_clock(0, 1h);
+    sim.wait(59min);
     sim.check(final_code(messages) == troupe::code::out_of_range, "the deletion ends the subscription");
     sim.check(publish(topics, "new") > old_position + 1, "the new topic has higher positions");
     sim.check(is_out_of_range(topics, old_position) && is_out_of_range(topics, empty),
