@@ -133,7 +133,7 @@ task<> cluster_monitor::poll_cluster() {
     co_await pause(members.size());
     start_call(member);
   }
-  // Without the members that have joined meanwhile, a rollout would look like a drop in traffic.
+  // The members that have joined meanwhile have served part of this interval's requests.
   members = co_await running_members();
   for (const auto& member : members) {
     if (pending.contains(member.name)) continue;

@@ -59,7 +59,7 @@ class adaptive_executor : public std::enable_shared_from_this<adaptive_executor>
   /// delay the loop by no more than the short ones save.
   static constexpr duration repayment = 50us;
   static constexpr duration max_debt = net::standby::check_interval;
-  /// With these, stalls cost a loop at most a few microseconds for each run, however often the actor blocks.
+  /// With these, another thread takes over a loop at most about once in 1,000 runs.
   static constexpr int probation_runs = 1000;
   static constexpr duration debt_of_blocking = 4 * probation_runs * repayment;
 

@@ -18,7 +18,8 @@ constexpr duration slow_floor = 4ms;
 constexpr double weight_decay_seconds = 10;
 constexpr double latencies_per_failure = 10;  // a failure is assumed to cost this many typical calls
 /// The rise of `score_term::zone` at each `distance`. With the default weights, a call leaves its process if
-/// it is expected to take 1.7 times as long there, and its zone or region at 3 times.
+/// it is expected to take 1.7 times as long there, and its zone or region at 3 times. Calls leave sooner if
+/// the steps add up to more than 1, because they are then scaled down.
 constexpr std::array<double, distance_count> zone_steps{0, 1. / 3, 2. / 3, 2. / 3};
 
 }  // namespace
