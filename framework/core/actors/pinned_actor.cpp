@@ -38,6 +38,9 @@ class wake_state : public std::enable_shared_from_this<wake_state> {
     if (current_wake_batch == nullptr) return send();
     current_wake_batch->delayed_.push_back(shared_from_this());
   }
+  /// Makes this thread's writes visible to the next turn. CAF's mailbox does so too, but ThreadSanitizer
+  /// cannot see that. REQUIRES: the actor is not idle.
+  void hand_over() { (void)phase_.exchange(phase::woken); }
   /// The actor calls this before it looks at its inboxes.
   void begin_turn() { (void)phase_.exchange(phase::running); }
   /// Returns false if the actor has been woken since `begin_turn`, and so must run again.
@@ -87,6 +90,7 @@ void pinned_actor::wait_for_exit() const {
 
 void pinned_actor::start(std::function<void()> send_wake_up) {
   wake_state_->send = std::move(send_wake_up);
+  wake_state_->hand_over();
   wake_state_->send();
 }
 
@@ -100,13 +104,15 @@ next_step pinned_actor::run(duration time_slice) {
   for (auto slice_end = never;;) {
     wake_state_->begin_turn();
     run_turn();
-    if (exit_reason_) return next_step::exit;
-    if (std::exchange(is_turn_requested_, false)) return next_step::yield;
+    if (exit_reason_ || std::exchange(is_turn_requested_, false)) break;
     if (wake_state_->try_sleep()) return next_step::wait;
     const auto current = now();
-    if (current >= slice_end) return next_step::yield;
+    if (current >= slice_end) break;
     if (slice_end == never) slice_end = current + time_slice;
   }
+  const auto step = exit_reason_ ? next_step::exit : next_step::yield;
+  wake_state_->hand_over();
+  return step;
 }
 
 void pinned_actor::run_turn() {

@@ -81,9 +81,11 @@ class xor_cipher_socket final : public transport_socket {
     return {status::ok, count};
   }
   io_result write(std::span<const iovec> pieces) override {
+    constexpr std::size_t max_bytes = 16 << 10;  // Whatever the socket does not take is encrypted again.
     std::vector<std::byte> ciphertext;
     for (const auto& piece : pieces) {
-      const std::span bytes(static_cast<const std::byte*>(piece.iov_base), piece.iov_len);
+      const std::span bytes(static_cast<const std::byte*>(piece.iov_base),
+                            std::min(piece.iov_len, max_bytes - ciphertext.size()));
       for (const auto value : bytes) ciphertext.push_back(value ^ local_key_);
     }
     const iovec output{ciphertext.data(), ciphertext.size()};
