@@ -14,7 +14,7 @@
 
 namespace troupe::server {
 
-/// The reason why a request has failed. The constructor's name tells the caller whether it may retry.
+/// The reason why a request has failed. The constructor determines whether the caller may retry.
 class failure {
  public:
   /// Copies the message, but not the error details.

@@ -45,7 +45,7 @@ TEST_CASE("a message with large strings and byte arrays contains nothing of earl
   for (const std::size_t size : {1025, 2048, 5007, 70'000, 300'001})
     for (const char fill : {secret, 'x'}) {
       CAPTURE(size);
-      // The later blobs get segments with spare room, into which Cap'n Proto puts the unwritten fields.
+      // The later blobs get segments with free space, into which Cap'n Proto puts the unwritten fields.
       wire::message_builder builder;
       auto fields = builder.initRoot<capnp::AnyPointer>().initAsAnyStruct(0, 12).getPointerSection();
       const std::string text(fill == secret ? size : size - 1, fill);
