@@ -86,16 +86,20 @@ router::call_ptr dynamic_client::prepare(const method_view& method,
 
 router::call_ptr dynamic_client::prepare(const method_info& method) const {
   auto outgoing = router::outgoing_call::make();
-  const auto owned_info = std::make_shared<const method_info>(method);
-  outgoing->init({owned_info->service, method.interface_id, method.ordinal}, owned_info->name);
+  struct call_names {
+    std::string service, name, policy;
+  };
+  const auto names = std::allocate_shared<call_names>(detail::pool_allocator<call_names>(),
+                                                      call_names{method.service, method.name, method.policy});
+  outgoing->init({names->service, method.interface_id, method.ordinal}, names->name);
   outgoing->envelope().reserve(channel_->params_size_of(outgoing->spec.method));
   if (!method.layout.empty()) outgoing->envelope().set_layout(method.layout);
   if (!principal_.empty()) outgoing->envelope().set_on_behalf_of(principal_);
-  outgoing->spec.policy = owned_info->policy;
+  outgoing->spec.policy = names->policy;
   outgoing->client_deadline = client_deadline_;
   outgoing->spec.traits = method.traits;
   channel_->policies.apply_to(outgoing->spec);
-  outgoing->name_storage = owned_info;
+  outgoing->name_storage = names;
   return outgoing;
 }
 

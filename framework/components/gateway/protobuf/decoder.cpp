@@ -15,6 +15,8 @@
 
 #include <google/protobuf/io/coded_stream.h>
 
+#include <troupe/detail/pool_allocator.hpp>
+
 #include "gateway/protobuf/conversion.hpp"
 #include "reflection/schema_text.hpp"
 #include "wire/annotations.hpp"
@@ -34,11 +36,13 @@ struct field_record {
 
   friend auto operator<=>(const field_record&, const field_record&) = default;
 };
+/// The pool makes it cheap to create a list for each element of a list of messages.
+using record_list = std::vector<field_record, detail::pool_allocator<field_record>>;
 using record_span = std::span<const field_record>;
 /// Marks the record of an unknown field. Its payload includes the tag.
 constexpr std::uint32_t unknown_field = std::numeric_limits<std::uint32_t>::max();
 
-// --- Targets: adapters that give fields, list elements and stream items one interface -------------------
+// --- Targets: adapters that give fields, list elements and pointers one interface -----------------------
 
 struct field_target {
   capnp::DynamicStruct::Builder parent;
@@ -58,7 +62,7 @@ struct element_target {
   capnp::DynamicValue::Builder init_struct() { return list[index]; }
 };
 
-struct item_target {
+struct pointer_target {
   capnp::AnyPointer::Builder pointer;
   capnp::Type item_type;
 
@@ -176,10 +180,10 @@ class message_decoder {
 
   bool read_item(const proto_type& type, const proto_field& stream, capnp::AnyPointer::Builder item) {
     const nesting_guard guard(depth_);
-    auto& records = index_records(type, {&whole_input_, 1}, {});
+    auto records = index_records(type, {&whole_input_, 1}, {});
     std::erase_if(records, [&](const field_record& record) { return &type.fields[record.field] != &stream; });
     if (records.empty()) return false;
-    read_value(stream.type, records, item_target{item, *wire::item_type(stream.source)},
+    read_value(stream.type, records, pointer_target{item, *wire::item_type(stream.source)},
                {nullptr, stream.name});
     return true;
   }
@@ -203,20 +207,18 @@ class message_decoder {
     return input.CurrentPosition() == static_cast<int>(record.size);
   }
 
-  /// Returns the records of a message, sorted by field and then by position. They stay valid until the next
-  /// call at this depth. The message is the concatenation of `parts`, because protobuf merges the occurrences
-  /// of a singular message field.
-  std::vector<field_record>& index_records(const proto_type& type, record_span parts,
-                                           const value_path& path) {
-    auto& records = records_by_depth_[depth_ - 1];
-    records.clear();
+  /// Returns the records of a message, sorted by field and then by position. The message is the concatenation
+  /// of `parts`, because protobuf merges the occurrences of a singular message field.
+  record_list index_records(const proto_type& type, record_span parts, const value_path& path) {
+    record_list records;
+    records.reserve(16);
     for (const auto& part : parts) index_part(type, part, records, path);
     remove_replaced_members(type, records);
     if (!std::ranges::is_sorted(records)) std::ranges::sort(records);
     return records;
   }
 
-  void index_part(const proto_type& type, const field_record& part, std::vector<field_record>& records,
+  void index_part(const proto_type& type, const field_record& part, record_list& records,
                   const value_path& path) const {
     auto input = open(part);
     const auto position = [&] { return static_cast<std::uint32_t>(input.CurrentPosition()); };
@@ -248,7 +250,7 @@ class message_decoder {
   }
 
   /// Removes the records of oneof members that a later record of another member replaces.
-  void remove_replaced_members(const proto_type& type, std::vector<field_record>& records) {
+  void remove_replaced_members(const proto_type& type, record_list& records) {
     const auto first_kept = [&](const field_record& record) -> field_record* {
       if (record.field == unknown_field || type.fields[record.field].label != field_label::oneof_member)
         return nullptr;
@@ -269,7 +271,7 @@ class message_decoder {
   void read_struct(const proto_type& type, record_span parts, capnp::DynamicStruct::Builder output,
                    const value_path& path) {
     const nesting_guard guard(depth_);
-    const auto& records = index_records(type, parts, path);
+    const auto records = index_records(type, parts, path);
     if (type.has_required_fields) check_required_fields(type, records, path);
     for (auto first = records.begin(); first != records.end();) {
       const auto end = std::find_if(first, records.end(),
@@ -298,6 +300,10 @@ class message_decoder {
   void read_field(const proto_field& field, record_span records, capnp::DynamicStruct::Builder parent,
                   const value_path& path) {
     if (field.named_union) parent = parent.get(*field.named_union).as<capnp::DynamicStruct>();
+    if (const auto blob = field.blob_index()) {
+      const auto pointer = parent.as<capnp::AnyStruct>().getPointerSection()[*blob];
+      return read_value(field.type, records, pointer_target{pointer, field.type.source}, path);
+    }
     field_target target{parent, field.source};
     if (field.label == field_label::repeated) return read_repeated(field, records, target, path);
     if (field.type.is_message() && field.type.named->kind == proto_type::form::optional_member) {
@@ -322,7 +328,7 @@ class message_decoder {
     }
     if (type.named != nullptr) {  // a list wrapper, a map wrapper or Void
       const nesting_guard guard(depth_);
-      const auto& elements = index_records(*type.named, records, path);
+      const auto elements = index_records(*type.named, records, path);
       if (!type.source.isVoid()) read_repeated(type.named->fields.front(), elements, target, path);
       return;
     }
@@ -382,9 +388,7 @@ class message_decoder {
   std::size_t max_struct_bytes_;
   std::size_t struct_bytes_ = 0;
   std::size_t depth_ = 0;
-  // These are reused, so that a list of messages needs no allocation for each element.
-  std::array<std::vector<field_record>, max_message_depth> records_by_depth_;
-  std::vector<field_record> first_kept_members_;  // by `proto_field::oneof_index`
+  record_list first_kept_members_;  // by `proto_field::oneof_index`
 };
 
 }  // namespace
@@ -395,7 +399,7 @@ result<void> decode_struct(const proto_type& type, std::string_view message,
 }
 
 void init_default_item(capnp::Type type, capnp::AnyPointer::Builder item) {
-  item_target target{item, type};
+  pointer_target target{item, type};
   type.isStruct() ? target.init_struct() : target.init(0);
 }
 

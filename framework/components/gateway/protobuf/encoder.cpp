@@ -51,6 +51,13 @@ bool is_zero(const value_type& type, const dynamic_value& value) {
   return !type.is_message() && scalar_bits(type, value) == 0;
 }
 
+dynamic_value read_pointer(capnp::AnyPointer::Reader pointer, capnp::Type type) {
+  if (type.isStruct()) return pointer.getAs<capnp::DynamicStruct>(type.asStruct());
+  if (type.isList()) return pointer.getAs<capnp::DynamicList>(type.asList());
+  if (type.isText()) return pointer.getAs<capnp::Text>();
+  return pointer.getAs<capnp::Data>();
+}
+
 /// Writes one message. Its functions throw `conversion_failure` or `kj::Exception`.
 class message_encoder {
  public:
@@ -104,12 +111,15 @@ class message_encoder {
     if (in_oneof && field.type.is_message() && field.type.named->kind == proto_type::form::optional_member)
       return write_value(field, parent, path);
     if (!in_oneof && field.type.source.isVoid()) return;
-    if (!parent.has(field.source)) {  // a null pointer
+    const auto blob = field.blob_index();
+    if (!blob && !parent.has(field.source)) {  // a null pointer
       if (field.is_required) path.fail_unset();
       if (in_oneof || field.has_default) write_default(field, parent, path);
       return;
     }
-    const auto value = parent.get(field.source);
+    const auto value =
+        blob ? read_pointer(parent.as<capnp::AnyStruct>().getPointerSection()[*blob], field.type.source)
+             : parent.get(field.source);
     if (field.label != field_label::none || !is_zero(field.type, value)) write_value(field, value, path);
   }
 
@@ -237,13 +247,6 @@ class message_encoder {
   std::vector<const proto_field*> open_defaults_;  // the fields whose defaults are being written
 };
 
-dynamic_value read_stream_item(capnp::AnyPointer::Reader item, capnp::Type type) {
-  if (type.isStruct()) return item.getAs<capnp::DynamicStruct>(type.asStruct());
-  if (type.isList()) return item.getAs<capnp::DynamicList>(type.asList());
-  if (type.isText()) return item.getAs<capnp::Text>();
-  return item.getAs<capnp::Data>();
-}
-
 }  // namespace
 
 result<std::string> encode_struct(const proto_type& type, capnp::AnyPointer::Reader value,
@@ -259,7 +262,7 @@ result<std::string> encode_stream_item(const proto_field& stream, capnp::AnyPoin
                                        std::size_t max_bytes) {
   return catch_failures(code::data_loss, [&] {
     message_encoder encoder(max_bytes);
-    encoder.write_item(stream, read_stream_item(item, *wire::item_type(stream.source)));
+    encoder.write_item(stream, read_pointer(item, *wire::item_type(stream.source)));
     return encoder.take();
   });
 }

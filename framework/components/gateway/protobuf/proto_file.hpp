@@ -65,6 +65,12 @@ struct proto_field {
   /// `source`.
   std::uint32_t oneof_index = 0;
   std::optional<capnp::StructSchema::Field> named_union{};
+
+  /// Returns the position of a singular Text or Data that needs no lookup through Cap'n Proto's dynamic API.
+  std::optional<std::uint32_t> blob_index() const {
+    const bool is_blob = label != field_label::repeated && (type.source.isText() || type.source.isData());
+    return is_blob ? omission.pointer_index() : std::nullopt;
+  }
 };
 
 /// A message or an enum.

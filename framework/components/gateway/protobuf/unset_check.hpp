@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include <capnp/any.h>
 #include <capnp/schema.h>
@@ -18,6 +19,10 @@ class unset_check {
   /// For a member of a union, returns true if another member is active. For any other field, returns true if
   /// it is stored as zero or as a null pointer. `owner` is the struct that stores the field.
   bool is_unset_in(capnp::AnyStruct::Reader owner) const;
+  /// Returns the field's position in the pointer section, if it is a pointer outside any union.
+  std::optional<std::uint32_t> pointer_index() const {
+    return kind_ == evidence::null_pointer ? std::optional(offset_) : std::nullopt;
+  }
 
  private:
   enum class evidence : std::uint8_t { none, null_pointer, zero_bits, other_member };

@@ -1,5 +1,6 @@
 #include "http/codec/uri.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <optional>
 
@@ -46,6 +47,8 @@ error ambiguous_path(const std::string& defect) {
 /// Appends the normal form of a segment of a path to `path`.
 result<void> append_segment(std::string& path, std::string_view segment) {
   const auto start = path.size();
+  path += std::string_view(segment.begin(), std::ranges::find_if_not(segment, is_unreserved));
+  segment.remove_prefix(path.size() - start);
   while (!segment.empty()) {
     const bool is_escaped = segment.front() == '%';
     const auto character = is_escaped ? decode_escape(segment) : std::optional(segment.front());
