@@ -42,7 +42,6 @@ endif()
 # Dependencies of the optional components.
 find_package(tsl-robin-map QUIET)
 find_package(prometheus-cpp QUIET)
-find_package(cjose QUIET)
 file(GLOB unpacked_boost build/unpacked/libboost*-dev/usr)  # See tools/dev/lib/build.bash.
 find_package(Boost 1.81 CONFIG QUIET PATHS ${unpacked_boost})
 find_package(nghttp2 QUIET)
@@ -53,7 +52,7 @@ find_file(TROUPE_CHART_JS chart.min.js PATH_SUFFIXES share/javascript/chart.js
 find_package(SQLite3 3.35 QUIET)
 find_package(PostgreSQL QUIET)
 
-if(TROUPE_TOOLS OR TROUPE_EXAMPLES OR TROUPE_TESTS OR TROUPE_BENCHMARKS)
+if(TROUPE_TESTS OR TROUPE_BENCHMARKS)
   include(TroupeGrpc)
 endif()
 

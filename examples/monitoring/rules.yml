@@ -36,6 +36,50 @@ groups:
         expr: troupe_certificate_seconds_left < 7 * 86400
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+      # Virtual actors are a cache, which fills its share on a healthy node.
+      - record: troupe:actor_bytes
+        expr: sum by (instance) (troupe_actor_bytes) or sum by (instance) (0 * troupe_memory_budget_used_bytes)
+      - alert: TroupeMemoryBudgetLow
+        expr: |
+          (troupe_memory_budget_used_bytes - on (instance) troupe:actor_bytes)
+            / (troupe_memory_budget_limit_bytes - on (instance) troupe:actor_bytes) > 0.6
+        for: 2m
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory budget"
+
+      # What external clients see. TroupeHighErrorRate already covers the errors that a gateway only forwards.
+      - record: troupe:gateway_requests:rate1m
+        expr: sum by (service, status, reason) (rate(troupe_gateway_requests_total{service!="troupe.Gateway"}[1m]))
+      - alert: TroupeGatewayRejectsRequests
+        expr: |
+          sum by (reason) (troupe:gateway_requests:rate1m{reason=~".*_limit|evicted|overloaded|no_replica|authenticator|internal"}
+            or troupe:gateway_requests:rate1m{reason="timeout",status!="200"})
+            / scalar(sum(troupe:gateway_requests:rate1m)) > 0.01
+        for: 1m
+        annotations:
+          summary: "Gateways reject {{ $value | humanizePercentage }} of their requests ({{ $labels.reason }})"
+      # Scanners request unknown paths all the time, so those do not count.
+      - alert: TroupeGatewayDeniesClients
+        expr: |
+          sum by (reason) (troupe:gateway_requests:rate1m{service!="unknown",reason=~"unauthenticated|denied|invalid_request|too_large"})
+            / scalar(sum(troupe:gateway_requests:rate1m)) > 0.25
+        for: 2m
+        annotations:
+          summary: "Gateways deny {{ $value | humanizePercentage }} of their requests ({{ $labels.reason }})"
+      - alert: TroupeGatewayDropsConnections
+        expr: |
+          sum by (instance) (rate(troupe_gateway_connections_closed_total{reason=~"connection_limit|evicted|overloaded|tls_handshake"}[1m]))
+            / sum by (instance) (rate(troupe_gateway_connections_accepted_total[1m])) > 0.25
+        for: 2m
+        annotations:
+          summary: "{{ $labels.instance }} drops {{ $value | humanizePercentage }} of its connections"
+      - alert: TroupeGatewayNearlyFull
+        expr: |
+          troupe_gateway_streams / troupe_gateway_streams_limit > 0.8
+            or troupe_gateway_connections / troupe_gateway_connections_limit > 0.8
+        for: 2m
+        annotations:
+          summary: "{{ $labels.instance }} is near its limit on streams or connections"
 
       # Virtual actors and their store.
       - alert: TroupeStoreUnavailable

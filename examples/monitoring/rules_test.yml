@@ -150,3 +150,65 @@ tests:
           - exp_labels: {service: bank.Account}
             exp_annotations:
               summary: "A call, message, reminder or hook of bank.Account crashes nodes, and is quarantined"
+  # Forwarded errors, scanners and failed probes fire none of the gateway's alerts.
+  - interval: 15s
+    input_series:
+      - series: 'troupe_gateway_requests_total{service="shop.Cart",reason="upstream"}'
+        values: "0+20x20"
+      - series: 'troupe_gateway_requests_total{service="shop.Cart",reason="stream_limit"}'
+        values: "0+10x20"
+      - series: 'troupe_gateway_requests_total{service="shop.Cart",reason="unauthenticated"}'
+        values: "0+40x20"
+      - series: 'troupe_gateway_requests_total{service="unknown",reason="denied"}'
+        values: "0+30x20"
+      - series: 'troupe_gateway_requests_total{service="troupe.Gateway",reason="no_replica"}'
+        values: "0+50x20"
+      - series: 'troupe_gateway_connections_accepted_total{instance="edge-1"}'
+        values: "0+20x20"
+      - series: 'troupe_gateway_connections_closed_total{instance="edge-1",reason="tls_handshake"}'
+        values: "0+10x20"
+      - series: 'troupe_gateway_streams{instance="edge-1"}'
+        values: "90x20"
+      - series: 'troupe_gateway_streams_limit{instance="edge-1"}'
+        values: "100x20"
+      - series: 'troupe_memory_budget_used_bytes{instance="edge-1"}'
+        values: "65x20"
+      - series: 'troupe_memory_budget_used_bytes{instance="cart-1"}'
+        values: "62x20"
+      - series: 'troupe_actor_bytes{instance="cart-1",service="shop.Cart"}'
+        values: "60x20"
+      - series: 'troupe_memory_budget_limit_bytes{instance="cart-1"}'
+        values: "100x20"
+      - series: 'troupe_memory_budget_limit_bytes{instance="edge-1"}'
+        values: "100x20"
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: TroupeGatewayRejectsRequests
+        exp_alerts:
+          - exp_labels: {reason: stream_limit}
+            exp_annotations:
+              summary: "Gateways reject 10% of their requests (stream_limit)"
+      - eval_time: 4m
+        alertname: TroupeGatewayDeniesClients
+        exp_alerts:
+          - exp_labels: {reason: unauthenticated}
+            exp_annotations:
+              summary: "Gateways deny 40% of their requests (unauthenticated)"
+      - eval_time: 4m
+        alertname: TroupeGatewayDropsConnections
+        exp_alerts:
+          - exp_labels: {instance: edge-1}
+            exp_annotations:
+              summary: "edge-1 drops 50% of its connections"
+      - eval_time: 4m
+        alertname: TroupeGatewayNearlyFull
+        exp_alerts:
+          - exp_labels: {instance: edge-1}
+            exp_annotations:
+              summary: "edge-1 is near its limit on streams or connections"
+      - eval_time: 4m
+        alertname: TroupeMemoryBudgetLow
+        exp_alerts:
+          - exp_labels: {instance: edge-1}
+            exp_annotations:
+              summary: "edge-1 uses 65% of its memory budget"

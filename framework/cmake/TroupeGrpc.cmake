@@ -1,4 +1,4 @@
-# Finds gRPC C++, and sets TROUPE_GRPC if it is installed. The framework does not use it: only troupe-attach, the
+# Finds gRPC C++, and sets TROUPE_GRPC if it is installed. The framework does not use it: only the
 # interoperability tests and the benchmarks do. Not installed.
 
 find_package(PkgConfig QUIET)
@@ -10,7 +10,7 @@ find_program(GRPC_CPP_PLUGIN_EXECUTABLE grpc_cpp_plugin)
 if(GRPC_FOUND AND PROTOC_EXECUTABLE AND GRPC_CPP_PLUGIN_EXECUTABLE)
   set(TROUPE_GRPC ON)
 else()
-  message(STATUS "Skipping troupe-attach, and the tests and benchmarks that use gRPC C++: it is not installed "
+  message(STATUS "Skipping the tests and benchmarks that use gRPC C++: it is not installed "
     "(libgrpc++-dev protobuf-compiler-grpc)")
 endif()
 

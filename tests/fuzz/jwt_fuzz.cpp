@@ -1,5 +1,5 @@
-// Fuzzes JWT validation. Each input is used as a key set, as a token, and as the payload of a correctly
-// signed token.
+// Fuzzes JWT validation. Each input is used as a key set, as a token, as the payload of a correctly
+// signed token, and as an entry of `other_issuers`.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -26,5 +26,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (const auto verified = gateway::verify_jwt(signed_input, keys, config, now))
     fuzz::expect(verified->user && verified->user->validate() && verified->expires_in >= duration::zero(),
                  "an accepted token has a valid user and has not expired");
+  (void)gateway::claimed_issuer(input);
+  config.other_issuers = {std::string(input)};
+  if (const auto issuers = gateway::parse_jwt_issuers(config))
+    fuzz::expect(!issuers->back().name.empty(), "the users of another issuer are marked with its name");
   return 0;
 }

@@ -20,6 +20,12 @@
 
 namespace raw_http {
 
+inline bool refuses_connections(const troupe::endpoint& server) {
+  const troupe::net::owned_fd socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const auto address = troupe::net::to_socket_address(server);
+  return ::connect(socket.get(), address.get(), address.size) != 0;
+}
+
 class connection {
  public:
   /// Connects to `server` from the loopback IP address `source`, or from one that the kernel chooses if

@@ -42,6 +42,7 @@ traffic_sample traffic_sampler::next() {
     auto baseline = find_baseline(
         status, previous.contains(name) ? std::optional(previous.at(name)) : std::nullopt, elapsed);
     if (!baseline) continue;
+    add(sample.gateways, increase(status.gateway, baseline->gateway, 1));
     for (const auto& [service, hosted] : status.hosted)
       sample.replicas[{service, name}] = increase(hosted.counters, baseline->hosted[service].counters, 1);
   }

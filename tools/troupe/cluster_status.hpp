@@ -21,10 +21,11 @@ enum class unreachable_nodes : bool { warn, ignore };
 node_statuses fetch_statuses(const connection& cluster, const std::vector<membership::member>& members,
                              unreachable_nodes on_unreachable = unreachable_nodes::warn);
 
-/// The requests that the replicas served between two polls.
+/// The requests that the replicas and the gateways served between two polls.
 struct traffic_sample {
   std::map<std::pair<std::string, std::string>, cluster_view::server_counters>
       replicas;  // by service and node
+  cluster_view::gateway_counters gateways{};
   double seconds = 0;
 };
 

@@ -21,13 +21,10 @@ struct separate_program {
   const char* remedy;  // what to do if the program is missing
 };
 
-inline constexpr separate_program attach_program{
-    "troupe-attach",
-    "install the package troupe-attach, or install libgrpc++-dev and protobuf-compiler-grpc and build Troupe "
-    "again"};
 inline constexpr separate_program gateway_program{
     "troupe-gateway",
     "install the package troupe, or install the dependencies of troupe::gateway and build Troupe again"};
+inline constexpr separate_program attach_program{"troupe-attach", gateway_program.remedy};
 inline constexpr separate_program idl_program{"troupe-idl", gateway_program.remedy};
 inline constexpr separate_program store_program{
     "troupe-store", "install the package troupe, or install libsqlite3-dev and build Troupe again"};

@@ -72,12 +72,6 @@ void cluster_monitor::record_drain(std::string name) {
   });
 }
 
-void cluster_monitor::record_unavailable_call(std::string service) {
-  loop_.post([this, service = std::move(service)] {
-    if (unavailable_calls_.size() < max_services) ++unavailable_calls_[service];
-  });
-}
-
 task<> cluster_monitor::poll_forever() {
   co_await sleep(first_poll_delay);
   for (;;) co_await poll_cluster();
@@ -108,7 +102,6 @@ task<poll_result> cluster_monitor::read_membership() {
   poll.connectivity_problem = describe_connectivity(report);
   poll.gateway = node_.name;
   poll.members = std::move(report.members);
-  poll.unavailable_calls = std::exchange(unavailable_calls_, {});
   // The failure of a seed that is a member is out of date, or is reported as that member's.
   for (const auto& [address, failure] : report.seed_failures)
     if (std::ranges::find(poll.members, address, &membership::member::address) == poll.members.end())

@@ -38,7 +38,6 @@ class cluster_monitor final : public gateway::dashboard_backend {
   http::reply read_file(std::string_view path) const override { return dashboard_reply(path); }
   task<result<std::string>> render(std::string view, std::map<std::string, std::string> parameters) override;
   void record_drain(std::string name) override;
-  void record_unavailable_call(std::string service) override;
 
  private:
   task<> poll_forever();
@@ -62,7 +61,6 @@ class cluster_monitor final : public gateway::dashboard_backend {
   time_point viewed_until_{};                // Until this time, a page counts as open.
   std::optional<oneshot<bool>> idle_pause_;  // ends early when a page opens
   std::uint64_t last_event_ = 0;
-  std::map<std::string, double> unavailable_calls_;  // since the last poll, by service
 };
 
 }  // namespace troupe::dashboard

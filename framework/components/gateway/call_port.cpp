@@ -54,9 +54,21 @@ call_port::call_port(managed_node& host, const options& config, const node_inter
       schemas_(node, port_.config, tasks_),
       authenticator_(port_.config, node) {
   authenticator_.start(tasks_);
+  if (port_.certificate) tasks_.spawn(port_.certificate->run());
 }
 
 call_port::~call_port() { tasks_.stop(); }
+
+void call_port::collect_metrics(metric_set& metrics) const {
+  using enum metric_kind;
+  const std::string name = port_.config.is_outbound ? "outbound" : "listen";
+  port_.metrics.collect(metrics, name);
+  add_metrics(
+      metrics, {{"port", name}},
+      {{gauge, "gateway_connections_limit", port_.connections.capacity(), "The limit on HTTP connections"},
+       {gauge, "gateway_streams", port_.limits.open_streams(), "Open streaming calls"},
+       {gauge, "gateway_streams_limit", port_.limits.max_streams(), "The limit on streaming calls"}});
+}
 
 void call_port::add_loop() {
   loops_.push_back(std::make_unique<http_loop>(*this, engine_.loop(loops_.size())));
@@ -82,6 +94,7 @@ http::request_server& call_port::least_loaded_server() const {
 }
 
 void call_port::drain(http::completion_group& drained) {
+  if (acceptor_) acceptor_->drain();
   for (const auto& loop : loops_) loop->drain(drained.add());
 }
 

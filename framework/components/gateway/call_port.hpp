@@ -28,7 +28,8 @@ class call_port {
   /// REQUIRES: `loop_count()` is 0.
   ~call_port();
 
-  const http::port_state& state() const { return port_; }
+  /// Thread-safe.
+  void collect_metrics(metric_set& metrics) const;
   /// Returns the number of event loops that serve HTTP.
   std::size_t loop_count() const { return loops_.size(); }
   /// Makes the node's next event loop serve HTTP. Must be called on that loop, before `open`.
@@ -39,7 +40,8 @@ class call_port {
 
   /// Starts accepting connections on the listening `socket`.
   void open(net::owned_fd socket);
-  /// Starts a graceful shutdown. `drained` completes when no call is in flight.
+  /// Stops listening, so that clients and proxies connect to another gateway.
+  /// `drained` completes when no call is in flight.
   void drain(http::completion_group& drained);
   /// Closes the port and rejects all new calls. `closed` completes when the remaining responses have been
   /// sent.
@@ -54,7 +56,7 @@ class call_port {
   const node_interface& node_;
   dashboard_backend* const dashboard_;
   http::port_state port_;
-  http::executor tasks_;  // loads schemas and JWT keys
+  http::executor tasks_;  // loads schemas and credentials
   schema_cache schemas_;
   http_authenticator authenticator_;
   std::vector<std::unique_ptr<http_loop>> loops_;

@@ -16,7 +16,6 @@ namespace troupe::gateway {
 namespace {
 
 constexpr const char* tokens_file_label = "the tokens file";
-constexpr duration recheck_interval = 1s;
 constexpr duration unknown_token_log_interval = 10s;
 
 }  // namespace
@@ -27,7 +26,7 @@ client_authenticator::client_authenticator(const options& config, const node_int
   loaded_version_ = security::file_version(config.tokens);
   const auto text = security::read_trusted_file(tokens_file_label, config.tokens);
   if (!text) throw std::runtime_error(text.error().message);
-  tokens_ = std::make_shared<const tokens>(tokens::parse(*text, config.tokens));
+  install(tokens::parse(*text, config.tokens));
   if (!tokens_->errors().empty()) throw std::runtime_error(tokens_->errors().front());
   if (const auto is_private = security::read_private_file(tokens_file_label, config.tokens); !is_private)
     node_.warn(is_private.error().message);
@@ -35,26 +34,29 @@ client_authenticator::client_authenticator(const options& config, const node_int
 
 std::shared_ptr<const tokens> client_authenticator::current_tokens() {
   const std::lock_guard lock(mutex_);
-  reload_tokens();
   return tokens_;
+}
+
+void client_authenticator::install(tokens loaded) {
+  trusted_tokens_.assign(loaded.ids());
+  const std::lock_guard lock(mutex_);
+  tokens_ = std::make_shared<const tokens>(std::move(loaded));
 }
 
 // Reloads the tokens file if it has changed. If the file cannot be read, all tokens are rejected (fail
 // closed), because keeping the previous tokens could keep a revoked one valid.
 void client_authenticator::reload_tokens() {
-  if (runtime::now() < next_reload_at_) return;
-  next_reload_at_ = runtime::now() + recheck_interval;
   const auto version = security::file_version(config_.tokens);
   if (version == loaded_version_) return;
   const auto text = security::read_trusted_file(tokens_file_label, config_.tokens);
   if (!text) {
     if (loaded_version_) node_.warn(text.error().message + "; all tokens are rejected until this is fixed");
-    tokens_ = std::make_shared<const tokens>();
+    install({});
     loaded_version_.reset();
     return;
   }
   loaded_version_ = version;
-  tokens_ = std::make_shared<const tokens>(tokens::parse(*text, config_.tokens));
+  install(tokens::parse(*text, config_.tokens));
   for (const auto& problem : tokens_->errors()) node_.warn(problem + "; the token on this line is rejected");
 }
 
@@ -98,10 +100,10 @@ result<std::string> client_authenticator::authenticate_token(std::string_view au
                "unknown bearer token; tokens are listed in the file given by gateway.tokens"};
 }
 
-task<> client_authenticator::wait_until_revoked(const credentials& presented, const std::string& principal) {
-  while (true) {
-    co_await sleep(recheck_interval);
-    if (const auto current = authenticate(presented); !current || *current != principal) co_return;
+task<> client_authenticator::run() {
+  while (!config_.tokens.empty()) {
+    co_await sleep(http::credential_reload_interval);
+    reload_tokens();
   }
 }
 

@@ -15,6 +15,7 @@
 
 #include "gateway/node_interface.hpp"
 #include "gateway/tokens.hpp"
+#include "http/port/credential_set.hpp"
 #include "node/config/gateway_options.hpp"
 
 namespace troupe::gateway {
@@ -40,24 +41,25 @@ class client_authenticator {
   /// Returns true if `presented` has a token that the tokens file lists.
   bool has_known_token(const credentials& presented);
 
-  /// Returns within two seconds after the token in `presented` is removed from the tokens file, or is
-  /// assigned to someone other than `principal`. The arguments must outlive the task.
-  task<> wait_until_revoked(const credentials& presented, const std::string& principal);
+  /// Reloads the tokens file until the task is destroyed. Call it once.
+  task<> run();
+  /// Holds the `tokens::id_of` each valid token.
+  const http::credential_set& trusted_tokens() const { return trusted_tokens_; }
 
  private:
   result<std::string> authenticate_token(std::string_view authorization);
   std::shared_ptr<const tokens> current_tokens();
-  /// REQUIRES: `mutex_` is held.
+  void install(tokens loaded);
   void reload_tokens();
 
   const options& config_;
   const node_interface& node_;
-  std::mutex mutex_;                      // guards the following members
-  std::shared_ptr<const tokens> tokens_;  // null if no tokens file is configured
   /// The version of the tokens file that was last loaded. Empty if the file is unreadable.
   std::optional<std::string> loaded_version_;
-  time_point next_reload_at_{};
-  time_point next_log_at_{};  // rate-limits the warning about unknown tokens
+  http::credential_set trusted_tokens_;
+  std::mutex mutex_;                      // guards the following members
+  std::shared_ptr<const tokens> tokens_;  // null if no tokens file is configured
+  time_point next_log_at_{};              // rate-limits the warning about unknown tokens
 };
 
 }  // namespace troupe::gateway

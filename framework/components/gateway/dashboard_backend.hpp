@@ -29,9 +29,6 @@ class dashboard_backend {
   /// Adds a drain of the node `name` to the timeline. The node itself usually exits before it is polled
   /// again.
   virtual void record_drain(std::string name) = 0;
-  /// Counts a call that the gateway has failed because no replica provided the schema of `service`. Such a
-  /// call never reaches the router, which counts all others.
-  virtual void record_unavailable_call(std::string service) = 0;
 };
 
 /// Starts polling the cluster. This is a weak symbol, which is null unless the program links

@@ -8,8 +8,8 @@
 namespace troupe::gateway {
 
 exposed_service::exposed_service(std::shared_ptr<const reflection::interface_view> schema,
-                                 const std::vector<std::string>& patterns, node_id replica, bool exposes_all)
-    : schema_(std::move(schema)), replica_(replica) {
+                                 const std::vector<std::string>& patterns, bool exposes_all)
+    : schema_(std::move(schema)) {
   for (const auto& method : schema_->methods()) {
     const auto name = service() + "." + method.info.name;
     const auto matches = [&name](const std::string& pattern) { return glob_matches(pattern, name); };

@@ -5,7 +5,6 @@
 // gateway gets its schemas in this form, so none of them can call, list or suggest a hidden method.
 #pragma once
 
-#include <atomic>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -27,12 +26,9 @@ class exposed_service {
   /// `patterns` is the option `gateway.expose`. With `exposes_all`, neither they nor the annotations
   /// apply. REQUIRES: `schema` is not null.
   exposed_service(std::shared_ptr<const reflection::interface_view> schema,
-                  const std::vector<std::string>& patterns, node_id replica = {}, bool exposes_all = false);
+                  const std::vector<std::string>& patterns, bool exposes_all = false);
 
   const std::string& service() const { return schema_->service(); }
-  /// Returns the node of a live replica, if any.
-  node_id replica() const { return replica_; }
-  void set_replica(node_id replica) const { replica_ = replica; }
   /// Returns the exposed methods. If there are none, the whole service is hidden.
   const std::vector<reflection::method_view>& methods() const { return methods_; }
   /// Looks up an exposed method. Returns null if the method is hidden or does not exist.
@@ -46,7 +42,6 @@ class exposed_service {
 
  private:
   std::shared_ptr<const reflection::interface_view> schema_;  // owns the types that `methods_` refers to
-  mutable std::atomic<node_id> replica_;
   std::vector<reflection::method_view> methods_;
   mutable std::once_flag mapping_once_;
   mutable std::optional<result<std::shared_ptr<const protobuf::service_mapping>>> mapping_;

@@ -51,8 +51,6 @@ struct node_interface {
   /// `managed_node::run_task`.
   std::function<void(std::string name, std::function<task<>(context&)> work, duration timeout)> run_task;
   http::log_function warn;
-  /// Logs at most one line per second, at level info. Thread-safe.
-  http::log_function log_denial;
   /// Returns a log for errors with a rate limit of its own; see `http::make_throttled_log`.
   std::function<http::log_function()> make_throttled_log;
 };

@@ -1,5 +1,6 @@
 #include "gateway/schema_cache.hpp"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -24,12 +25,34 @@ constexpr duration describe_retry_delay = 250ms;
 constexpr duration startup_grace_period = 2s;
 constexpr duration retry_delay = 50ms;
 
-error unknown_service_error(const std::string& service, const std::vector<service_ptr>& exposed) {
+/// Returns the name up to and including its last dot.
+std::string_view package_of(std::string_view service) { return service.substr(0, service.rfind('.') + 1); }
+
+/// Returns true if clients should retry a call to an unknown service. The result does not depend on hidden
+/// services, so it cannot reveal them.
+bool may_start_later(const std::string& service, const std::vector<service_ptr>& exposed,
+                     const options& config) {
+  // Clients probe for gRPC's optional services, and fall back only after UNIMPLEMENTED.
+  if (service.starts_with("grpc.")) return false;
+  const auto names_service = [&](const std::string& pattern) { return package_of(pattern) == service + "."; };
+  if (config.is_outbound || std::ranges::any_of(config.expose, names_service)) return true;
+  // Without a package, the path is probably not a call. In a package that is being served, Connect's
+  // conformance suite requires UNIMPLEMENTED.
+  const auto package = package_of(service);
+  return !package.empty() && std::ranges::none_of(exposed, [&](const service_ptr& other) {
+    return package_of(other->service()) == package;
+  });
+}
+
+error unknown_service_error(const std::string& service, const std::vector<service_ptr>& exposed,
+                            const options& config) {
   std::vector<std::string_view> names;
   for (const auto& schema : exposed) names.emplace_back(schema->service());
   auto hint = did_you_mean(service, names);
   if (hint.empty())
     for (const auto name : names) hint.append(hint.empty() ? "; the known services are " : ", ").append(name);
+  if (may_start_later(service, exposed, config))
+    return {code::unavailable, "the service '" + service + "' has not started yet, or is not exposed" + hint};
   return {code::not_found, "unknown service '" + service + "'" + hint};
 }
 
@@ -84,14 +107,13 @@ task<service_result> schema_cache::find(std::string service, error_filter errors
         ", which has no exposed methods; to expose them, mark them with $Troupe.expose(true) or add '" +
         service + ".*' to gateway.expose");
   const auto exposed = co_await find_all();
-  co_return unknown_service_error(service, exposed);
+  co_return unknown_service_error(service, exposed, config_);
 }
 
 task<service_result> schema_cache::find_anonymous(std::string service, error_filter errors) {
   auto found = co_await find_any(std::move(service));
   if (!found && found.error().code == code::unavailable) co_return errors.apply(found.error());
-  if (found && std::ranges::any_of((*found)->methods(), &reflection::method_view::allows_anonymous))
-    co_return found;
+  if (has_exposed_methods(found)) co_return found;
   co_return service_ptr();
 }
 
@@ -171,6 +193,8 @@ task<result<schema_cache::replicas_by_digest>> schema_cache::find_replicas(std::
   for (const auto& member : report.members)
     for (const auto& hosted : member.registration.services) {
       if (hosted.name != service) continue;
+      const std::lock_guard lock(mutex_);
+      announced_.insert(service);
       if (membership::is_live(member.state)) {
         auto& nodes = replicas[hosted.schema_digest];
         const bool is_healthy = member.state == member_state::alive && member.mode != member_mode::draining;
@@ -217,8 +241,7 @@ service_result schema_cache::merge_versions(const std::string& service, const re
     if (fetched->schema) schemas.push_back(*fetched->schema);
   if ((known.merged || !failure) && schemas != known.merged_versions) {
     if (const auto merged = union_of(schemas)) {
-      known.merged =
-          std::make_shared<const exposed_service>(*merged, config_.expose, node_id(), config_.is_outbound);
+      known.merged = std::make_shared<const exposed_service>(*merged, config_.expose, config_.is_outbound);
       known.merged_versions = std::move(schemas);
     } else {
       failure = merged.error();
@@ -228,7 +251,6 @@ service_result schema_cache::merge_versions(const std::string& service, const re
                          failure ? "one version is unknown; repair or stop its replicas: " + failure->message
                                  : known.merged->full_schema().conflicts());
   if (!known.merged) return *failure;
-  known.merged->set_replica(replicas.begin()->second.front());
   return known.merged;
 }
 
@@ -237,6 +259,11 @@ task<> schema_cache::watch_membership() {
     co_await sleep(1s);
     for (const auto& known : versions_) start_refresh(known.first);
   }
+}
+
+bool schema_cache::lacks_schema_of(const std::string& service) const {
+  const std::lock_guard lock(mutex_);
+  return announced_.contains(service) && !entries_.contains(service);
 }
 
 task<bool> schema_cache::is_exposed(std::string service) {

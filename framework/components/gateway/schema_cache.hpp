@@ -12,6 +12,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,8 +21,8 @@
 #include "gateway/error_filter.hpp"
 #include "gateway/exposed_service.hpp"
 #include "gateway/node_interface.hpp"
-#include "gateway/shared_event.hpp"
 #include "http/port/executor.hpp"
+#include "http/port/shared_event.hpp"
 #include "node/config/gateway_options.hpp"
 
 namespace troupe::gateway {
@@ -35,16 +36,17 @@ class schema_cache {
   /// Returns the cached schema, or null if it is missing, stale or hidden.
   service_ptr find_fresh(const std::string& service) const;
   /// Returns the service's schema, and fetches or refreshes it if necessary. If a refresh fails, returns the
-  /// cached schema, so an error means that the schema has never been fetched, or that the service is hidden
-  /// (`not_found`). Errors are ready to be sent to the client that `errors` belongs to.
+  /// cached schema. A service that is hidden or has never run is `unavailable` if it may still start, and
+  /// otherwise `not_found`. Errors are ready to be sent to the client that `errors` belongs to.
   task<service_result> find(std::string service, error_filter errors);
-  /// Like `find`, for a client without valid credentials. Returns null unless the service exposes a method
-  /// that is marked as anonymous.
+  /// Like `find`, for a client without valid credentials. Returns null unless the service exposes a method.
   task<service_result> find_anonymous(std::string service, error_filter errors);
   /// Returns the schemas of all exposed, live services sorted by name, omitting those that cannot be fetched.
   task<std::vector<service_ptr>> find_all();
   /// Returns true if `service` has an exposed method.
   task<bool> is_exposed(std::string service);
+  /// Returns true if a lookup has found `service` in the member list, but no replica has provided its schema.
+  bool lacks_schema_of(const std::string& service) const;
   /// Logs that a client asked for the hidden `method`, and how to expose it. Does nothing if `method` is
   /// null.
   void log_hidden(const reflection::method_view* method);
@@ -56,13 +58,13 @@ class schema_cache {
   };
   /// A refresh in flight, which all requests for the same service share.
   struct pending_refresh {
-    shared_event finished;
+    http::shared_event finished;
     std::optional<service_result> outcome;  // valid once `finished` is set
     std::uint64_t generation = 0;           // likewise
   };
   struct version {
     result<interface_ptr> schema = error{code::unavailable, "no replica with that version is left"};
-    shared_event was_tried;
+    http::shared_event was_tried;
     bool is_fetching = true;
   };
   struct version_set {
@@ -97,6 +99,7 @@ class schema_cache {
   mutable std::mutex mutex_;              // guards the following members
   std::map<std::string, entry> entries_;  // failed lookups are not cached
   std::map<std::string, std::shared_ptr<pending_refresh>> refreshes_;
+  std::set<std::string> announced_;
 };
 
 }  // namespace troupe::gateway

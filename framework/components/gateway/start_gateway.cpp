@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <stdexcept>
 #include <utility>
 #include <vector>
@@ -66,7 +67,6 @@ node_interface make_node_interface(managed_node& node) {
             node.run_task(std::move(name), std::move(work), runtime::now() + timeout);
           },
       .warn = [&node](const std::string& message) { node.shared->log->warn(message); },
-      .log_denial = http::make_throttled_log(node.shared->log, "gateway", spdlog::level::info),
       .make_throttled_log = [&node] { return http::make_throttled_log(node.shared->log, "gateway"); }};
 }
 
@@ -87,7 +87,6 @@ class gateway_extension final : public node_extension {
         dashboard_(make_dashboard(config, node_)) {
     http::run_and_wait(engine_.loop(),
                        [&] { port_ = std::make_unique<call_port>(node, config, node_, dashboard_.get()); });
-    shed_requests_ = port_->state().shed_requests;
   }
   ~gateway_extension() override { stop(duration{0}); }
 
@@ -98,9 +97,8 @@ class gateway_extension final : public node_extension {
   }
 
   void collect_metrics(metric_set& metrics) const override {
-    add_metrics(metrics, {},
-                {{metric_kind::counter, "gateway_shed_requests", shed_requests_->load(),
-                  "HTTP requests rejected because the gateway's event loop was overloaded"}});
+    const std::lock_guard lock(port_mutex_);
+    if (port_) port_->collect_metrics(metrics);
   }
 
   void drain(duration timeout) override {
@@ -118,7 +116,10 @@ class gateway_extension final : public node_extension {
     closed.wait_until(deadline);
     while (port_->loop_count() > 0)
       http::run_and_wait(engine_.loop(port_->loop_count() - 1), [this] { port_->remove_last_loop(); });
-    http::run_and_wait(engine_.loop(), [this] { port_ = nullptr; });
+    http::run_and_wait(engine_.loop(), [this] {
+      const std::lock_guard lock(port_mutex_);
+      port_ = nullptr;
+    });
     dashboard_ = nullptr;
   }
 
@@ -127,7 +128,7 @@ class gateway_extension final : public node_extension {
   const node_interface node_;
   std::unique_ptr<dashboard_backend> dashboard_;
   std::unique_ptr<call_port> port_;
-  std::shared_ptr<const std::atomic<std::uint64_t>> shed_requests_;
+  mutable std::mutex port_mutex_;  // keeps `stop` from destroying the port during a scrape
 };
 
 }  // namespace

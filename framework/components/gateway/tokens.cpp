@@ -54,4 +54,10 @@ std::optional<std::string> tokens::principal_of(std::string_view token) const {
   return principal;
 }
 
+std::set<std::string> tokens::ids() const {
+  std::set<std::string> all;
+  for (const entry& listed : entries_) all.insert(id_of(listed.principal, listed.token));
+  return all;
+}
+
 }  // namespace troupe::gateway

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,11 @@ class tokens {
   /// Returns the token's principal, such as "client:web", or `std::nullopt` if the token is unknown. To
   /// prevent timing attacks, the time taken does not depend on how much of a token matches.
   std::optional<std::string> principal_of(std::string_view token) const;
+  /// Returns a string that identifies the assignment of `token` to `principal`.
+  static std::string id_of(const std::string& principal, std::string_view token) {
+    return principal + " " + std::string(token);
+  }
+  std::set<std::string> ids() const;
 
  private:
   struct entry {

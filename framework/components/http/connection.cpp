@@ -17,15 +17,11 @@ namespace {
 using io_status = net::io_result::status;
 
 constexpr const char* alpn_protocols = "\x02h2\x08http/1.1\x08http/1.0";
-// gRPC clients try their next address only if connecting fails, so a draining server does not offer HTTP/2.
-constexpr const char* alpn_protocols_while_draining = "\x08http/1.1\x08http/1.0";
 // One `run` produces about this much output, and lets the handlers add to it at most this many times.
 constexpr std::size_t output_batch_bytes = 64u << 10;
 constexpr int max_rounds_per_batch = 32;
 // A batch never leaves a backlog of this size. It stops a client that provokes TLS alerts and does not read.
 constexpr std::size_t max_backlog_bytes = 256u << 10;
-// OpenSSL's input buffer never shrinks, so it gets the input in pieces of this size.
-constexpr std::size_t tls_input_bytes = 16u << 10;
 // A lingering close ends once the client has been silent for `linger_silence`, or after `max_linger_time`.
 constexpr duration linger_silence = 2s;
 constexpr duration max_linger_time = 30s;
@@ -57,8 +53,7 @@ connection::connection(owner& parent, shared_state& shared, connection_id number
       phase_(tls != nullptr ? phase::handshake : phase::detecting),
       phase_deadline_(net::now() + shared.config.header_timeout),
       drain_at_(net::now() + jittered(shared.config.max_connection_age, number)) {
-  if (tls != nullptr)
-    tls_.emplace(*tls).enable_alpn(shared.is_draining ? alpn_protocols_while_draining : alpn_protocols);
+  if (tls != nullptr) tls_.emplace(*tls).enable_alpn(alpn_protocols);
 }
 
 // --- Calls from the loop and the owner -----------------------------------------------------------------
@@ -83,9 +78,10 @@ void connection::run(time_point now) {
   is_scheduled_ = false;
   is_running_ = true;
   if (now >= write_deadline_) {
-    (void)net::set_reset_on_close(fd());  // Otherwise the kernel would keep trying to send its buffer.
+    handler_->on_closing(end_reason::slow_client);
     phase_ = phase::broken;
   }
+  if (now >= phase_deadline_) handler_->on_closing(end_reason::idle);
   if (now >= phase_deadline_ || (is_paused() && net::take_socket_error(fd()) != 0)) phase_ = phase::broken;
   if (phase_ == phase::serving && now >= drain_at_) {
     drain_at_ = never;
@@ -121,13 +117,28 @@ bool connection::has_work() const {
          (backlog_.empty() && (session_->has_output() || session_->is_finished()));
 }
 
+connection_memory connection::memory() const {
+  constexpr std::size_t own_bytes = 1536, tls_bytes = 15u << 10, handshake_bytes = 48u << 10,
+                        record_bytes = 17u << 10;
+  constexpr std::size_t full_socket_bytes = 128u << 10;  // A container pays for the kernel's buffers too.
+  auto used = session_ ? session_->memory(!backlog_.empty()) : connection_memory();
+  used.fixed += own_bytes + (tls_ ? tls_bytes : 0);
+  if (phase_ == phase::handshake && handshake_input_bytes_ > 0)
+    used.buffered += handshake_bytes + 2 * handshake_input_bytes_;
+  if (tls_ && tls_->has_partial_record()) used.buffered += record_bytes;
+  if (!backlog_.empty()) used.buffered += backlog_.memory() + full_socket_bytes;
+  if (is_input_paused_) used.buffered += full_socket_bytes;
+  return used;
+}
+
 void connection::settle() {
   is_running_ = false;
-  if (phase_ == phase::broken) return close();
+  if (phase_ == phase::broken) return close(end_reason::client_left);
   if (has_work()) schedule();
   const bool wants_input =
       !has_input_ended_ && backlog_.size() < max_backlog_bytes && (!session_ || session_->wants_input());
   if (std::exchange(is_input_paused_, !wants_input) && wants_input) handler_->on_input(duration::zero());
+  handler_->on_memory(memory());
   watch(net::readiness::readable, wants_input);
   watch(net::readiness::writable, !backlog_.empty());
   const auto deadline = std::min({phase_deadline_, write_deadline_,
@@ -159,21 +170,18 @@ void connection::read(time_point now) {
 }
 
 void connection::decrypt(std::span<const std::byte> encrypted, time_point now) {
+  tls_->receive(encrypted);
+  if (phase_ == phase::handshake) {
+    handshake_input_bytes_ += encrypted.size();
+    continue_handshake();
+  }
   const std::span plaintext(shared_.decrypted);
   std::size_t size = 0;
-  auto outcome = io_status::want_read;
-  while (!encrypted.empty() && outcome == io_status::want_read) {
-    const auto piece = encrypted.first(std::min(encrypted.size(), tls_input_bytes));
-    encrypted = encrypted.subspan(piece.size());
-    tls_->receive(piece);
-    if (phase_ == phase::handshake) continue_handshake(now);
-    if (phase_ == phase::handshake) continue;
-    if (phase_ != phase::serving) return;
-    do {
-      const auto record = tls_->read(plaintext.subspan(size));
-      size += record.bytes;
-      outcome = record.outcome;
-    } while (outcome == io_status::ok);
+  auto outcome = io_status::ok;
+  while (phase_ == phase::serving && outcome == io_status::ok) {
+    const auto record = tls_->read(plaintext.subspan(size));
+    size += record.bytes;
+    outcome = record.outcome;
   }
   if (size > 0) session_->receive(as_text(plaintext.first(size)), now);
   send_tls_output(now);
@@ -181,12 +189,12 @@ void connection::decrypt(std::span<const std::byte> encrypted, time_point now) {
   if (outcome == io_status::failed) phase_ = phase::broken;
 }
 
-void connection::continue_handshake(time_point now) {
+void connection::continue_handshake() {
   const auto is_complete = tls_->handshake();
   if (!is_complete) {
+    handler_->on_closing(end_reason::tls_handshake);
     handler_->on_tls_failed(is_complete.error());
     phase_ = phase::closing;
-    send_tls_output(now);  // the alert with the reason
   } else if (*is_complete) {
     handler_->on_tls_established(*tls_);
     start_session(tls_->protocol() == "h2");
@@ -198,10 +206,6 @@ void connection::deliver(std::string_view plaintext, time_point now) {
   first_bytes_.append(plaintext);
   const auto is_http2 = starts_with_http2_preface(first_bytes_.view());
   if (!is_http2) return;
-  if (*is_http2 && shared_.is_draining) {  // see `alpn_protocols_while_draining`
-    phase_ = phase::broken;
-    return;
-  }
   start_session(*is_http2);
   session_->receive(first_bytes_.view(), now);
   first_bytes_.clear();
@@ -274,6 +278,7 @@ std::size_t connection::write(std::string_view bytes) {
 // --- Closing -------------------------------------------------------------------------------------------
 
 void connection::start_closing(time_point now) {
+  handler_->on_closing(end_reason::completed);
   if (session_->needs_reset()) {
     phase_ = phase::broken;
     return;
@@ -294,9 +299,11 @@ void connection::start_lingering(time_point now) {
   tls_.reset();
 }
 
-void connection::close() {
+void connection::close(end_reason reason) {
   if (std::exchange(phase_, phase::closed) == phase::closed) return;
-  if (session_ && session_->needs_reset()) (void)net::set_reset_on_close(fd());
+  handler_->on_closing(reason);
+  // Without a reset, the kernel would keep trying to send its buffer.
+  if (!backlog_.empty() || (session_ && session_->needs_reset())) (void)net::set_reset_on_close(fd());
   watch(net::readiness::writable, false);
   stop();
   session_.reset();

@@ -65,7 +65,7 @@ class connection final : public net::watched_fd {
   void on_timer();
   void drain();
   /// Closes the connection immediately, and destroys its handlers.
-  void close();
+  void close(end_reason reason);
   bool has_unsent_output() const;
 
   void handle_event(net::readiness event) override;
@@ -83,7 +83,7 @@ class connection final : public net::watched_fd {
 
   void read(time_point now);
   void decrypt(std::span<const std::byte> encrypted, time_point now);
-  void continue_handshake(time_point now);
+  void continue_handshake();
   void deliver(std::string_view plaintext, time_point now);
   void start_session(bool is_http2);
   void end_input();
@@ -100,6 +100,7 @@ class connection final : public net::watched_fd {
   void start_lingering(time_point now);
   void schedule();
   bool has_work() const;
+  connection_memory memory() const;
   bool is_paused() const {
     return !is_watched(net::readiness::readable) && !is_watched(net::readiness::writable);
   }
@@ -115,6 +116,7 @@ class connection final : public net::watched_fd {
   std::unique_ptr<session> session_;
   flat_buffer first_bytes_;  // while detecting
   flat_buffer backlog_;      // output that the socket has not accepted
+  std::size_t handshake_input_bytes_ = 0;
 
   phase phase_;
   bool has_input_ended_ = false;

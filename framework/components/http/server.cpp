@@ -30,7 +30,7 @@ class server::connection_set final : public connection::owner,
   }
 
   ~connection_set() {
-    while (!open_.empty()) open_.begin()->second->close();
+    while (!open_.empty()) open_.begin()->second->close(end_reason::draining);
     timer_->stop();
     shared_.loop.dispose(std::move(timer_));
   }
@@ -43,8 +43,8 @@ class server::connection_set final : public connection::owner,
     added->open();
   }
 
-  void close(connection_id id) {
-    if (const auto found = open_.find(id); found != open_.end()) found->second->close();
+  void close(connection_id id, end_reason reason) {
+    if (const auto found = open_.find(id); found != open_.end()) found->second->close(reason);
   }
 
   void drain() {
@@ -130,7 +130,7 @@ void server::add_connection(connection_id id, net::owned_fd socket, const net::t
   connections_->add(id, std::move(socket), tls, std::move(handler));
 }
 
-void server::close_connection(connection_id id) { connections_->close(id); }
+void server::close_connection(connection_id id, end_reason reason) { connections_->close(id, reason); }
 
 void server::drain() { connections_->drain(); }
 

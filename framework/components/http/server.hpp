@@ -12,6 +12,7 @@
 
 #include "http/codec/exchange.hpp"
 #include "http/codec/limits.hpp"
+#include "http/codec/session.hpp"
 #include "net/event_loop.hpp"
 #include "net/socket.hpp"
 #include "net/tls_server.hpp"
@@ -33,6 +34,8 @@ class connection_handler : public session_handler {
   /// Called after each read from the socket, before the requests in it. See `transport_socket::arrival_time`.
   /// Also called with 0 when reading resumes after backpressure.
   virtual void on_input(duration /*arrival_time*/) {}
+  /// Called after each event of the connection.
+  virtual void on_memory(connection_memory /*used*/) {}
 };
 
 /// Must be created, used and destroyed on the event loop.
@@ -50,10 +53,9 @@ class server {
                       std::unique_ptr<connection_handler> handler);
   /// Closes a connection immediately, and destroys its handlers. Ignores an unknown `id`. Must not be called
   /// from a handler.
-  void close_connection(connection_id id);
+  void close_connection(connection_id id, end_reason reason);
   /// Asks the clients to reconnect elsewhere: HTTP/2 connections get GOAWAY, and HTTP/1.1 responses get
-  /// "Connection: close". Requests in flight complete. Connections that are added later may send one request,
-  /// and cannot use HTTP/2.
+  /// "Connection: close". Requests in flight complete. Connections that are added later may send one request.
   void drain();
   /// Asks one client to use a new connection for further requests. May be called from a handler.
   void drain_connection(connection_id id);

@@ -28,7 +28,6 @@ bool health_endpoints::is_probe(std::string_view path) {
 }
 
 task<> health_endpoints::serve_probe(http::client_request& request, std::string_view path) {
-  if (!request.admit(http::slot::other)) co_return request.refuse();
   if (path == "/live") co_return request.send({200, R"({"status":"live"})"});
   const auto separator = path.find('/', 1);
   const std::string service(separator == std::string_view::npos ? "" : path.substr(separator + 1));
@@ -40,7 +39,9 @@ task<> health_endpoints::serve_probe(http::client_request& request, std::string_
 }
 
 task<> health_endpoints::serve_metrics(http::client_request& request) {
-  if (!request.admit(http::slot::other)) co_return request.refuse();
+  constexpr std::size_t snapshot_bytes = 256u << 10;
+  if (const auto admitted = request.admit(http::request_kind::call, snapshot_bytes); !admitted)
+    co_return request.fail(admitted.error());
   const auto snapshot = http::await_callback<std::function<std::string()>>(
       [this](auto on_ready) { collect_metrics(node_, std::move(on_ready)); });
   const auto writer = co_await with_timeout(stuck_timeout(), snapshot).result();

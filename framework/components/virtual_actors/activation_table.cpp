@@ -36,12 +36,11 @@ struct activation_table::shard_table
     : tsl::robin_set<activation_ptr, key_hash, key_equal, std::allocator<activation_ptr>, true> {};
 
 activation_table::activation_table(const runtime_context& runtime, actor_totals& counters)
-    : runtime_(runtime), counters_(counters), shards_(runtime.shards) {}
+    : runtime_(runtime), counters_(counters), memory_(runtime.memory), shards_(runtime.shards) {}
 
 activation_table::~activation_table() {
   auto& group = *runtime_.group;
-  group.usage().live -= counters_.live;
-  group.usage().bytes -= counters_.bytes;
+  group.live_actors -= counters_.live;
   for (sharding::shard shard = 0; shard < runtime_.shards; ++shard)
     if (has_any(shard)) group.report_of(shard).has_actors = false;
 }
@@ -65,7 +64,7 @@ activation_ptr activation_table::add(const actor_key& key, sharding::shard shard
   actor->scheduling.lru_position = lru_.insert(lru_.end(), actor.get());
   actor->scheduling.last_used = actor->scheduling.lru_updated = now;
   ++counters_.live;
-  ++runtime_.group->usage().live;
+  ++runtime_.group->live_actors;
   return actor;
 }
 
@@ -95,11 +94,11 @@ void activation_table::update(activation& actor, time_point alarm) {
 }
 
 void activation_table::account_bytes(activation& actor, std::size_t bytes) {
-  // A decrease wraps around, and so do the additions.
+  // A decrease wraps around, and so does the addition.
   const auto growth = std::uint64_t{bytes} - std::exchange(actor.scheduling.accounted_bytes, bytes);
   if (growth == 0) return;
   counters_.bytes += growth;
-  runtime_.group->usage().bytes += growth;
+  memory_.resize(counters_.bytes);
 }
 
 void activation_table::unlist(activation& actor) {
@@ -107,7 +106,7 @@ void activation_table::unlist(activation& actor) {
   lru_.erase(actor.scheduling.lru_position);
   set_alarm(actor, never);
   --counters_.live;
-  --runtime_.group->usage().live;
+  --runtime_.group->live_actors;
   account_bytes(actor, 0);
 }
 
@@ -123,10 +122,11 @@ void activation_table::remove(const activation_ptr& actor) {
 // actors, so an instance that is nearly empty does not lose its few actors to the others.
 bool activation_table::must_shrink() const {
   auto& group = *runtime_.group;
-  const auto exceeds = [&](std::uint64_t local, const std::atomic<std::uint64_t>& total,
-                           std::uint64_t limit) { return local * group.size() > limit && total > limit; };
-  return exceeds(counters_.live, group.usage().live, runtime_.options.max_activations) ||
-         exceeds(counters_.bytes, group.usage().bytes, runtime_.options.max_memory_bytes);
+  const auto exceeds = [&](std::uint64_t local, std::uint64_t total, std::uint64_t limit) {
+    return local * group.size() > limit && total > limit;
+  };
+  return exceeds(counters_.live, group.live_actors, runtime_.options.max_activations) ||
+         exceeds(counters_.bytes, runtime_.memory->used(), runtime_.memory->limit());
 }
 
 activation_ptr activation_table::next_to_deactivate(time_point now) {

@@ -75,6 +75,7 @@ class activation_table {
 
   const runtime_context& runtime_;
   actor_totals& counters_;
+  runtime::permit memory_;
   std::uint64_t removals_ = 0;
   std::vector<shard_table> shards_;
   /// The actors, least recently used first. An actor's position may be out of date by up to `idle_timeout` /

@@ -40,18 +40,12 @@ class instance_group {
     std::atomic<std::uint64_t> unsettled_at = 0;
   };
 
-  /// The active actors of all instances and their memory, to which the node's limits apply.
-  struct node_usage {
-    std::atomic<std::uint64_t> live = 0, bytes = 0;
-  };
-
   explicit instance_group(std::size_t instances, std::uint32_t shards = sharding::shard_count)
       : reports_(shards), members_(instances) {}
 
   std::size_t size() const { return members_.size(); }
   std::size_t instance_of(sharding::shard shard) const { return shard % size(); }
   shard_report& report_of(sharding::shard shard) { return reports_[shard]; }
-  node_usage& usage() { return usage_; }
 
   /// Registers `manager` with the current run queue, which must be closed before `manager` is destroyed.
   void attach(std::size_t instance, activation_manager& manager);
@@ -74,6 +68,7 @@ class instance_group {
   actor_totals counters() const;
 
   std::atomic<std::int64_t> clock_offset = 0;  // see `store_clock::offset`
+  std::atomic<std::uint64_t> live_actors = 0;  // of all instances
 
  private:
   struct member {
@@ -84,7 +79,6 @@ class instance_group {
   };
 
   std::vector<shard_report> reports_;
-  node_usage usage_;
 
   mutable std::mutex mutex_;  // guards the remaining members
   std::vector<member> members_;

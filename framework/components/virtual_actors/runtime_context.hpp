@@ -13,6 +13,7 @@
 #include <troupe/store.hpp>
 #include <troupe/virtual_actor.hpp>
 
+#include "actors/budget.hpp"
 #include "api/callback_awaiter.hpp"
 #include "router/calls/shard_placement.hpp"
 #include "virtual_actors/actor_totals.hpp"
@@ -43,13 +44,15 @@ struct runtime_context {
   std::string service;
   node_id self;
   actor_class actors;
-  actor_options options;  // `max_memory_bytes` is the effective limit here, even if configured as 0
+  actor_options options;
   std::shared_ptr<storage::store> store;
   std::uint32_t shards = sharding::shard_count;
   std::string cluster;
   std::shared_ptr<instance_group> group;
   std::size_t instance = 0;                                                         // the index in `group`
   std::shared_ptr<suspect_limiter> suspects = std::make_shared<suspect_limiter>();  // one for the whole node
+  /// The budget for the objects, keys and states of the active actors of all instances.
+  runtime::budget_ptr memory;
   /// The limit on the results that one actor stores for one client or end user. Above it, further calls of
   /// that principal with an idempotency key fail with `resource_exhausted`.
   std::uint64_t max_result_bytes = 256 << 20;

@@ -4,9 +4,9 @@
 // its own within a limit for all clients. Nothing waits for a budget: a reservation succeeds or fails.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <utility>
 
@@ -15,18 +15,29 @@ namespace troupe::runtime {
 class budget;
 using budget_ptr = std::shared_ptr<budget>;
 
+/// The `batch` for a budget of bytes that changes with every call.
+inline constexpr std::size_t memory_batch_bytes = 64u << 10;
+
 /// Thread-safe, and free of locks. Threads that reserve at the same moment can exceed a limit by one
 /// reservation each.
 class budget {
  public:
-  explicit budget(std::size_t limit, budget_ptr parent = nullptr)
-      : limit_(limit), parent_(std::move(parent)) {}
+  /// `parent` sees this budget's usage rounded down to a multiple of `batch`, like Linux's per-CPU counters,
+  /// so that small reservations rarely write to memory that all threads share.
+  /// REQUIRES: `batch` is a power of two.
+  explicit budget(std::size_t limit, budget_ptr parent = nullptr, std::size_t batch = 1)
+      : limit_(limit), batch_mask_(0 - batch), parent_(std::move(parent)) {}
   /// Creates a budget whose limit is `percent` of what the other users of `parent` leave, so that a greedy
   /// user always leaves room for the next one. REQUIRES: `percent` is 1 to 100.
   /// Source: Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998.
-  budget(budget_ptr parent, unsigned percent) : percent_(percent), parent_(std::move(parent)) {}
+  budget(budget_ptr parent, unsigned percent, std::size_t batch = 1)
+      : percent_(percent), batch_mask_(0 - batch), parent_(std::move(parent)) {}
 
-  std::size_t used() const { return used_.load(std::memory_order_relaxed); }
+  std::size_t used() const {
+    // One thread can release a child's batch just before another thread has added it.
+    return static_cast<std::size_t>(
+        std::max<std::ptrdiff_t>(static_cast<std::ptrdiff_t>(used_.load(std::memory_order_relaxed)), 0));
+  }
   std::size_t limit() const { return percent_ == 0 ? limit_ : share_of_parent(); }
   /// Returns true if `amount` more fits within this budget and its ancestors.
   bool has_room(std::size_t amount) const {
@@ -42,6 +53,7 @@ class budget {
 
   const std::size_t limit_ = 0;
   const unsigned percent_ = 0;
+  const std::size_t batch_mask_;
   const budget_ptr parent_;
   std::atomic<std::size_t> used_{0};
 };
@@ -73,10 +85,13 @@ class permit {
   std::size_t size_ = 0;
 };
 
-/// Returns the memory limit of the process's container, or else the machine's memory, in bytes.
-std::uint64_t process_memory_bytes();
-/// Returns the default for an option that limits memory: a quarter of `process_bytes`, and at most
-/// `max_bytes`.
-std::size_t default_memory_limit(std::size_t max_bytes, std::uint64_t process_bytes = process_memory_bytes());
+/// The percentages for `make_memory_share`. Messages get less, because handlers make copies of them.
+inline constexpr unsigned message_percent = 33, long_lived_percent = 67;
+
+/// Returns a budget for one use of a node's `memory`, which may take `percent` of what all other uses leave.
+/// Its limit can drop below its usage, so short-lived and long-lived reservations need separate shares.
+inline budget_ptr make_memory_share(budget_ptr memory, unsigned percent = message_percent) {
+  return std::make_shared<budget>(std::move(memory), percent);
+}
 
 }  // namespace troupe::runtime

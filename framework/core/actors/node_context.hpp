@@ -15,6 +15,7 @@
 #include <troupe/principal.hpp>
 
 #include "actors/actor_runtime.hpp"
+#include "actors/budget.hpp"
 #include "base/metric.hpp"
 #include "net/connection_limits.hpp"
 #include "net/connector.hpp"
@@ -57,6 +58,8 @@ struct node_context {
   bool is_encrypted = false;                       // peers must present a cluster key or a certificate
   std::optional<principal> certificate_principal;  // set if this node has a certificate
   double trace_sample_ratio = 0;                   // the option `tracing.sample_ratio`
+  /// The memory budget, in bytes, from which all layers of the node reserve; see `max_memory_bytes`.
+  budget_ptr memory;
 
   net::connector connector_for(net::event_loop& loop) const {
     return {loop, connection_limits, make_transport};

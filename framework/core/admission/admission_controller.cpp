@@ -29,9 +29,6 @@ admission_decision admission_controller::admit(service_admission& service, const
       request.is_reentrant ? 2 * service.options_.max_in_flight : service.limit(request.criticality);
   if (service.in_flight() >= limit)
     return reject({reject_reason::in_flight_limit, service.in_flight(), limit, request.criticality});
-  if (const auto held = request_bytes_ + request.bytes_on_other_loops;
-      held + request.bytes > max_request_bytes_)
-    return reject({reject_reason::memory_limit, held, max_request_bytes_});
   const auto effect = service.fault().draw_effect(random_);
   if (effect == injected_fault::effect::reject) return reject({reject_reason::injected_fault});
   // The rate limit comes last, so that a request that is redirected or rejected above costs no token.
@@ -43,14 +40,12 @@ admission_decision admission_controller::admit(service_admission& service, const
                      .allowed_rate = limiter->per_second(),
                      .retry_after = wait});
 
-  const ticket admitted{.bytes = request.bytes,
-                        .work = request.is_long_poll ? 0 : request.work,
+  const ticket admitted{.work = request.is_long_poll ? 0 : request.work,
                         .concurrency = static_cast<float>(service.load() + request.work)};
   service.resume(admitted);
   service.record_arrival(admitted, request.arrived);
   ++service.counters_.requests;
   ++in_flight_;
-  request_bytes_ += request.bytes;
   if (effect == injected_fault::effect::fail) return {.ticket = admitted, .injects_failure = true};
   return {.ticket = admitted, .injected_delay = service.fault().delay};
 }
@@ -64,7 +59,6 @@ void admission_controller::release(service_admission& service, const ticket& adm
   service.counters_.failed += outcome == request_outcome::failed;
   service.counters_.expired += outcome == request_outcome::expired;
   --in_flight_;
-  request_bytes_ -= admitted.bytes;
 }
 
 rpc::load_report admission_controller::report(const service_admission& service, double caller_in_flight,

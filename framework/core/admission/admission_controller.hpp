@@ -34,26 +34,20 @@ struct arriving_request {
   /// unexecuted, so that the caller can try a less loaded replica. 0 disables redirects. See
   /// `service_admission::load_before_burst`.
   std::uint32_t redirect_threshold = 0;
-  std::size_t bytes = 0;
   /// The caller whose token bucket pays for the request. Needed only if the service has a rate limit.
   std::string_view caller{};
   time_point arrived{};
-  /// The total size of the requests in flight on the node's other event loops.
-  std::size_t bytes_on_other_loops = 0;
 };
 
 class admission_controller {
  public:
-  /// `max_request_bytes` limits the total size of the requests in flight. `seed` seeds the random numbers
-  /// that decide which requests get an injected fault.
-  admission_controller(std::size_t max_request_bytes, std::uint64_t seed)
-      : max_request_bytes_(max_request_bytes), random_(seed) {}
+  /// `seed` seeds the random numbers that decide which requests get an injected fault.
+  explicit admission_controller(std::uint64_t seed) : random_(seed) {}
 
   /// Decides whether to admit `request`, reject it, or return it unexecuted so that the caller tries a less
   /// loaded replica (a redirect).
   admission_decision admit(service_admission& service, const arriving_request& request);
-  /// Stops counting a finished request and its bytes against the limits. Call it exactly once for each
-  /// admitted request.
+  /// Stops counting a finished request against the limits. Call it exactly once for each admitted request.
   void release(service_admission& service, const ticket& admitted, request_outcome outcome);
 
   /// Returns the service's load report, including the node's draining flag.
@@ -72,9 +66,8 @@ class admission_controller {
   /// passed.
   bool is_drained(time_point now) const { return draining_ && (in_flight_ == 0 || now >= drain_deadline_); }
 
-  // Totals over all services.
+  /// Returns the total over all services.
   std::size_t in_flight() const { return in_flight_; }
-  std::size_t request_bytes() const { return request_bytes_; }
 
  private:
   std::optional<reject_reason> unavailable_reason(const service_admission& service) const;
@@ -82,8 +75,6 @@ class admission_controller {
     return {.action = admission_decision::kind::reject, .rejection = rejected};
   }
 
-  std::size_t max_request_bytes_;
-  std::size_t request_bytes_ = 0;
   std::size_t in_flight_ = 0;
   bool draining_ = false;
   time_point drain_deadline_ = never;

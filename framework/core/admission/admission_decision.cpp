@@ -28,12 +28,12 @@ std::string describe_overload(const rejection& rejected) {
       return "the limit for " + std::string(rpc::to_string(rejected.criticality)) + " requests is " +
              std::to_string(rejected.limit) + " in flight; raise hosting.max_in_flight or add replicas";
     case reject_reason::memory_limit:
-      return "requests in flight use " + format_bytes(rejected.count) + " of " +
-             format_bytes(rejected.limit) + "; send fewer large requests, or raise server.max_memory_bytes";
+      return "the requests in flight need " + format_bytes(rejected.count) + ", but may use " +
+             format_bytes(rejected.limit) + "; send fewer large requests, or raise max_memory_bytes";
     case reject_reason::peer_memory_limit:
       return "the node already holds " + format_bytes(rejected.count) +
-             " of this caller's requests and open streams; make fewer calls at once, or raise "
-             "server.max_memory_bytes, of which one peer gets a share (" +
+             " of this caller's requests; make fewer calls at once, or raise "
+             "max_memory_bytes, of which one peer gets a share (" +
              format_bytes(rejected.limit) + ")";
     case reject_reason::queue_size_limit:
       return "the queue is limited to " + std::to_string(rejected.limit) +

@@ -70,7 +70,6 @@ std::string describe(const rejection& rejected);
 
 /// What admission control has counted for one admitted request.
 struct ticket {
-  std::size_t bytes = 0;
   float work = 0;           // the load that the request counts as; 0 for a long poll
   float concurrency = 0;    // the service's load when the request arrived, including the request
   bool is_overdue = false;  // see `service_admission::mark_overdue`

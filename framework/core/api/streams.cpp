@@ -103,7 +103,7 @@ void item_message::decode(read_function read, bool is_zero_copy) const {
   if (upload_ != nullptr && !upload_->charge_decoded_item(*decoded, message_bytes()))
     throw call_failed(
         failure_of(code::resource_exhausted,
-                   "the caller's decoded requests and stream items exceed server.max_peer_bytes; "
+                   "the caller's decoded requests and stream items exceed its share of max_memory_bytes; "
                    "send smaller items, or use fewer streams at once"));
 }
 

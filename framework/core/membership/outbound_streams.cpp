@@ -118,6 +118,8 @@ void outbound_streams::on_frames(net::connection& connection, std::vector<wire::
 }
 
 result<void> outbound_streams::read_frame(outbound_stream& stream, wire::frame frame) {
+  if (stream.connection->auth_expiry() <= runtime::wall_time() / 1s)
+    return {code::unauthenticated, stream.connection->auth_expiry_reason()};
   const auto parsed = wire::open(std::move(frame), shared_.connection_limits.frames);
   if (!parsed) return parsed.error();
   const auto& message = **parsed;

@@ -326,6 +326,15 @@ void connection::resume_reading() {
   if (transport_->has_buffered_input()) schedule_deferred_io();
 }
 
+const char* connection::auth_expiry_reason() const {
+  if (credentials() != credential_state::revoked)
+    return "the connection's certificate expired; renew certificates before they expire";
+  return authentication() == peer_auth::certificate
+             ? "the CA of the connection's certificate is no longer trusted; reconnect with a current "
+               "certificate"
+             : "the connection's cluster key was retired; reconnect with the current key";
+}
+
 void connection::close(const std::string& reason) {
   if (phase_ == phase::closed) return;
   // Make one best-effort attempt to send the remaining output, such as a handshake rejection.

@@ -97,6 +97,9 @@ class connection final : public watched_fd {
   /// Returns the identity in the peer's certificate, or null if the peer has no certificate.
   const principal* peer_identity() const { return transport_->peer_identity(); }
   std::int64_t auth_expiry() const { return transport_->auth_expiry(); }
+  /// Explains why the connection must be closed at `auth_expiry`.
+  const char* auth_expiry_reason() const;
+  credential_state credentials() const { return transport_->credentials(); }
   /// Starts to accept chunks and large frames. Call it once the two nodes have exchanged their hello
   /// messages. Until then, an accepted connection rejects frames that are too large to be a hello.
   void complete_handshake() { splitter_.complete_handshake(); }

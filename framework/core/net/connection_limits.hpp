@@ -25,7 +25,6 @@ struct watermarks {
 /// `connection_options` describes the members.
 struct connection_limits : watermarks {
   wire::frame_limits frames;
-  duration max_connection_age = connection_options{}.max_connection_age;
   bool unix_sockets = connection_options{}.unix_sockets;
 };
 

@@ -41,7 +41,9 @@ tls::tls(const security::keyring& keys, std::optional<security::credentials> cre
   // OpenSSL requires a flush to succeed, although this BIO has nothing to flush. Other BIO commands fail.
   BIO_meth_set_ctrl(bio_method_.get(),
                     [](BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1L : 0L; });
-  set_keyring(keys);
+  set_keyring(keys, 0);
+  if (credentials_)
+    for (const auto& root : credentials_->roots) trust_anchors_[trust_anchor_of(*root)] = INT64_MAX;
 }
 
 std::unique_ptr<SSL_CTX, tls::deleter> tls::make_context() const {
@@ -73,19 +75,35 @@ std::unique_ptr<SSL_CTX, tls::deleter> tls::make_context() const {
 
 tls::~tls() = default;
 
-void tls::set_keyring(const security::keyring& keys) {
-  keys_.clear();
+void tls::set_keyring(const security::keyring& keys, std::int64_t now) {
+  std::vector<pre_shared_key> next;
+  for (const auto& entry : keys.entries()) {
+    if (!entry.secret) continue;
+    next.push_back({to_string(entry.id), peer_auth::key,
+                    key_deriver_.derive(*entry.secret, no_salt, derivation_label), INT64_MAX});
+    if (entry.state == security::key_state::held) continue;
+    const auto* const previous = find_key(next.back().name);
+    next.back().auth = peer_auth::retired_key;
+    next.back().trusted_until =
+        previous ? std::min(previous->trusted_until, now + revocation_grace_seconds) : 0;
+  }
+  if (accepts_keys() && !keys_.empty() && !next.empty() && keys_[0].name != next[0].name) ++generation_;
+  keys_ = std::move(next);
   next_key_index_.clear();
-  for (const auto& entry : keys.entries())
-    if (entry.secret)
-      keys_.push_back({to_string(entry.id),
-                       entry.state == security::key_state::held ? peer_auth::key : peer_auth::retired_key,
-                       key_deriver_.derive(*entry.secret, no_salt, derivation_label)});
 }
 
-void tls::set_credentials(security::credentials credentials) {
+void tls::set_credentials(security::credentials credentials, std::int64_t now) {
+  std::erase_if(trust_anchors_, [&](const auto& anchor) { return anchor.second <= now; });
+  for (auto& [anchor, until] : trust_anchors_) until = std::min(until, now + revocation_grace_seconds);
+  for (const auto& root : credentials.roots) trust_anchors_[trust_anchor_of(*root)] = INT64_MAX;
+  if (!credentials_ || X509_cmp(credentials_->leaf.get(), credentials.leaf.get()) != 0) ++generation_;
   credentials_ = std::move(credentials);
   context_ = make_context();
+}
+
+std::int64_t tls::trusted_until(const std::string& trust_anchor) const {
+  const auto found = trust_anchors_.find(trust_anchor);
+  return found == trust_anchors_.end() ? 0 : found->second;
 }
 
 std::unique_ptr<transport_socket> tls::connect(int fd, side role, const endpoint& peer) {

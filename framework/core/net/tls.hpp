@@ -51,10 +51,16 @@ class tls {
   tls& operator=(const tls&) = delete;
   ~tls();
 
-  /// Replaces the keys. Open connections are not affected.
-  void set_keyring(const security::keyring& keys);
-  /// Replaces the certificate and the trusted roots. Open connections are not affected.
-  void set_credentials(security::credentials credentials);
+  /// How long a connection stays open after its key is retired or its peer's CA is removed. The caller uses
+  /// this time to learn of the change, to finish its calls, and to move its streams to a new connection.
+  static constexpr std::int64_t revocation_grace_seconds = 30;
+
+  /// Replaces the keys, and revokes the connections of retired keys. If a key has been erased, its
+  /// connections get no grace period. `now` is in seconds since the Unix epoch.
+  void set_keyring(const security::keyring& keys, std::int64_t now);
+  /// Replaces the certificate and the trusted roots, and revokes the connections of removed roots. If a root
+  /// returns within the grace period, its connections stay open.
+  void set_credentials(security::credentials credentials, std::int64_t now);
 
   /// Creates a transport; usable as a `connector::transport_factory`. The transport must not outlive this
   /// object.
@@ -69,11 +75,16 @@ class tls {
     std::string name;  // The id of the cluster key, used as the PSK identity.
     peer_auth auth;
     security::key bytes;
+    std::int64_t trusted_until;  // For the connections that were opened before the key was retired.
   };
   bool is_enabled() const { return is_enabled_; }
   bool has_certificate() const { return credentials_.has_value(); }
   /// The earliest expiry in this node's own certificate chain, in seconds since the Unix epoch.
   std::int64_t own_chain_expiry() const { return credentials_ ? credentials_->not_after : INT64_MAX; }
+  /// Changes whenever this node starts to present other credentials in its handshakes.
+  std::uint64_t generation() const { return generation_; }
+  /// Returns when the connections with this `certified_peer::trust_anchor` must be closed, or INT64_MAX.
+  std::int64_t trusted_until(const std::string& trust_anchor) const;
   bool accepts_keys() const { return !credentials_ || mode_ != tls_mode::strict; }
   /// Returns the key to offer when dialing `peer`. Returns null if no usable key is left or key
   /// authentication is disabled.
@@ -112,7 +123,9 @@ class tls {
   std::unique_ptr<bio_method_st, deleter> bio_method_;
   security::cipher key_deriver_;
   bool is_enabled_;
-  std::vector<pre_shared_key> keys_;  // In keyring order.
+  std::vector<pre_shared_key> keys_;                   // In keyring order.
+  std::map<std::string, std::int64_t> trust_anchors_;  // See `trusted_until`.
+  std::uint64_t generation_ = 0;
   /// For each peer that rejected a key, the index in `keys_` of the key to offer next.
   std::map<endpoint, std::size_t> next_key_index_;
   std::set<endpoint> plaintext_peers_;  // The peers whose next connection uses plaintext.

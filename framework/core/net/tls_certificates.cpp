@@ -1,6 +1,7 @@
 #include "net/tls_certificates.hpp"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 
@@ -9,6 +10,13 @@
 #include <openssl/x509.h>
 
 namespace troupe::net {
+
+std::string trust_anchor_of(const X509& authority) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
+  unsigned size = 0;
+  TROUPE_INVARIANT(X509_pubkey_digest(&authority, EVP_sha256(), digest.data(), &size) == 1);
+  return {digest.begin(), digest.begin() + size};
+}
 
 result<void> present_certificate(SSL_CTX& context, const security::key_pair& key_pair) {
   bool loaded = SSL_CTX_use_certificate(&context, key_pair.leaf.get()) == 1 &&
@@ -39,7 +47,8 @@ result<certified_peer> identify_peer(const SSL& session) {
   if (!identity)
     return error{code::unauthenticated,
                  "the peer's certificate has no valid SPIFFE ID: " + identity.error().message};
-  certified_peer peer{std::move(*identity), INT64_MAX};
+  certified_peer peer{std::move(*identity), INT64_MAX,
+                      trust_anchor_of(*sk_X509_value(chain, sk_X509_num(chain) - 1))};
   for (int i = 0; i < sk_X509_num(chain); ++i)
     peer.expires = std::min(peer.expires, security::expiry_of(*sk_X509_value(chain, i)));
   return peer;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include <troupe/principal.hpp>
@@ -21,7 +22,11 @@ struct certified_peer {
   /// The earliest expiry in the verified chain, in seconds since the Unix epoch. The connection must be
   /// closed by then.
   std::int64_t expires = 0;
+  std::string trust_anchor;  // The CA at which the chain ends; see `trust_anchor_of`.
 };
+
+/// Identifies a CA by a hash of its public key, so that it stays the same if its certificate is renewed.
+std::string trust_anchor_of(const x509_st& authority);
 
 /// Configures `context` to present the certificate in `key_pair`. Returns `invalid_argument` if OpenSSL
 /// rejects it, for example because the key is too short.

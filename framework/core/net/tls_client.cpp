@@ -5,9 +5,16 @@
 
 namespace troupe::net {
 
-result<tls_client_config> tls_client_config::read(const std::string& authority_path) {
+result<tls_client_config> tls_client_config::read(const std::string& authority_path,
+                                                  const security::certificate_files& own) {
   tls_client_config config;
   config.context_ = make_tls_context(side::dialing);
+  if (!own.certificate.empty()) {
+    const auto pair = security::read_key_pair(own);
+    if (!pair) return pair.error();
+    if (const auto presented = present_certificate(*config.context_, *pair); !presented)
+      return presented.error();
+  }
   if (authority_path.empty()) {
     TROUPE_INVARIANT(SSL_CTX_set_default_verify_paths(config.context_.get()) == 1);
     SSL_CTX_set_verify(config.context_.get(), SSL_VERIFY_PEER, nullptr);
@@ -28,6 +35,11 @@ tls_client_session::tls_client_session(const tls_client_config& config, const st
   // Server name indication (RFC 6066). OpenSSL's macro for it uses a C-style cast.
   SSL_ctrl(native(), SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name,
            const_cast<char*>(host.c_str()));
+}
+
+void tls_client_session::offer_http2() {
+  constexpr unsigned char protocols[] = {2, 'h', '2'};
+  TROUPE_INVARIANT(SSL_set_alpn_protos(native(), protocols, sizeof protocols) == 0);
 }
 
 }  // namespace troupe::net

@@ -11,9 +11,11 @@ namespace troupe::net {
 /// The root certificates that a client trusts. Copies are cheap. Thread-safe.
 class tls_client_config {
  public:
-  /// Trusts the certificates in the PEM file `authority_path`, or the system's if the path is empty. Errors:
-  /// those of `security::read_authorities`.
-  static result<tls_client_config> read(const std::string& authority_path);
+  /// Trusts the certificates in the PEM file `authority_path`, or the system's if the path is empty. Presents
+  /// the certificate in `own`, if it names one. Errors: those of `security::read_authorities`,
+  /// `security::read_key_pair` and `present_certificate`.
+  static result<tls_client_config> read(const std::string& authority_path,
+                                        const security::certificate_files& own = {});
 
  private:
   friend class tls_client_session;
@@ -26,6 +28,8 @@ class tls_client_session : public tls_session {
   /// `config` need not outlive the session. REQUIRES: `host` is not empty, and has no null byte.
   tls_client_session(const tls_client_config& config, const std::string& host);
 
+  /// Offers HTTP/2, and no other protocol, with ALPN (RFC 7301). Call it before the handshake.
+  void offer_http2();
   using tls_session::continue_handshake;
 };
 

@@ -1,6 +1,5 @@
 #include "net/tls_server.hpp"
 
-#include <array>
 #include <cstring>
 
 #include <openssl/ssl.h>
@@ -10,13 +9,6 @@
 namespace troupe::net {
 
 namespace {
-
-std::string fingerprint_of(const X509& certificate) {
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  unsigned size = 0;
-  TROUPE_INVARIANT(X509_digest(&certificate, EVP_sha256(), digest.data(), &size) == 1);
-  return {digest.begin(), digest.begin() + size};
-}
 
 int select_protocol(SSL* session, const unsigned char** selected, unsigned char* selected_size,
                     const unsigned char* offered, unsigned offered_size, void*) {
@@ -51,7 +43,7 @@ result<tls_server_config> tls_server_config::read(const security::certificate_fi
   const auto authorities = security::read_authorities(files.authority);
   if (!authorities) return authorities.error();
   require_peer_certificate(*context, *authorities);
-  for (const auto& authority : *authorities) config.trust_anchors_.insert(fingerprint_of(*authority));
+  for (const auto& authority : *authorities) config.trust_anchors_.insert(trust_anchor_of(*authority));
   // Disable session tickets, because a resumed session would skip the verification of the client's chain.
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
   SSL_CTX_set_num_tickets(context, 0);
@@ -85,11 +77,6 @@ result<bool> tls_server_session::handshake() {
     return error{code::unauthenticated, cluster_check.error().message};
   peer_ = std::move(*peer);
   return true;
-}
-
-std::string tls_server_session::trust_anchor() const {
-  const auto* const chain = SSL_get0_verified_chain(native());
-  return fingerprint_of(*sk_X509_value(chain, sk_X509_num(chain) - 1));
 }
 
 }  // namespace troupe::net

@@ -22,8 +22,8 @@ class tls_server_config {
   /// file if a file cannot be loaded, and `invalid_argument` if the server's certificate has expired.
   static result<tls_server_config> read(const security::certificate_files& files, std::string cluster);
 
-  /// Returns true if the CA with this fingerprint is trusted. See `tls_server_session::trust_anchor`.
-  bool trusts(const std::string& trust_anchor) const { return trust_anchors_.contains(trust_anchor); }
+  /// Returns the CAs of the clients; see `trust_anchor_of`.
+  const std::set<std::string>& trust_anchors() const { return trust_anchors_; }
   /// Returns the validity period of the server's own certificate.
   security::validity_period validity() const;
 
@@ -50,8 +50,6 @@ class tls_server_session : public tls_session {
   /// The client's identity after the handshake. Empty only if the server does not require client
   /// certificates.
   const std::optional<certified_peer>& peer() const { return peer_; }
-  /// The fingerprint of the CA at which the client's chain ends. REQUIRES: `peer` is not empty.
-  std::string trust_anchor() const;
 
  private:
   std::string cluster_;

@@ -1,6 +1,7 @@
 #include "net/tls_session.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <string>
 
 #include <openssl/bio.h>
@@ -21,30 +22,57 @@ std::shared_ptr<SSL_CTX> make_tls_context(side role) {
 
 tls_session::tls_session(std::shared_ptr<SSL_CTX> context, side role)
     : context_(std::move(context)), session_(SSL_new(context_.get()), SSL_free) {
-  auto* const input = BIO_new(BIO_s_mem());
-  auto* const output = BIO_new(BIO_s_mem());
-  TROUPE_INVARIANT(session_ != nullptr && input != nullptr && output != nullptr);
-  SSL_set_bio(session_.get(), input, output);
+  TROUPE_INVARIANT(session_ != nullptr);
+  attach_buffers();
   role == side::dialing ? SSL_set_connect_state(session_.get()) : SSL_set_accept_state(session_.get());
 }
 
-void tls_session::receive(std::span<const std::byte> encrypted) {
-  const auto size = static_cast<int>(encrypted.size());
-  TROUPE_INVARIANT(BIO_write(SSL_get_rbio(session_.get()), encrypted.data(), size) == size);
+void tls_session::attach_buffers() {
+  static const BIO_METHOD* const method = [] {
+    auto* const functions = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "buffers");
+    TROUPE_INVARIANT(functions != nullptr);
+    BIO_meth_set_write(functions, [](BIO* bio, const char* data, int size) {
+      auto& output = static_cast<buffers*>(BIO_get_data(bio))->output;
+      const auto* const bytes = reinterpret_cast<const std::byte*>(data);
+      output.insert(output.end(), bytes, bytes + size);
+      return size;
+    });
+    BIO_meth_set_read(functions, [](BIO* bio, char* data, int capacity) {
+      auto& [input, output, consumed] = *static_cast<buffers*>(BIO_get_data(bio));
+      BIO_clear_retry_flags(bio);
+      if (input.empty()) return BIO_set_retry_read(bio), -1;
+      const auto size = std::min(input.size() - consumed, static_cast<std::size_t>(capacity));
+      std::memcpy(data, &input[consumed], size);
+      consumed += size;
+      if (consumed == input.size()) {
+        std::vector<std::byte>().swap(input);
+        consumed = 0;
+      }
+      return static_cast<int>(size);
+    });
+    BIO_meth_set_ctrl(functions,
+                      [](BIO*, int command, long, void*) { return long{command == BIO_CTRL_FLUSH}; });
+    return functions;
+  }();
+  auto* const bio = BIO_new(method);
+  TROUPE_INVARIANT(bio != nullptr);
+  BIO_set_data(bio, buffers_.get());
+  BIO_set_init(bio, 1);
+  SSL_set_bio(session_.get(), bio, bio);
 }
 
-void tls_session::collect_output() {
-  auto* const output = SSL_get_wbio(session_.get());
-  const auto size = BIO_ctrl_pending(output);
-  if (size == 0) return;
-  output_.resize(output_.size() + size);
-  BIO_read(output, &output_[output_.size() - size], static_cast<int>(size));
+void tls_session::receive(std::span<const std::byte> encrypted) {
+  buffers_->input.insert(buffers_->input.end(), encrypted.begin(), encrypted.end());
+}
+
+bool tls_session::has_partial_record() const {
+  // "RB" means that OpenSSL has read a record's header, and waits for its body.
+  return SSL_has_pending(session_.get()) == 1 || std::strcmp(SSL_rstate_string(session_.get()), "RB") == 0;
 }
 
 result<bool> tls_session::continue_handshake() {
   ERR_clear_error();
   const auto outcome = SSL_get_error(session_.get(), SSL_do_handshake(session_.get()));
-  collect_output();
   if (outcome == SSL_ERROR_NONE || outcome == SSL_ERROR_WANT_READ) return outcome == SSL_ERROR_NONE;
   const auto* const reason = ERR_reason_error_string(ERR_peek_last_error());
   ERR_clear_error();
@@ -59,7 +87,6 @@ io_result tls_session::read(std::span<std::byte> plaintext) {
   std::size_t size = 0;
   const auto outcome =
       SSL_get_error(session_.get(), SSL_read_ex(session_.get(), plaintext.data(), plaintext.size(), &size));
-  collect_output();
   if (outcome == SSL_ERROR_NONE) return {io_result::status::ok, size};
   if (outcome == SSL_ERROR_WANT_READ) return {io_result::status::want_read};
   ERR_clear_error();
@@ -68,25 +95,18 @@ io_result tls_session::read(std::span<std::byte> plaintext) {
 
 bool tls_session::write(std::span<const std::byte> plaintext) {
   const auto records = plaintext.size() / SSL3_RT_MAX_PLAIN_LENGTH + 1;
-  output_.reserve(output_.size() + plaintext.size() + records * SSL3_RT_SEND_MAX_ENCRYPTED_OVERHEAD);
-  // Encrypt one TLS record at a time to keep OpenSSL's memory buffer small, because that buffer never
-  // shrinks.
-  while (!plaintext.empty()) {
-    const auto size = std::min<std::size_t>(plaintext.size(), SSL3_RT_MAX_PLAIN_LENGTH);
-    if (SSL_write(session_.get(), plaintext.data(), static_cast<int>(size)) <= 0) {
-      ERR_clear_error();
-      return false;
-    }
-    collect_output();
-    plaintext = plaintext.subspan(size);
-  }
-  return true;
+  auto& output = buffers_->output;
+  output.reserve(output.size() + plaintext.size() + records * SSL3_RT_SEND_MAX_ENCRYPTED_OVERHEAD);
+  std::size_t size = 0;
+  if (plaintext.empty() || SSL_write_ex(session_.get(), plaintext.data(), plaintext.size(), &size) == 1)
+    return true;
+  ERR_clear_error();
+  return false;
 }
 
 void tls_session::close() {
   SSL_shutdown(session_.get());
   ERR_clear_error();
-  collect_output();
 }
 
 }  // namespace troupe::net

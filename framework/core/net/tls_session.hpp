@@ -22,7 +22,9 @@ class tls_session {
   /// Adds bytes received from the peer. Call it only after the handshake or `read` has requested more input.
   void receive(std::span<const std::byte> encrypted);
   /// Removes and returns the bytes to send to the peer.
-  std::vector<std::byte> take_output() { return std::exchange(output_, {}); }
+  std::vector<std::byte> take_output() { return std::exchange(buffers_->output, {}); }
+  /// Returns true if a part of a record has arrived. Only then does an idle session hold a receive buffer.
+  bool has_partial_record() const;
 
   /// Decrypts into `plaintext`, which must not be empty. The outcome is `ok`, `want_read`, `closed` or
   /// `failed`.
@@ -42,13 +44,19 @@ class tls_session {
   ssl_st* native() const { return session_.get(); }
 
  private:
-  void collect_output();
+  /// OpenSSL's own memory buffers never shrink. These hold no memory while they are empty.
+  struct buffers {
+    std::vector<std::byte> input, output;
+    std::size_t consumed_input = 0;
+  };
 
+  void attach_buffers();
+
+  std::unique_ptr<buffers> buffers_ = std::make_unique<buffers>();
   /// OpenSSL counts references too, but ThreadSanitizer cannot see that, and would report the last release as
   /// a race.
   std::shared_ptr<ssl_ctx_st> context_;
   std::unique_ptr<ssl_st, void (*)(ssl_st*)> session_;
-  std::vector<std::byte> output_;
 };
 
 }  // namespace troupe::net

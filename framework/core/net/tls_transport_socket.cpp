@@ -10,7 +10,6 @@
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 
-#include "net/tls_certificates.hpp"
 #include "wire/chunks.hpp"
 
 namespace troupe::net {
@@ -146,6 +145,7 @@ void tls_transport_socket::begin_handshake() {
   phase_ = phase::handshaking;
   session_.reset(SSL_new(&tls_.context()));
   own_chain_expiry_ = tls_.own_chain_expiry();
+  generation_ = tls_.generation();
   auto* const bio = BIO_new(&tls_.bio_method());
   TROUPE_INVARIANT(session_ != nullptr && bio != nullptr);
   BIO_set_data(bio, this);
@@ -197,10 +197,28 @@ result<void> tls_transport_socket::authenticate_peer() {
                  "'certificate' option"};
   auto peer = identify_peer(*session_);
   if (!peer) return peer.error();
-  peer_identity_ = std::move(peer->identity);
-  auth_expiry_ = std::min(own_chain_expiry_, peer->expires);
+  certified_ = *std::move(peer);
   authentication_ = peer_auth::certificate;
   return {};
+}
+
+std::int64_t tls_transport_socket::trusted_until() const {
+  if (certified_) return tls_.trusted_until(certified_->trust_anchor);
+  if (authentication_ == peer_auth::none) return INT64_MAX;
+  const auto* const key = tls_.find_key(psk_->name);
+  if (key == nullptr) return 0;
+  // A connection that was opened with a retired key can only fetch the current one.
+  return authentication_ == peer_auth::retired_key ? INT64_MAX : key->trusted_until;
+}
+
+credential_state tls_transport_socket::credentials() const {
+  if (trusted_until() != INT64_MAX) return credential_state::revoked;
+  return session_ && generation_ != tls_.generation() ? credential_state::replaced
+                                                      : credential_state::current;
+}
+
+std::int64_t tls_transport_socket::auth_expiry() const {
+  return certified_ ? std::min({trusted_until(), certified_->expires, own_chain_expiry_}) : trusted_until();
 }
 
 // In TLS 1.3, the server verifies the client's certificate after the client has finished its handshake. A

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "net/tls.hpp"
+#include "net/tls_certificates.hpp"
 
 struct ssl_st;          // OpenSSL's SSL.
 struct ssl_session_st;  // OpenSSL's SSL_SESSION.
@@ -36,8 +37,9 @@ class tls_transport_socket final : public transport_socket {
     return phase_ == phase::plaintext && inner_->can_discard_unwritten();
   }
   peer_auth authentication() const override { return authentication_; }
-  const principal* peer_identity() const override { return peer_identity_ ? &*peer_identity_ : nullptr; }
-  std::int64_t auth_expiry() const override { return auth_expiry_; }
+  const principal* peer_identity() const override { return certified_ ? &certified_->identity : nullptr; }
+  credential_state credentials() const override;
+  std::int64_t auth_expiry() const override;
   auth_rejection rejection() const override { return rejection_; }
   bool has_buffered_input() const override { return has_pending_input_ || !peeked_.empty(); }
   void notify_close() override;
@@ -60,6 +62,8 @@ class tls_transport_socket final : public transport_socket {
   /// Determines how the peer authenticated in the completed handshake. Returns `unauthenticated` if it did
   /// not present acceptable credentials.
   result<void> authenticate_peer();
+  /// Returns when this node stops trusting the connection's key or the peer's CA, or INT64_MAX.
+  std::int64_t trusted_until() const;
   /// On the dialing side, records that the handshake was rejected and selects the credentials for the next
   /// attempt.
   void record_rejection();
@@ -100,8 +104,8 @@ class tls_transport_socket final : public transport_socket {
   phase phase_ = phase::connecting;
   peer_auth authentication_ = peer_auth::none;
   auth_rejection rejection_ = auth_rejection::none;
-  std::optional<principal> peer_identity_;
-  std::int64_t auth_expiry_ = INT64_MAX;
+  std::optional<certified_peer> certified_;
+  std::uint64_t generation_ = 0;               // `tls::generation` at the start of the handshake.
   std::int64_t own_chain_expiry_ = INT64_MAX;  // When this node's certificate chain expires (Unix time).
   /// Whether application data has arrived, which proves that the peer accepted this node's credentials.
   bool has_received_data_ = false;

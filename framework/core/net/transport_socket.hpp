@@ -38,6 +38,13 @@ enum class peer_auth : std::uint8_t {
   certificate,  // A certificate, which also proves `transport_socket::peer_identity`.
 };
 
+/// What has become of the credentials of a connection since its handshake.
+enum class credential_state : std::uint8_t {
+  current,
+  replaced,  // This node has a new primary key or a new certificate. The previous one is still valid.
+  revoked,   // This node has retired the cluster key, or no longer trusts the peer's CA.
+};
+
 /// Whether a connection failed because the peer rejected this node's credentials.
 enum class auth_rejection : std::uint8_t {
   none,
@@ -73,7 +80,9 @@ class transport_socket {
   virtual peer_auth authentication() const { return peer_auth::none; }
   /// Returns the identity in the peer's certificate, or null if the peer has no certificate.
   virtual const principal* peer_identity() const { return nullptr; }
-  /// The earliest expiry in either side's certificate chain, in seconds since the Unix epoch.
+  virtual credential_state credentials() const { return credential_state::current; }
+  /// When the connection must be closed, in seconds since the Unix epoch. This is the earliest expiry in
+  /// either side's certificate chain, and becomes earlier if the credentials are revoked.
   virtual std::int64_t auth_expiry() const { return INT64_MAX; }
   virtual auth_rejection rejection() const { return auth_rejection::none; }
   /// Returns true if the transport has buffered input, for which the socket will not become readable.

@@ -90,7 +90,9 @@ void certificate_watch::reload() {
   roots_ = loaded->roots;
   policies_.set_trust_anchors(roots_);
   last_warning_ = 0;
-  tls_.update([credentials = std::move(*loaded)](net::tls& tls) { tls.set_credentials(credentials); });
+  tls_.update([credentials = std::move(*loaded)](net::tls& tls) {
+    tls.set_credentials(credentials, runtime::wall_time() / 1s);
+  });
   log_.info("reloaded certificate {}, which expires in {} days", files_.certificate,
             seconds_left() / seconds_per_day);
 }

@@ -88,8 +88,4 @@ result<void> node_access::replace_interface(const std::string& service,
   return impl_.replace_interface(service, interface);
 }
 
-endpoint node_access::open_outbound_port(const endpoint& address) const {
-  return impl_.open_outbound_port(address);
-}
-
 }  // namespace troupe

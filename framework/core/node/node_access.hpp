@@ -65,10 +65,6 @@ class node_access {
   /// the node stops advertising the service.
   result<void> replace_interface(const std::string& service, const interface_descriptor* interface) const;
 
-  /// Serves `gateway::outbound_options` at `address`, until the node has drained its requests. Returns the
-  /// bound address, or throws. REQUIRES: `address` is on loopback, and the program links `troupe::gateway`.
-  endpoint open_outbound_port(const endpoint& address) const;
-
  private:
   node_impl& impl_;
 };

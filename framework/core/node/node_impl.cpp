@@ -16,7 +16,9 @@
 #include "api/client_interceptors.hpp"
 #include "api/coroutine_host.hpp"
 #include "base/admin_services.hpp"
+#include "base/format_bytes.hpp"
 #include "base/name_validation.hpp"
+#include "base/os/resource_limits.hpp"
 #include "membership/swim/member.hpp"
 #include "net/os_interface.hpp"
 #include "net/process.hpp"
@@ -102,8 +104,21 @@ node_telemetry make_telemetry(const node_options& options, const runtime::node_c
           std::make_shared<tracer>(seed, options.tracing.sample_ratio, std::move(export_signal))};
 }
 
+/// Replaces the default of `max_memory_bytes` by its value.
+result<void> resolve_memory_budget(node_options& options) {
+  const auto usable = os::usable_memory();
+  auto& bytes = options.max_memory_bytes;
+  if (bytes == 0) bytes = usable / 4 * 3;
+  if (bytes >= 1u << 20 && bytes <= usable) return {};
+  return {code::invalid_argument, "option max_memory_bytes is " + format_bytes(bytes) +
+                                      ", but must be between 1 MiB and the " + format_bytes(usable) +
+                                      " that this process may use; remove the option to use 75% of that"};
+}
+
 router::options make_router_options(const node_options& options, const tracer& spans) {
   router::options routing{options.routing, tuning_of(options).routing};
+  routing.max_pending_bytes =
+      std::min(routing.max_pending_bytes, options.max_memory_bytes / 3 / *options.event_loops);
   if (const auto& signal = spans.export_signal())
     routing.on_call_recorded = [signal] { signal->count_entry(); };
   return routing;
@@ -156,6 +171,7 @@ void warn_about_tls_mode(tls_mode mode, spdlog::logger& log) {
 node_impl::node_impl(node_options config) : managed_node(std::move(config)), started_(runtime::now()) {
   if (const auto status = options.validate(); !status) throw start_error(status.error());
   if (const auto status = resolve_thread_counts(options); !status) throw start_error(status.error());
+  if (const auto status = resolve_memory_budget(options); !status) throw start_error(status.error());
   net::occupy_standard_streams();
   auto keys = load_keys(options);
   if (!keys) throw start_error(keys.error());
@@ -194,6 +210,7 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
       .is_encrypted = (!keys->empty() || *credentials) && options.trust.tls != tls_mode::permissive,
       .certificate_principal = certified,
       .trace_sample_ratio = options.tracing.sample_ratio,
+      .memory = std::make_shared<runtime::budget>(options.max_memory_bytes),
   });
   handler_log_ = clone_with_sink(call_logs, *shared->log);
   telemetry = make_telemetry(options, *shared);
@@ -255,17 +272,6 @@ void node_impl::start_http(http_sockets sockets) {
                       to_string(*metrics_address));
 }
 
-endpoint node_impl::open_outbound_port(const endpoint& address) {
-  auto listener = net::listen_tcp(address);
-  if (!listener) throw start_error(listener.error());
-  const auto bound = listener->bound;
-  outbound_gateway_ = start_gateway(
-      *this, *std::move(listener),
-      gateway::outbound_options(options.gateway, shared->connection_limits.frames.max_message_size));
-  shared->log->info("node {} is accepting outgoing calls at {}", shared->name, to_string(bound));
-  return bound;
-}
-
 void node_impl::create_gossip(net::owned_fd socket, security::keyring keys) {
   membership::gossip_options gossip_settings;
   gossip_settings.role = options.role;
@@ -279,7 +285,7 @@ void node_impl::create_gossip(net::owned_fd socket, security::keyring keys) {
   gossip_settings.requires_certificates =
       shared->certificate_principal && options.trust.tls == tls_mode::strict;
   gossip_settings.on_keyring_changed = [this](const security::keyring& new_keys) {
-    tls_->update([new_keys](net::tls& tls) { tls.set_keyring(new_keys); });
+    tls_->update([new_keys](net::tls& tls) { tls.set_keyring(new_keys, runtime::wall_time() / 1s); });
   };
   gossip_ = std::make_shared<membership::gossip_actor>(
       *shared, gossip_settings, std::move(socket),
@@ -635,7 +641,6 @@ std::size_t node_impl::stop(stop_mode mode) {
       server().close_connections();
       stop_extensions(runtime::now());
     }
-    if (outbound_gateway_) outbound_gateway_->stop(0s);
     stop_actors();
   });
   return unfinished;
@@ -655,8 +660,6 @@ std::size_t node_impl::drain_and_leave() {
   if (unfinished > 0)
     shared->log->warn("{} requests were still in flight after the drain timeout of {}", unfinished,
                       format_duration(drain_time));
-  // The requests that have just ended may have needed this port.
-  if (outbound_gateway_) outbound_gateway_->drain(time_until(deadline));
   wind_down_services(stop_deadline);
   for (const auto& extension : extensions_) extension->before_leaving();
   wait_for_actor([this](auto on_done) { gossip().leave(std::move(on_done)); });

@@ -42,8 +42,6 @@ class node_impl final : public managed_node {
                     detail::overridden_hooks hooks = {}, server::instance_chooser choose_instance = {});
   /// See `node_access::replace_interface`.
   result<void> replace_interface(const std::string& service, const interface_descriptor* interface);
-  /// See `node_access::open_outbound_port`.
-  endpoint open_outbound_port(const endpoint& address);
   /// Takes ownership of `extension`, and includes it in the shutdown.
   /// REQUIRES: the node is being constructed, or the caller holds `hosting_mutex` and the node has not
   /// stopped.
@@ -151,7 +149,6 @@ class node_impl final : public managed_node {
   std::unique_ptr<runtime::actor_runtime> runtime_;
   mutable std::mutex extensions_mutex_;
   std::vector<std::unique_ptr<node_extension>> extensions_;  // does not change once `stopped_` is set
-  std::unique_ptr<node_extension> outbound_gateway_;         // drains after the services, which use it
   std::shared_ptr<spdlog::logger> handler_log_;  // writes to the node's log and to the per-call log buffer
   std::unique_ptr<node_authorization> authorization_;
   std::unique_ptr<server::server_group> server_;

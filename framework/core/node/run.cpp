@@ -19,6 +19,7 @@
 #include "actors/blocking.hpp"
 #include "base/os/crash_handler.hpp"
 #include "base/os/fatal.hpp"
+#include "base/os/resource_limits.hpp"
 #include "base/os/resource_usage.hpp"
 #include "base/redaction.hpp"
 #include "node/crash_report.hpp"
@@ -74,6 +75,15 @@ void raise_descriptor_limit() {
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == limit.rlim_max) return;
   limit.rlim_cur = limit.rlim_max;
   (void)::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+/// Memory that is free in one of glibc's arenas is of no use to the threads of another. A gateway's clients
+/// could exploit that to fill a small container, with connections on one thread and conversions on the
+/// others.
+void share_heap_in_small_container() {
+  constexpr std::uint64_t max_container_bytes = 512u << 20;
+  if (os::usable_memory() <= max_container_bytes && std::getenv("MALLOC_ARENA_MAX") == nullptr)
+    (void)::mallopt(M_ARENA_MAX, 1);
 }
 
 /// Returns free heap memory to the kernel if it makes up most of the resident size. After a load spike, glibc
@@ -139,6 +149,7 @@ class program_run {
     if (!command_line_->help.empty()) return std::fputs(command_line_->help.c_str(), stdout), exit_ok;
     const os::crash_handler crash_reports(write_crash_report);
     raise_descriptor_limit();
+    if (!command_line_->options.gateway.listen.empty()) share_heap_in_small_container();
     ::sem_init(&stop_requested, 0, 0);
     main_pid = ::getpid();
     std::signal(SIGPIPE, [](int) {});  // writing to a closed connection then fails with EPIPE

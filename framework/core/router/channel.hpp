@@ -1,4 +1,4 @@
-// The interface through which client stubs submit calls to the router, comparable to a gRPC `Channel`. It
+// The interface through which client stubs submit calls to the router, comparable to a gRPC channel. It
 // keeps CAF out of the headers that stubs include.
 #pragma once
 

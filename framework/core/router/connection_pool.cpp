@@ -22,13 +22,27 @@ constexpr duration check_interval = 50ms;
 // count toward keepalive timeouts.
 constexpr duration local_stall_threshold = 200ms;
 constexpr duration connect_timeout = 2s;
-constexpr const char* certificate_expired =
-    "a certificate used by the connection has expired; renew certificates before they expire";
 
-/// Returns the time until the certificate of either side expires.
+bool is_outdated(const net::connection& connection) {
+  return connection.credentials() != net::credential_state::current;
+}
+
+/// Returns the time until the connection's credentials expire.
 duration remaining_validity(const net::connection& connection) {
   constexpr std::int64_t max_expiry = duration::max() / 1s;  // the expiry is INT64_MAX without certificates
   return std::chrono::seconds(std::min(connection.auth_expiry(), max_expiry)) - runtime::wall_time();
+}
+
+/// Adds to the `reason` for which a connection has closed. If the peer is the first to end the connection's
+/// credentials, it closes the connection without an explanation.
+std::string explain_close(const net::connection& connection, const std::string& reason) {
+  if (remaining_validity(connection) <= 0s) return connection.auth_expiry_reason();
+  if (connection.credentials() == net::credential_state::revoked)
+    return reason + "; " + connection.auth_expiry_reason();
+  return is_outdated(connection) ? reason +
+                                       "; the connection used this node's previous key or certificate, which "
+                                       "the peer may have revoked"
+                                 : reason;
 }
 
 /// Returns the maximum total size, in bytes, of the partly received messages that a well-behaved peer can
@@ -148,6 +162,7 @@ void connection_pool::on_open(net::connection& connection) {
 void connection_pool::on_closed(net::connection& connection, const std::string& reason) {
   auto& remote = peers_.at(node_id{connection.tag});
   const auto now = runtime::now();
+  if (remaining_validity(connection) <= 0s) ++expired_connections_;
   if (&connection != remote.connection.get()) return on_secondary_closed(remote, connection, reason, now);
   if (remote.replacement) remote.replacement->close(reason);
   // Take the old, draining connections out of `remote` before closing them, so that their attempts are
@@ -165,7 +180,7 @@ void connection_pool::on_closed(net::connection& connection, const std::string& 
   if (connection.rejection() == net::auth_rejection::this_credential)
     dial(remote.id, now);
   else
-    listener_.on_connection_down(remote.id, reason, now);
+    listener_.on_connection_down(remote.id, explain_close(connection, reason), now);
   listener_.on_batch_end(now);
 }
 
@@ -253,8 +268,7 @@ void connection_pool::complete_handshake(peer& remote, const wire::message& mess
   remote.max_message_size = welcome.max_message_size;
   remote.connection->complete_handshake();
   remote.dial_deadline = never;
-  remote.renewal = router::link_renewal(context_.connection_limits.max_connection_age,
-                                        remaining_validity(*remote.connection), now, random_.between(.9, 1));
+  remote.renewal = router::link_renewal(remaining_validity(*remote.connection), random_.between(.9, 1));
   context_.log->debug("connected to {} at {} with features {}", welcome.name, to_string(remote.address),
                       to_string(features));
   remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
@@ -278,7 +292,7 @@ void connection_pool::check_replacement(peer& remote, time_point now, close_list
     // The peer may be healthy, for example if a firewall has lost the state of this connection.
     if (remote.dial_deadline == never || now >= remote.dial_deadline) dial_replacement(remote, now);
   } else if (const auto validity = remaining_validity(*remote.connection);
-             remote.renewal.is_due(validity, now)) {
+             remote.renewal.is_due(validity, is_outdated(*remote.connection), now)) {
     remote.renewal.on_dial(validity, now);
     dial_replacement(remote, now);
   }
@@ -306,7 +320,7 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
                "the peer's protocol features differ from those of the existing connection"),
            result<void>{};
   const bool is_silent = remote.health.keepalive.is_unresponsive();
-  if (!is_silent && !remote.renewal.is_too_old(now) &&
+  if (!is_silent && !is_outdated(*remote.connection) &&
       remote.replacement->auth_expiry() <= remote.connection->auth_expiry())
     return remote.replacement->close("the certificate has not been renewed yet"), result<void>{};
   remote.replacement->complete_handshake();
@@ -314,16 +328,14 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
   for (const auto attempt : attempt_owner_.attempts_on(remote.id))
     if (connection_for(remote.id, attempt) == remote.connection.get()) attempts.insert(attempt);
   const bool was_congested = remote.connection->is_congested();
-  const auto time_left =
-      std::min(remaining_validity(*remote.connection), context_.connection_limits.max_connection_age);
+  const auto time_left = remaining_validity(*remote.connection);
   remote.draining.push_back({std::exchange(remote.connection, std::move(remote.replacement)), remote.health,
                              attempts, is_silent ? now + context_.keepalive.timeout : never});
   remote.dial_deadline = never;
   remote.instance = negotiated->first.from;
   remote.max_message_size = negotiated->first.max_message_size;
   remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
-  remote.renewal = router::link_renewal(context_.connection_limits.max_connection_age,
-                                        remaining_validity(*remote.connection), now, random_.between(.9, 1));
+  remote.renewal = router::link_renewal(remaining_validity(*remote.connection), random_.between(.9, 1));
   listener_.on_activity(remote.id, now);
   // A silent connection stays open in case it recovers, but streams that can be resumed leave it at once.
   attempt_owner_.on_connection_replaced(remote.id, attempts, is_silent ? duration::zero() : time_left, now);
@@ -347,7 +359,7 @@ void connection_pool::check_draining(peer& remote, duration local_pause, time_po
     if (attempts.empty())
       to_close.emplace_back(connection.get(), "the connection was replaced");
     else if (remaining_validity(*connection) <= 0s)
-      to_close.emplace_back(connection.get(), certificate_expired);
+      to_close.emplace_back(connection.get(), connection->auth_expiry_reason());
     else if (status == keepalive_status::dead)
       to_close.emplace_back(connection.get(), "the node was unresponsive for too long");
     else if (status == keepalive_status::send_ping)
@@ -367,13 +379,9 @@ void connection_pool::on_secondary_closed(peer& remote, const net::connection& c
   if (found == remote.draining.end()) return;
   auto closed = std::move(*found);
   remote.draining.erase(found);
-  // If the peer notices an expired certificate first, it closes the connection without giving a reason.
-  const std::string loss_reason = remaining_validity(connection) <= 0s
-                                      ? "the connection's certificate expired while this call was in flight"
-                                      : reason;
   loop_.dispose(std::move(closed.connection));
   if (closed.attempts.empty()) return;
-  attempt_owner_.on_attempts_lost(remote.id, closed.attempts, loss_reason, now);
+  attempt_owner_.on_attempts_lost(remote.id, closed.attempts, explain_close(connection, reason), now);
   listener_.on_batch_end(now);
 }
 
@@ -392,7 +400,7 @@ void connection_pool::check(time_point now) {
     if (!remote.connection) continue;
     next_check_ = now + check_interval;
     if (remaining_validity(*remote.connection) <= 0s) {
-      to_close.emplace_back(remote.connection.get(), certificate_expired);
+      to_close.emplace_back(remote.connection.get(), remote.connection->auth_expiry_reason());
       continue;
     }
     if (!remote.is_established) {
@@ -466,6 +474,8 @@ void connection_pool::collect_stats(std::vector<runtime::connection_stats>& conn
   counters.insert(
       counters.end(),
       {{counter, "malformed_responses", malformed_frames_, "Responses that could not be decoded"},
+       {counter, "outbound_credentials_ended", expired_connections_,
+        "Outbound connections closed for expired or revoked credentials"},
        {counter, "keepalive_timeouts", keepalive_timeouts_, "Keepalive pings without a response"}});
 }
 

@@ -1,8 +1,8 @@
 // The pool of this node's outbound connections, with one current connection per peer.
 //
 // The pool tracks peer addresses, dials, performs the handshake, dispatches incoming frames and runs
-// keepalive checks. It also replaces a connection that has become silent, that reaches its maximum age, or
-// whose certificate is about to expire. It reports events to the router, which decides how they affect calls.
+// keepalive checks. It also replaces a connection that has become silent, or whose credentials are
+// outdated or about to expire. It reports events to the router, which decides how they affect calls.
 // Used only on the event loop.
 #pragma once
 
@@ -121,7 +121,7 @@ class connection_pool final : public net::connection::owner {
   /// null if there is no established connection to `node`.
   net::connection* connection_for(node_id node, attempt_id attempt);
 
-  /// Runs the periodic checks: connect timeouts, keepalives, certificate expiry and connection replacement.
+  /// Runs the periodic checks: connect timeouts, keepalives, credential expiry and connection replacement.
   /// Must be called at `next_check()`.
   void check(time_point now);
   time_point next_check() const { return next_check_; }
@@ -146,7 +146,7 @@ class connection_pool final : public net::connection::owner {
     /// returns false.
     bool update(const net::connection& connection, duration local_pause, time_point now);
   };
-  /// A connection that was replaced. It stays open until its attempts complete or its certificate expires.
+  /// A connection that was replaced. It stays open until its attempts complete or its credentials expire.
   struct draining_connection {
     std::unique_ptr<net::connection> connection;
     liveness health;
@@ -210,6 +210,7 @@ class connection_pool final : public net::connection::owner {
   time_point next_check_ = never;
   std::uint64_t malformed_frames_ = 0;
   std::uint64_t keepalive_timeouts_ = 0;
+  std::uint64_t expired_connections_ = 0;
 };
 
 }  // namespace troupe::router

@@ -19,6 +19,7 @@
 #include <troupe/result.hpp>
 
 #include "actors/adaptive_mutex.hpp"
+#include "actors/budget.hpp"
 #include "actors/item_queue.hpp"
 #include "router/channel.hpp"
 #include "router/client_stream_writer.hpp"
@@ -64,7 +65,10 @@ class incoming_stream {
   /// Checks whether an item of size `bytes` may be queued, by calling the function passed to `limit_memory`,
   /// if any. Must be called before `add`.
   result<void> admit(std::size_t bytes) const { return admit_ ? admit_(bytes) : result<void>(); }
-  void add(attempt_id attempt, wire::message_ptr item) { items_.add({attempt, std::move(item)}); }
+  /// `memory` is held until the reader takes the item.
+  void add(attempt_id attempt, wire::message_ptr item, runtime::permit memory = {}) {
+    items_.add({attempt, std::move(item), std::move(memory)});
+  }
   /// Stores the stream's headers. Only the first call has an effect, so a resumed stream keeps its headers.
   void receive_headers(metadata_list headers);
   /// Stores the metadata of the reply that ends the stream. Call it before `end`.
@@ -112,6 +116,7 @@ class incoming_stream {
   struct queued_item {
     attempt_id attempt;
     wire::message_ptr item;
+    runtime::permit memory;
   };
 
   void grant_credit(std::size_t credit);

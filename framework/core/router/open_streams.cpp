@@ -79,12 +79,12 @@ result<void> open_streams::on_message(node_id node, wire::message_ptr message) {
   entry.policy.on_item();
   ++entry.attempt_items;
   if (reader->set_resume_position) entry.last_item = message->source_frame();
-  reader->add(item->attempt, std::move(message));
+  reader->add(item->attempt, std::move(message), std::move(entry.call->response_memory));
   return {};
 }
 
-bool open_streams::admit_partial(attempt_id attempt, std::size_t bytes) {
-  const auto admitted = streams_.at(attempt.value).call->admit_partial(bytes);
+bool open_streams::admit_partial(attempt_id attempt, std::size_t bytes, const runtime::budget_ptr& memory) {
+  const auto admitted = streams_.at(attempt.value).call->admit_partial(bytes, memory);
   if (!admitted) cancel(attempt, admitted.error());
   return static_cast<bool>(admitted);
 }

@@ -75,7 +75,7 @@ class open_streams {
   result<void> on_message(node_id node, wire::message_ptr message);
   /// Checks whether the call's memory limit allows receiving a large message of size `bytes`. If not, fails
   /// the stream and returns false. REQUIRES: the stream is open.
-  bool admit_partial(attempt_id attempt, std::size_t bytes);
+  bool admit_partial(attempt_id attempt, std::size_t bytes, const runtime::budget_ptr& memory);
   /// Handles the response that ends a stream. If the replica reports that it abandoned the stream, tries to
   /// resume it instead. Returns false if `response` is not for an open stream on `node`. `message` is the
   /// buffer behind `response`, and is moved from if the response has results.

@@ -6,6 +6,7 @@
 #include <troupe/actor_key.hpp>
 
 #include "base/escape.hpp"
+#include "base/format_bytes.hpp"
 #include "base/utf8.hpp"
 #include "net/os_interface.hpp"
 #include "router/incoming_stream.hpp"
@@ -67,6 +68,16 @@ std::string summarize_user_data(std::string_view text) {
 
 }  // namespace
 
+result<void> outgoing_call::admit_partial(std::size_t bytes, const runtime::budget_ptr& memory) {
+  if (admission) return (*admission)(bytes);
+  if (response_memory.size() == 0) response_memory = runtime::permit(memory);
+  if (response_memory.try_resize(bytes)) return {};
+  return {code::resource_exhausted,
+          "the call was executed, but the caller has no memory for its response of " + format_bytes(bytes) +
+              "; make fewer large calls at once, or raise the caller's max_memory_bytes (" +
+              format_bytes(memory->limit()) + ")"};
+}
+
 call_subject outgoing_call::read_subject() {
   const auto user = envelope_.user();
   return {summarize_user_data(key_of != nullptr ? key_of(params().asReader()).text : key_text),
@@ -100,6 +111,7 @@ call_error outgoing_call::make_error(code code, std::string message) const {
 }
 
 void outgoing_call::fail(call_error reason) {
+  response_memory = {};
   outcome_.failure = std::make_unique<call_error>(std::move(reason));
   if (response_stream) response_stream->end(std::make_unique<call_error>(*outcome_.failure));
 }

@@ -22,6 +22,7 @@
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
+#include "actors/budget.hpp"
 #include "actors/run_queue.hpp"
 #include "router/calls/call.hpp"
 #include "router/received_metadata.hpp"
@@ -88,7 +89,7 @@ class outgoing_call final : public runtime::completed_call, public subject_sourc
   std::shared_ptr<incoming_stream> response_stream;
   /// Null unless the call is a broadcast. The router then adds one call for each replica.
   std::unique_ptr<std::vector<call_ptr>> replica_calls;
-  /// Limits the response's size; null if there is no limit.
+  /// Set by a caller that reserves the memory for the response itself.
   std::unique_ptr<const partial_admission> admission;
   /// The router sets this flag if the call fails after a retry, or with a final error. It may be null.
   std::shared_ptr<std::atomic<bool>> failed_after_retry;
@@ -102,15 +103,14 @@ class outgoing_call final : public runtime::completed_call, public subject_sourc
   // --- Used by the router -----------------------------------------------------------------------------
 
   time_point started{};
-  std::uint64_t sequence = 0;  // see `wire::deduplication`; 0 if the router has not numbered the call
-  call_id id;                  // set when the router starts the call
-  node_id replica;             // the replica that responded, or else the last one tried
+  std::uint64_t sequence = 0;       // see `wire::deduplication`; 0 if the router has not numbered the call
+  call_id id;                       // set when the router starts the call
+  node_id replica;                  // the replica that responded, or else the last one tried
+  runtime::permit response_memory;  // see `admit_partial`
 
-  /// Asks the caller's memory limit callback, if there is one, whether a large response or stream item of
-  /// size `bytes` may be received. See `partial_admission`.
-  result<void> admit_partial(std::size_t bytes) const {
-    return admission ? (*admission)(bytes) : result<void>();
-  }
+  /// Reserves `bytes` for a large response or stream item that is arriving: through `admission` if the caller
+  /// has set it, and otherwise from the node's `memory`. Returns `resource_exhausted` if they do not fit.
+  result<void> admit_partial(std::size_t bytes, const runtime::budget_ptr& memory);
   call_subject read_subject() override;
   /// Stores the metadata of the reply that ends the call. Call it before `succeed` or `fail`.
   void receive_final_metadata(rpc::response_metadata received);

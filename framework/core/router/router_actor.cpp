@@ -17,6 +17,7 @@
 #include "router/calls/attempt_format.hpp"
 #include "router/incoming_stream.hpp"
 #include "wire/call.hpp"
+#include "wire/chunks.hpp"
 #include "wire/control_frames.hpp"
 #include "wire/stream.hpp"
 
@@ -627,8 +628,12 @@ void router_actor::on_congestion(node_id node, net::connection::owner::congestio
 }
 
 void router_actor::on_local_frame(wire::frame frame, time_point now) {
-  auto opened = wire::open(std::move(frame), node_context_.connection_limits.frames);
   const auto self = node_context_.self.node();
+  if (const auto bytes = frame.words.size_bytes(); bytes > wire::max_unchunked_bytes)
+    if (const auto attempt = wire::peek_attempt(frame.words);
+        attempt && !on_partial_message(self, *attempt, bytes, now))
+      return;
+  auto opened = wire::open(std::move(frame), node_context_.connection_limits.frames);
   const auto handled = !opened ? opened.error()
                        : (*opened)->kind() == wire::frame_kind::reply
                            ? on_response(self, std::move(*opened), now)
@@ -645,10 +650,10 @@ void router_actor::on_load_response(node_id node, const wire::load_response& res
 // its attempt has completed or if it exceeds the call's memory limit. Discarding it instead of pausing the
 // connection leaves other calls and the keepalive unaffected.
 bool router_actor::on_partial_message(node_id node, attempt_id attempt, std::size_t bytes, time_point now) {
-  if (streams_.is_open(attempt, node)) return streams_.admit_partial(attempt, bytes);
+  if (streams_.is_open(attempt, node)) return streams_.admit_partial(attempt, bytes, node_context_.memory);
   if (!core_.is_in_flight(attempt, node)) return false;
   const auto id = router::router_core::call_of(attempt);
-  const auto admitted = call_of(attempt)->admit_partial(bytes);
+  const auto admitted = call_of(attempt)->admit_partial(bytes, node_context_.memory);
   if (admitted) return true;
   // End the call as a cancellation, so that it does not count as a failure of the replica. Then replace
   // CANCELLED with the memory limit's error, which the caller receives.

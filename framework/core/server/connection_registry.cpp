@@ -15,13 +15,13 @@ constexpr std::size_t max_excess_connections = 64;
 }  // namespace
 
 connection_registry::connection_registry(const server::options& options, std::size_t max_message_bytes,
-                                         std::size_t loop_count)
+                                         std::size_t loop_count, const memory_shares& memory)
     : options_(options),
-      max_partial_bytes_(memory_limits(options).per_use),
+      buffers_(memory.buffers),
       loops_(loop_count),
       // Unauthenticated peers must not use up the file descriptors that legitimate peers need.
       handshakes_(std::min(options.max_pending_handshakes, net::max_descriptors() / 4)),
-      peers_(options, max_message_bytes) {}
+      peers_(options, max_message_bytes, memory) {}
 
 std::optional<connection_registry::assignment> connection_registry::add(const endpoint& source) {
   const std::lock_guard lock(mutex_);
@@ -80,13 +80,13 @@ bool connection_registry::must_wait(const partial_messages::entry& candidate, co
                                     std::size_t max_peer_bytes) {
   const std::lock_guard lock(mutex_);
   return peers_.partial_messages_of(peer).must_wait(candidate, max_peer_bytes) ||
-         partial_.must_wait(candidate, max_partial_bytes_);
+         partial_.must_wait(candidate, buffers_->limit());
 }
 
 connection_id connection_registry::blocking_connection() {
   const std::lock_guard lock(mutex_);
   const auto largest = partial_.largest();
-  return partial_.bytes() - largest.bytes > max_partial_bytes_ ? largest.connection : 0;
+  return partial_.bytes() - largest.bytes > buffers_->limit() ? largest.connection : 0;
 }
 
 }  // namespace troupe::server

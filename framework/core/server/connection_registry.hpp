@@ -27,7 +27,8 @@ using connection_id = std::uint64_t;
 
 class connection_registry {
  public:
-  connection_registry(const server::options& options, std::size_t max_message_bytes, std::size_t loop_count);
+  connection_registry(const server::options& options, std::size_t max_message_bytes, std::size_t loop_count,
+                      const memory_shares& memory);
 
   std::size_t loop_of(connection_id id) const { return id % loops_.size(); }
 
@@ -49,6 +50,8 @@ class connection_registry {
                                                           const endpoint& source);
   /// Call it once for each assignment. `peer` is empty unless `complete_handshake` has succeeded.
   void remove(connection_id id, const std::string& peer, const endpoint& source);
+  /// Returns a budget for the callers in this process, on one event loop.
+  std::shared_ptr<peer_budget> make_local_budget() const { return peers_.make_budget(); }
   /// See `peer_table::prune`.
   void prune();
 
@@ -73,7 +76,7 @@ class connection_registry {
   };
 
   const server::options options_;
-  const std::size_t max_partial_bytes_;
+  const runtime::budget_ptr buffers_;
   std::mutex mutex_;
   std::vector<loop_load> loops_;
   std::unordered_set<connection_id> excluded_;

@@ -65,7 +65,6 @@ admission::arriving_request incoming_request::as_arriving() const {
           .is_long_poll = head.method->is_long_poll,
           .work = rpc::work_of(head.cost),
           .redirect_threshold = head.attempt.redirect_threshold,
-          .bytes = message.bytes(),
           .arrived = head.arrived};
 }
 

@@ -54,6 +54,8 @@ ingress::ingress(const runtime::node_context& shared, net::event_loop& loop, con
       make_sender(shared.self, shared.name,
                   shared.certificate_principal ? &*shared.certificate_principal : nullptr, true);
   local_sender.peer.is_local = true;
+  // Handlers can produce responses faster than this loop delivers them, so they need backpressure here too.
+  local_sender.budget = registry.make_local_budget();
   local_session_.caller = std::make_shared<const sender>(std::move(local_sender));
   local_session_.features = wire::feature_set::all();
 }
@@ -111,6 +113,12 @@ void ingress::on_closed(net::connection& connection, const std::string& reason) 
     log_error_("the handshake with " + to_string(peer.address) + " failed: " + reason);
   } else if (connection.had_framing_error() && peer.session.caller != nullptr) {
     log_error_("closed the connection from " + peer.session.caller->name + ": " + reason);
+  } else if (connection.auth_expiry() <= runtime::wall_time() / 1s) {
+    ++counters_.credentials_ended;
+    // A client's subscription to the member list ends like this in every rotation, and is simply reopened.
+    if (peer.sync == inbound_connection::sync::none)
+      log_error_("closed the connection from " + connection.peer_name + " at " + to_string(peer.address) +
+                 ": " + connection.auth_expiry_reason());
   }
   registry_.remove(connection.tag, peer.usage.name, peer.address);
   dispatcher_.on_session_closed(peer.session);
@@ -158,10 +166,7 @@ void ingress::close_expired_connections(time_point now) {
       expired.emplace_back(peer.connection.get(),
                            "the idle timeout expired: nothing was received, not even a ping");
     else if (peer.connection->auth_expiry() <= wall_now)
-      expired.emplace_back(peer.connection.get(), "the peer's certificate has expired");
-    else if (now - peer.accepted > shared_.connection_limits.max_connection_age + wire::max_timeout)
-      expired.emplace_back(peer.connection.get(),
-                           "the connection exceeded its maximum age, and the caller did not replace it");
+      expired.emplace_back(peer.connection.get(), peer.connection->auth_expiry_reason());
   }
   for (const auto& [connection, reason] : expired) connection->close(reason);
   close_blocking_connection();
@@ -374,6 +379,8 @@ void ingress::collect_stats(std::vector<runtime::connection_stats>& stats,
        {counter, "handshakes_rejected", counters_.rejected_handshakes, "Handshakes rejected"},
        {counter, "bad_frames", counters_.bad_frames, "Invalid frames received"},
        {counter, "connections_closed", counters_.closed, "Inbound connections closed"},
+       {counter, "inbound_credentials_ended", counters_.credentials_ended,
+        "Inbound connections closed for expired or revoked credentials"},
        {counter, "handshakes_incomplete", counters_.incomplete_handshakes, "Handshakes never completed"},
        {counter, "gossip_syncs_served", counters_.syncs_served, "Syncs and subscriptions served"},
        {counter, "load_queries", counters_.load_queries, "Queries for a replica's load received"}});
@@ -455,7 +462,7 @@ result<std::shared_ptr<peer_budget>> ingress::add_peer(inbound_connection& peer,
   auto budget = registry_.complete_handshake(peer.connection->tag, name, peer.address);
   if (!budget) return budget;
   peer.usage.name = std::move(name);
-  peer.usage.buffers = charge_peer(*budget, &peer_budget::buffers, peer_table::connection_overhead);
+  peer.usage.buffers = charge_peer(*budget, &peer_budget::buffers);
   peer.usage.unsent = charge_peer(*budget, &peer_budget::responses);
   return budget;
 }
@@ -469,7 +476,7 @@ void ingress::on_congestion(net::connection& connection, congestion) {
 }
 
 std::array<connection_id, 2> ingress::set_partial_bytes(inbound_connection& peer, std::size_t bytes) {
-  peer.usage.buffers.resize(peer_table::connection_overhead + bytes);
+  peer.usage.buffers.resize(bytes);
   return registry_.update_partial(peer.connection->tag, peer.usage.name,
                                   std::exchange(peer.partial_bytes, bytes), bytes);
 }
@@ -493,7 +500,7 @@ void ingress::close_blocking_connection() {
     const auto& peer = connections_.at(current.id);
     log_error_("closed the connection from " + to_string(peer.address) +
                ": the peer sent a large message at less than 4 MiB/s while other connections waited for "
-               "memory; raise server.max_memory_bytes to receive more messages at once");
+               "memory; raise max_memory_bytes to receive more messages at once");
     peer.connection->close("a slow partial message was blocking other connections");
   }
   blocking_ = find_blocking();

@@ -83,8 +83,8 @@ class ingress final : public net::connection::owner {
   void send_go_away(const std::string& reason);
   /// Returns the number of established connections with output that has not been written to the socket yet.
   std::size_t count_unflushed_connections() const;
-  /// Closes connections that have exceeded the handshake, idle or write timeout or their maximum age, or
-  /// whose certificate has expired. Call it about once a second.
+  /// Closes connections that have exceeded the handshake, idle or write timeout, or whose credentials have
+  /// expired or were revoked. Call it about once a second.
   void close_expired_connections(time_point now);
   /// Sends an unsolicited pong, at most every 200 ms, on each connection whose reading is paused by a memory
   /// limit. The caller's pings are not read on such a connection, so the caller would otherwise consider this
@@ -127,7 +127,8 @@ class ingress final : public net::connection::owner {
   };
   struct event_counters {
     std::uint64_t accepted = 0, rejected = 0, failed_handshakes = 0, rejected_handshakes = 0, bad_frames = 0,
-                  closed = 0, incomplete_handshakes = 0, syncs_served = 0, load_queries = 0;
+                  closed = 0, incomplete_handshakes = 0, syncs_served = 0, load_queries = 0,
+                  credentials_ended = 0;
   };
 
   void on_open(net::connection& connection) override;

@@ -3,23 +3,24 @@
 
 #include <atomic>
 #include <cstddef>
-#include <memory>
 
 #include "actors/budget.hpp"
-#include "server/memory_limits.hpp"
 
 namespace troupe::server {
 
+/// The server's shares of the node's memory budget, for all callers together. They are separate, because each
+/// must drain into the next, and because open streams must leave memory for unary calls.
+struct memory_shares {
+  runtime::budget_ptr total;
+  runtime::budget_ptr buffers = make_memory_share(total);    // partial messages and unread uploads
+  runtime::budget_ptr requests = make_memory_share(total);   // unary requests, and all decoded values
+  runtime::budget_ptr responses = make_memory_share(total);  // responses and items that are not yet written
+  /// The requests of streams, until they end.
+  runtime::budget_ptr streams = make_memory_share(total, runtime::long_lived_percent);
+};
+
 struct node_usage {
-  /// Each loop counts its requests in multiples of this size, so that small requests rarely write to shared
-  /// memory. `request_bytes` is therefore too low by up to that much for each loop, like Linux's per-CPU
-  /// counters.
-  static constexpr std::size_t request_batch_bytes = 64u << 10;
-
-  explicit node_usage(const server::options& options)
-      : request_bytes(std::make_shared<runtime::budget>(memory_limits(options).per_use)) {}
-
-  const runtime::budget_ptr request_bytes;
+  const memory_shares memory;
   std::atomic<std::size_t> streams{0};
 };
 

@@ -6,17 +6,10 @@ namespace troupe::server {
 
 namespace {
 
-constexpr double tebibyte = 1099511627776;
-
 constexpr std::array server_option_table = {
     option_of<&server_options::max_connections>("max_connections", between(1, 1'000'000),
                                                 "The maximum number of inbound connections. Further "
                                                 "connections are rejected. One IP address may use half."),
-    option_of<&server_options::max_memory_bytes>(
-        "max_memory_bytes", between(0, tebibyte).with_unit("bytes"),
-        "The memory limit for calls from all peers. Admitted requests, partially received messages and "
-        "unsent responses may each use a third. Above that, the node rejects requests or applies "
-        "backpressure. 0 means a quarter of the container's memory, and at most 768 MiB."),
     option_of<&server_options::max_streams>("max_streams", between(1, 10'000'000),
                                             "The maximum number of open streams across all services. Further "
                                             "streaming calls fail with RESOURCE_EXHAUSTED."),

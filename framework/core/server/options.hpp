@@ -16,9 +16,7 @@ struct tuning {
   /// The maximum number of inbound connections with an incomplete handshake. Above it, the IP address with
   /// the most such connections has its oldest one closed. Capped at a quarter of the file descriptor limit.
   std::size_t max_pending_handshakes = 2'000;
-  /// The memory limit for one peer across all of its connections, in bytes. Backpressure applies while the
-  /// peer's unsent responses exceed a quarter of the limit. New requests are rejected if the peer's requests
-  /// in flight would exceed half of the limit. 0 means 7/24 of `max_memory_bytes`. It is never below 8 MiB.
+  /// The limit of each `peer_budget`, in bytes. 0 means half of `max_memory_bytes`. It is never below 8 MiB.
   std::size_t max_peer_bytes = 0;
   /// An inbound connection is closed if it does not complete its handshake within this time.
   duration handshake_timeout = std::chrono::seconds(5);

@@ -24,7 +24,7 @@ wire::message_ptr param_stream::take() {
   converted_item_ = {};
   auto converted = converter_->convert_request(next->message->payload());
   auto charge = charge_decoded(budget_, converted->bytes(), 0);
-  KJ_REQUIRE(charge.has_value(), "the caller's converted stream items exceed server.max_peer_bytes");
+  KJ_REQUIRE(charge.has_value(), "the caller's converted stream items exceed its share of max_memory_bytes");
   converted_item_ = std::move(*charge);
   return converted;
 }
@@ -60,6 +60,14 @@ result<void> param_stream::add(wire::message_ptr item) {
     return error{code::invalid_argument,
                  "the peer sent more stream data than its flow-control window allows"};
   window_.consume(wire::header_bytes + item->bytes());
+  // Flow control lets each upload send one item of any size, so it does not bound the total.
+  has_dropped_item_ |= budget_ && !budget_->fits_into_node(item->bytes());
+  if (has_dropped_item_) {
+    items_.end(std::make_unique<error>(error{code::resource_exhausted,
+                                             "the replica has no memory for an item of the upload; send "
+                                             "smaller items, or raise max_memory_bytes"}));
+    return {};
+  }
   auto charge = charge_peer(budget_, &peer_budget::buffers, item->bytes() + sizeof(wire::message));
   items_.add({std::move(item), std::move(charge)});
   return {};

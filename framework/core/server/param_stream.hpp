@@ -64,7 +64,7 @@ class param_stream {
   void grant_credit(std::size_t credit);
 
   incoming_request* request_;  // Null after `close`.
-  /// The memory budget of the caller's process. Null for callers in this process.
+  /// The memory budget of the caller's process.
   std::shared_ptr<peer_budget> budget_;
   std::shared_ptr<const wire::layout_converter> converter_;  // See `request_head::converter`.
   runtime::item_queue<queued_item, error> items_;
@@ -73,6 +73,7 @@ class param_stream {
   streaming::receive_window receive_window_;
   /// Used by the server actor, to keep the caller within its flow-control credit.
   streaming::stream_window window_;
+  bool has_dropped_item_ = false;
 };
 
 }  // namespace troupe::server

@@ -1,15 +1,18 @@
 // The memory budget of one peer. It bounds the memory that this node holds on the peer's behalf, across all
 // of the peer's connections, by applying backpressure and rejecting requests.
 //
-// With a limit of L bytes (`memory_limits::per_peer`):
+// With a limit of L bytes (`tuning::max_peer_bytes`):
 //
 //   condition                         action
-//   unsent responses > L/4            start no handlers for the peer, and pause its streams and connections
+//   unsent responses > L/4 or 64 MiB  start no handlers for the peer, and pause its streams and connections
 //   total > L/2 and unsent > 1 MiB    as above
-//   requests and open streams > L/2   reject further requests as overload
+//   requests > L/2                    reject further requests as overload
 //   partial messages > L/8            of the connections with a partial message, read only the largest
 //   total > L                         stop reading from the peer's connections
 //   total > L + one message           discard the responses of handlers that were already running
+//
+// Open streams are not part of the total, because backpressure does not end them. Everything also counts
+// against the node's `memory_shares`, with the same actions.
 //
 // These rules cannot deadlock. A paused handler waits only for the peer to read its responses, never for
 // another handler. Requests and partial messages alone stay below L (partial_messages.hpp), so they cannot
@@ -24,6 +27,7 @@
 
 #include "actors/budget.hpp"
 #include "admission/admission_decision.hpp"
+#include "server/node_usage.hpp"
 
 namespace troupe::server {
 
@@ -36,13 +40,14 @@ class peer_budget {
   static constexpr std::size_t max_backlog_under_pressure = 1u << 20;
 
   /// `limit` is the memory that this node may use for the peer. A message of the maximum size,
-  /// `max_message_bytes`, can be received even if `limit` is smaller. `node_responses` holds the unsent
-  /// responses of all peers.
-  peer_budget(std::size_t limit, std::size_t max_message_bytes, runtime::budget_ptr node_responses)
-      : requests(limit / 2),
-        responses(limit / 4, std::move(node_responses)),
+  /// `max_message_bytes`, can be received even if `limit` is smaller.
+  peer_budget(std::size_t limit, std::size_t max_message_bytes, const memory_shares& node)
+      : requests(limit / 2, node.requests, runtime::memory_batch_bytes),
+        streams(node.streams, 90),
+        responses(std::min<std::size_t>(limit / 4, 64u << 20), node.responses),
         // A connection can be partway through two messages at once: one for a call and one for a stream item.
-        buffers(std::max(limit, limit / 8 + 2 * max_message_bytes)),
+        buffers(std::max(limit, limit / 8 + 2 * max_message_bytes), node.buffers),
+        node_memory_(node.total),
         max_bytes_(limit),
         max_message_bytes_(max_message_bytes) {}
 
@@ -53,7 +58,9 @@ class peer_budget {
   }
   /// Returns whether a request of `bytes` fits into the peer's budget. If the peer has no requests in flight,
   /// a request of any size fits.
-  bool can_admit(std::size_t bytes) const { return requests.used() == 0 || requests.has_room(bytes); }
+  bool can_admit(std::size_t bytes) const {
+    return requests.used() == 0 || requests.used() + bytes <= requests.limit();
+  }
   /// Returns the rejection for a request that `can_admit` does not allow.
   admission::rejection rejection() const {
     return {admission::reject_reason::peer_memory_limit, requests.used(), max_bytes()};
@@ -62,31 +69,32 @@ class peer_budget {
   /// Returns whether the budget has space for another `bytes` of unsent responses.
   bool may_keep_response(std::size_t bytes) const {
     return responses.used() <= max_backlog_under_pressure ||
-           total() + bytes <= max_total_bytes() + max_message_bytes_;
+           (total() + bytes <= max_total_bytes() + max_message_bytes_ && fits_into_node(bytes));
   }
+  bool fits_into_node(std::size_t bytes) const { return node_memory_->has_room(bytes); }
   /// The limit on bytes of partially received messages across the peer's connections. The connection with the
   /// most such bytes is exempt, so that one message can always complete.
   std::size_t max_partial_bytes() const { return max_bytes_ / 8; }
   std::size_t max_bytes() const { return max_bytes_; }
 
-  // Each has its own cache line, because the event loop writes `requests` for every call while handler
-  // threads read `responses`.
-  alignas(64) runtime::budget requests;  // Admitted requests and open streams.
-  alignas(
-      64) runtime::budget responses;    // Responses and stream items that have not been written to a socket.
-  alignas(64) runtime::budget buffers;  // Connection buffers, partial messages and unread uploaded items.
+  // See `memory_shares`. They have separate cache lines, because the event loop writes `requests` for every
+  // call while handler threads read `responses`.
+  alignas(64) runtime::budget requests;
+  runtime::budget streams;
+  alignas(64) runtime::budget responses;
+  alignas(64) runtime::budget buffers;
 
  private:
   std::size_t total() const { return requests.used() + responses.used() + buffers.used(); }
   /// The buffers may take all of the peer's memory.
   std::size_t max_total_bytes() const { return buffers.limit(); }
 
+  const runtime::budget_ptr node_memory_;
   const std::size_t max_bytes_;
   const std::size_t max_message_bytes_;
 };
 
-/// Counts `bytes` against one of the budgets of `peer`. A caller in this process has none, and counts
-/// nothing.
+/// Counts `bytes` against one of the budgets of `peer`. If that is null, it counts nothing.
 inline runtime::permit charge_peer(const std::shared_ptr<peer_budget>& peer,
                                    runtime::budget peer_budget::*use, std::size_t bytes = 0) {
   return runtime::permit(peer ? runtime::budget_ptr(peer, &(*peer.*use)) : nullptr, bytes);

@@ -17,7 +17,6 @@
 #include <troupe/principal.hpp>
 #include <troupe/result.hpp>
 
-#include "server/memory_limits.hpp"
 #include "server/options.hpp"
 #include "server/partial_messages.hpp"
 #include "server/peer_budget.hpp"
@@ -26,14 +25,14 @@ namespace troupe::server {
 
 class peer_table {
  public:
-  /// The bytes charged to a peer for each of its connections: an upper bound on the fixed I/O buffers.
-  static constexpr std::size_t connection_overhead = 256u << 10;
-
-  peer_table(const server::options& options, std::size_t max_message_bytes);
+  peer_table(const server::options& options, std::size_t max_message_bytes, memory_shares memory);
 
   /// Returns the name that identifies a peer in this table. `certificate` may be null.
   static std::string name_of(const principal* certificate, node_id node, const endpoint& source);
 
+  std::shared_ptr<peer_budget> make_budget() const {
+    return std::make_shared<peer_budget>(max_peer_bytes_, max_message_bytes_, memory_);
+  }
   /// Registers a connection and returns its peer's memory budget. Fails with `RESOURCE_EXHAUSTED` if the peer
   /// or its IP address has too many connections.
   result<std::shared_ptr<peer_budget>> add_connection(const std::string& peer, const endpoint& source);
@@ -56,8 +55,8 @@ class peer_table {
 
   server::options options_;
   std::size_t max_message_bytes_;
-  memory_limits memory_;
-  runtime::budget_ptr unsent_responses_;
+  memory_shares memory_;
+  std::size_t max_peer_bytes_;
   std::map<std::string, entry> peers_;
   std::map<std::array<std::uint8_t, 16>, std::size_t> connections_by_address_;
 };

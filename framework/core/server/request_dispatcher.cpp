@@ -26,8 +26,6 @@ std::string rate_limit_key(const incoming_request& request, const sender& connec
   return connection_peer.peer.principal.empty() ? connection_peer.name : connection_peer.peer.principal;
 }
 
-std::size_t round_down_to_batch(std::size_t bytes) { return bytes - bytes % node_usage::request_batch_bytes; }
-
 [[gnu::cold]] std::optional<failure> node_unavailable(const std::string& node, const char* reason) {
   return failure::retryable(code::unavailable, "node " + node + " " + reason);
 }
@@ -50,16 +48,6 @@ std::optional<failure> find_method(incoming_request& request) {
 std::optional<failure> validate(const incoming_request& request) {
   if (request.message.defect() == wire::message_defect::none) return std::nullopt;
   return failure::refused(code::invalid_argument, wire::describe(request.message.defect()));
-}
-
-/// Counts the request against its caller's memory budget.
-std::optional<failure> charge_memory(incoming_request& request) {
-  const auto& budget = request.head.caller->budget;
-  if (budget == nullptr) return std::nullopt;
-  const auto bytes = request.message.bytes() + peer_budget::request_overhead;
-  if (!budget->can_admit(bytes)) return failure::rejected(budget->rejection(), request.head.kind());
-  request.dispatch.charge = charge_peer(budget, &peer_budget::requests, bytes);
-  return std::nullopt;
 }
 
 /// Returns true if the cost comes from the method's annotated parameter. A trusted caller may state it
@@ -95,9 +83,8 @@ request_dispatcher::request_dispatcher(const runtime::node_context& shared, cons
                                        collaborators callbacks)
     : shared_(shared),
       wake_by_(std::move(callbacks.wake_by)),
-      admission_(usage.request_bytes->limit(), shared.seed_for(loop)),
+      admission_(shared.seed_for(loop)),
       usage_(usage),
-      request_bytes_(usage.request_bytes),
       log_denial_(shared.log, "authorization", spdlog::level::info),
       priority_counter_(shared.seed_for(loop)),
       outbox_(std::make_shared<outbox>()),
@@ -177,12 +164,31 @@ std::optional<failure> request_dispatcher::authorize(incoming_request& request) 
   return std::nullopt;
 }
 
+std::optional<failure> request_dispatcher::charge_memory(incoming_request& request) const {
+  const auto& peer = request.head.caller->budget;
+  const auto bytes = request.message.bytes() + peer_budget::request_overhead;
+  auto& charge = request.dispatch.charge;
+  if (request.head.method->is_streaming) {
+    charge = charge_peer(peer, &peer_budget::streams);
+    if (charge.try_resize(bytes)) return std::nullopt;
+    // This is not reported as overload, because the caller would then throttle its unary calls too.
+    return failure::refused(code::resource_exhausted, streams_.describe_memory_limit());
+  }
+  if (peer && !peer->can_admit(bytes)) return failure::rejected(peer->rejection(), request.head.kind());
+  // A few small requests always fit, so that an operator can still inspect a full node.
+  if (const auto& all = *usage_.memory.requests;
+      all.used() + bytes > runtime::memory_batch_bytes && !all.has_room(bytes))
+    return failure::rejected({admission::reject_reason::memory_limit, all.used() + bytes, all.limit()},
+                             request.head.kind());
+  charge = charge_peer(peer, &peer_budget::requests, bytes);
+  return std::nullopt;
+}
+
 std::optional<failure> request_dispatcher::admit(incoming_request& request) {
   using kind = admission::admission_decision::kind;
   const auto decision = decide_admission(request);
   if (decision.action == kind::redirect) return failure::redirected_for_load();
   if (decision.action == kind::reject) return failure::rejected(decision.rejection, request.head.kind());
-  request_bytes_.resize(round_down_to_batch(admission_.request_bytes()));
   request.admit(request.dispatch.service->shared_state, outbox_);
   request.head.params_credit = streaming::stream_window::initial_size(usage_.streams);
   request.head.injected_delay = decision.injected_delay;
@@ -197,7 +203,6 @@ std::optional<failure> request_dispatcher::admit(incoming_request& request) {
 admission::admission_decision request_dispatcher::decide_admission(const incoming_request& request) {
   auto& service = *request.dispatch.service;
   auto arriving = request.as_arriving();
-  arriving.bytes_on_other_loops = usage_.request_bytes->used() - request_bytes_.size();
   const auto guard = service.lock();
   if (!service.admission.has_rate_limit()) return admission_.admit(service.admission, arriving);
   const auto limited_caller = rate_limit_key(request, *request.dispatch.session->caller);
@@ -304,7 +309,6 @@ void request_dispatcher::record_completion(incoming_request& request) {
   if (state.session != nullptr) write_load(request);
   if (!request.was_admitted()) return;
   admission_.release(service->admission, state.ticket, request.admission_outcome());
-  request_bytes_.resize(round_down_to_batch(admission_.request_bytes()));
   state.is_in_flight = false;
   if (!has_more_work) return state.load.reset();
   service->admission.add_stream_load(state.ticket.work);

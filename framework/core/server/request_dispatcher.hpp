@@ -121,6 +121,7 @@ class request_dispatcher {
   std::optional<failure> check_joined(const incoming_request& request) const;
   /// For a call that a gateway has forwarded, also sets the original caller in the head.
   std::optional<failure> authorize(incoming_request& request);
+  std::optional<failure> charge_memory(incoming_request& request) const;
   std::optional<failure> admit(incoming_request& request);
   admission::admission_decision decide_admission(const incoming_request& request);
   void deliver(std::unique_ptr<incoming_request> request);
@@ -146,7 +147,6 @@ class request_dispatcher {
   std::function<void(time_point)> wake_by_;
   admission::admission_controller admission_;
   node_usage& usage_;
-  runtime::permit request_bytes_;  // This loop's part of `node_usage::request_bytes`.
   runtime::rate_limited_logger log_denial_;
   bool is_joining_ = false;
   std::uint64_t priority_counter_;  // Hashed to draw random shedding priorities.

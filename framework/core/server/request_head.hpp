@@ -29,7 +29,7 @@ struct sender {
   std::optional<principal> peer_identity;
   security::peer peer;                            // The process at the other end of the connection.
   std::string forwarded_by;                       // The gateway's name, or empty for a direct call.
-  std::shared_ptr<peer_budget> budget = nullptr;  // Null for callers in this process.
+  std::shared_ptr<peer_budget> budget = nullptr;  // If null, nothing is counted.
   std::optional<end_user> user = {};  // The end user, once the sender has been authorized to name one.
   bool is_stored = false;             // The sender of a durable message, as recorded in the actor store.
   endpoint address = {};              // The source of the connection. Unset for callers in this process.

@@ -110,7 +110,7 @@ bool responder::may_copy(const incoming_request& request, std::size_t words) {
 std::string responder::describe_unread_responses(const peer_budget& budget) const {
   return "node " + shared_.name + " already holds " + format_bytes(budget.responses.used()) +
          " of responses that this caller has not read; make fewer concurrent calls, or raise " +
-         "server.max_memory_bytes, of which one peer gets a share (" + format_bytes(budget.max_bytes()) + ")";
+         "max_memory_bytes, of which one peer gets a share (" + format_bytes(budget.max_bytes()) + ")";
 }
 
 rpc::load_report responder::load_of(const hosted_service& service, const client_session& session,

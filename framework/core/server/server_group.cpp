@@ -21,8 +21,9 @@ server_group::server_group(const runtime::node_context& shared, const server::op
                            net::owned_fd listen_socket, collaborators callbacks)
     : engine_(shared.engine),
       log_(*shared.log),
-      registry_(options, shared.connection_limits.frames.max_message_size, engine_.loop_count()),
-      usage_(options),
+      usage_{{shared.memory}},
+      registry_(options, shared.connection_limits.frames.max_message_size, engine_.loop_count(),
+                usage_.memory),
       health_listener_(std::move(callbacks.on_health_changed)) {
   callbacks.membership.post_to_loop = [this](std::size_t loop, std::function<void(ingress&)> action) {
     actors_[loop]->post_to_ingress(std::move(action));

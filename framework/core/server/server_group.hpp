@@ -90,8 +90,8 @@ class server_group {
 
   runtime::actor_runtime& engine_;
   spdlog::logger& log_;
-  connection_registry registry_;
   node_usage usage_;
+  connection_registry registry_;
   std::vector<std::shared_ptr<server_actor>> actors_;
 
   // Guards the next two members. It is held while the actors are notified of a service or a limit, so that

@@ -62,11 +62,6 @@ constexpr std::array hosting_option_table = {
         "actors.max_activations", at_least(1).with_unit("actors"),
         "The maximum number of active actors on one replica. Above it, the actors that have been idle "
         "longest are deactivated."),
-    option_of<&service_config::actors, &actor_options::max_memory_bytes>(
-        "actors.max_memory_bytes", at_least(0).with_unit("bytes"),
-        "The memory limit for the objects, keys and state of active actors on one replica. Above it, the "
-        "actors that have been idle longest are deactivated. 0 means half of the machine's or the cgroup's "
-        "memory."),
     option_of<&service_config::actors, &actor_options::max_queued_calls>(
         "actors.max_queued_calls", between(1, 1'000'000).with_unit("calls"),
         "The maximum number of calls that wait for one actor. Further calls fail without being executed."),

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "actors/clock.hpp"
+#include "base/format_bytes.hpp"
 
 namespace troupe::server {
 
@@ -72,9 +73,14 @@ std::optional<failure> stream_forwarder::check_stream(const incoming_request& re
                                                            " open streams (server.max_streams)");
   if (request.response.is_over_budget() || !responder::may_copy(request, words))
     return failure::executed(code::resource_exhausted, responder_.describe_unread_responses(*budget));
-  if (head_bytes > 0 && !budget->can_admit(head_bytes))
-    return failure::executed(code::resource_exhausted, admission::describe(budget->rejection()));
+  if (head_bytes > 0 && !budget->streams.has_room(head_bytes))
+    return failure::executed(code::resource_exhausted, describe_memory_limit());
   return std::nullopt;
+}
+
+std::string stream_forwarder::describe_memory_limit() const {
+  return "node " + shared_.name + " has no memory for another stream of this caller; its open streams use " +
+         format_bytes(usage_.memory.streams->used()) + ". Add replicas, or raise max_memory_bytes";
 }
 
 void stream_forwarder::forward(stream_part part) {

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "server/node_usage.hpp"
 #include "server/responder.hpp"
@@ -28,6 +29,8 @@ class stream_forwarder {
   void cancel(client_session& session, attempt_id attempt);
   /// Returns the number of streams that a client is still reading.
   std::size_t size() const { return size_; }
+  /// Returns the error message for a stream that does not fit into the memory budget.
+  std::string describe_memory_limit() const;
 
  private:
   /// Returns the error that prevents the stream of `request` from opening, or nothing if it can open.

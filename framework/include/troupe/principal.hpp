@@ -62,7 +62,8 @@ class end_user {
 
   explicit end_user(std::string subject, std::string issuer = {});
 
-  /// Returns the user's id, such as "auth0|123". It is the claim `sub` of a JWT.
+  /// Returns the user's id, such as "auth0|123". It is the claim `sub` of a JWT, or "NAME(SUB)" if the JWT
+  /// is from one of `jwt_options::other_issuers`.
   const std::string& subject() const { return subject_; }
   /// Returns the identity provider, which is the claim `iss` of a JWT. It may be empty.
   const std::string& issuer() const { return issuer_; }

@@ -3,6 +3,7 @@ troupe_add_test(gateway
   SOURCES
     authenticator_test.cpp
     backpressure_test.cpp
+    counting_test.cpp
     drain_test.cpp
     end_user_test.cpp
     event_loops_test.cpp
@@ -26,7 +27,7 @@ troupe_add_test(gateway
     stream_memory_test.cpp
     streams_test.cpp
   LINKS troupe_test_schemas troupe_static_dashboard troupe_static_sqlite troupe_test_random_schema
-    nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL nghttp2::nghttp2
+    nlohmann_json::nlohmann_json OpenSSL::SSL nghttp2::nghttp2
   SECONDS 180 LOOPS
   SUITES slow curl pyjwt)
 troupe_add_idl(troupe_test_gateway

@@ -24,7 +24,7 @@ struct small_budget_fixture {
   static node_options options(duration timeout, std::size_t mebibytes) {
     auto config = lab::options_of("small-budget");
     config.gateway.listen = "127.0.0.1:0";
-    config.gateway.max_buffer_bytes = mebibytes << 20;
+    config.max_memory_bytes = 2 * mebibytes << 20;
     tune(config).gateway.write_timeout = timeout;
     tune(config).gateway.body_timeout = timeout;
     return config;
@@ -69,7 +69,7 @@ TEST_CASE_FIXTURE(small_budget_fixture, "a client that does not read fails only 
   const auto dropped = raw_http::get(address(), medium_download_path);
   CHECK(dropped.status == 429);
   CHECK(dropped.body.find("was executed") != std::string::npos);
-  CHECK(dropped.body.find("gateway.max_buffer_bytes") != std::string::npos);
+  CHECK(dropped.body.find("max_memory_bytes") != std::string::npos);
 }
 
 TEST_CASE("the write timeout closes a connection whose client does not read and frees its memory") {

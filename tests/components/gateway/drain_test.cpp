@@ -12,7 +12,7 @@
 
 using namespace troupe;
 
-TEST_CASE("a draining node rejects new calls but still serves probes, serves metrics and exports spans") {
+TEST_CASE("a draining node refuses new clients but still serves probes, serves metrics and exports spans") {
   bool uses_gateway = false;
   SUBCASE("the drain waits for a call through the gateway") { uses_gateway = true; }
   SUBCASE("the drain waits for a request from another node") {}
@@ -36,15 +36,12 @@ TEST_CASE("a draining node rejects new calls but still serves probes, serves met
   });
   REQUIRE(lab::eventually([&] { return handler_state->executed == 1; }));
   auto stopped = std::async(std::launch::async, [&] { server.stop(); });
-  for (const auto* port : {server.gateway_address(), server.metrics_address()}) {
-    CHECK(lab::eventually([&] { return raw_http::get(*port, "/ready/lab.Bench").status == 503; }));
-    CHECK(raw_http::get(*port, "/ready").status == 503);
-    CHECK(raw_http::get(*port, "/live").status == 200);
-    CHECK(raw_http::get(*port, "/metrics").status == 200);
-  }
-  const auto rejected = raw_http::get(*server.gateway_address(), "/lab.Bench/echo");
-  CHECK(rejected.status == 503);
-  CHECK(rejected.body.find("not executed") != std::string::npos);
+  CHECK(lab::eventually([&] { return raw_http::refuses_connections(*server.gateway_address()); }));
+  const auto& port = *server.metrics_address();
+  CHECK(raw_http::get(port, "/ready/lab.Bench").status == 503);
+  CHECK(raw_http::get(port, "/ready").status == 503);
+  CHECK(raw_http::get(port, "/live").status == 200);
+  CHECK(raw_http::get(port, "/metrics").status == 200);
   handler_state->release = true;
   CHECK(succeeded.get());
   stopped.get();

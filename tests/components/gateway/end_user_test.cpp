@@ -68,7 +68,7 @@ struct scripted_authenticator final : authenticator {
     }
     authentication identity;
     if (!token.empty()) identity.user.emplace(token == "invalid" ? "" : "ann");
-    if (token == "brief") identity.expires_in = 300ms;
+    if (token == "brief") identity.expires_in = 1s;
     co_return identity;
   }
   std::atomic<bool> was_destroyed{false};
@@ -123,6 +123,10 @@ TEST_CASE("tokens from PyJWT are validated, reach the third hop, and survive key
   options.gateway.jwt.jwks = "http://" + to_string(provider.bound) + "/keys";
   options.gateway.jwt.cookie = "jwt";
   options.gateway.jwt.metadata = {"tenant=org.id"};
+  const auto base_url = "http://" + to_string(provider.bound);
+  options.gateway.jwt.other_issuers = {
+      "partner: issuer=https://partner/ jwks=" + base_url + "/partner audiences=a audiences=b claims=org.*",
+      "down: issuer=down jwks=" + base_url + "/down audiences=api"};
   node front(options);
   front.mark_ready();
   const auto member_options = [&](const char* name) {
@@ -272,16 +276,62 @@ TEST_CASE_FIXTURE(gateway_node, "a faulty authenticator fails only its own reque
   CHECK(contains(inspect("", {}).body, "anonymous"));
 }
 
-TEST_CASE_FIXTURE(gateway_node, "streams end when their credentials expire") {
+TEST_CASE_FIXTURE(gateway_node, "streams end when their credentials expire, but unary calls complete") {
   options.gateway.authenticator = std::make_shared<scripted_authenticator>();
   start();
   const std::string headers = " HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer brief\r\n";
-  raw_http::connection download(address), upload(address);
+  const auto bench = std::make_shared<lab::bench_state>();
+  lab::host_bench(*server, bench);
+  REQUIRE(lab::eventually([&] {
+    return raw_http::post(address, "/lab.Bench/echo", "{}", {"Authorization: Bearer ann"}).status == 200;
+  }));
+  bench->executed = 0;
+  raw_http::connection call(address), download(address), upload(address);
+  call.send("POST /lab.Bench/hold" + headers +
+            "Content-Type: application/json\r\nContent-Length: 2\r\n\r\n{}");
+  REQUIRE(lab::eventually([&] { return bench->executed > 0; }));
   download.send("GET /bank.Account/watch" + headers + "\r\n");
   upload.send("POST /bank.Account/upload" + headers +
               "Content-Type: application/x-ndjson\r\nContent-Length: 99\r\n\r\n");
   CHECK(contains(download.read_all(), "the credentials have expired"));
   CHECK(upload.read_until("the credentials have expired").starts_with("HTTP/1.1 401"));
+  bench->release = true;
+  CHECK(call.read_until("\r\n").starts_with("HTTP/1.1 200"));
+}
+
+TEST_CASE_FIXTURE(gateway_node, "a reload ends only the streams whose credentials it removes for good") {
+  const test::test_issuer removed, kept;
+  const std::string claims = R"({"iss": "idp", "aud": "api", "sub": "ann", "exp": 9e9})";
+  const std::string token = "0123456789abcdef", tokens = "operator:bob " + token;
+  options.gateway.tokens = scratch.write("tokens", tokens).string();
+  options.gateway.jwt = test::test_issuer::options();
+  options.gateway.jwt.jwks =
+      scratch.write("keys", R"({"keys": [)" + removed.jwk() + "," + kept.jwk() + "]}").string();
+  start();
+  const auto open = [&](const std::string& request, const std::string& bearer, const std::string& rest) {
+    raw_http::connection stream(address);
+    stream.send(request + " HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer " + bearer + "\r\n" + rest +
+                "\r\n");
+    return stream;
+  };
+  const std::string lines = "Content-Type: application/x-ndjson\r\nContent-Length: 99\r\n";
+  auto download = open("GET /bank.Account/watch", removed.sign(claims), "");
+  auto upload = open("POST /bank.Account/upload", removed.sign(claims), lines);
+  auto kept_by_key = open("POST /bank.Account/upload", kept.sign(claims), lines);
+  auto kept_by_token = open("POST /bank.Account/upload", token, lines);
+
+  scratch.write("tokens", "operator:b");
+  scratch.write("keys", R"({"keys": [)");
+  REQUIRE(lab::eventually([&] { return has_logged("the token on this line is rejected"); }));
+  scratch.write("tokens", tokens);
+  REQUIRE(lab::eventually([&] { return has_logged("the previous keys stay in use"); }));
+  scratch.write("keys", kept.jwks());
+  CHECK(contains(download.read_until("was revoked"), "was revoked"));
+  CHECK(upload.read_until("was revoked").starts_with("HTTP/1.1 401"));
+  for (auto* const stream : {&kept_by_key, &kept_by_token}) {
+    stream->send("not JSON\n");  // Only a stream that is still open reads this.
+    CHECK(stream->read_until("\r\n").starts_with("HTTP/1.1 400"));
+  }
 }
 
 TEST_CASE_FIXTURE(gateway_node, "clients can set only baggage and the listed metadata") {

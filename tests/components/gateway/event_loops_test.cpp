@@ -128,7 +128,7 @@ TEST_CASE_FIXTURE(multi_loop_gateway, "a graceful shutdown completes the calls o
   start();
   hold_a_call_on_each_loop();
   const auto stopper = std::async(std::launch::async, [&] { server->stop(); });
-  CHECK(lab::eventually([&] { return raw_http::get(address, "/lab.Bench/echo").status == 503; }));
+  CHECK(lab::eventually([&] { return raw_http::refuses_connections(address); }));
   handlers->release = true;
   for (auto& client : clients) {
     CHECK(status_of(client) == 200);

@@ -45,7 +45,7 @@ struct cookie_authenticator final : authenticator {
     const std::string session(request.cookie("session"));
     if (session == "hang") co_await ctx.sleep(1h);
     authentication identity;
-    if (!session.empty()) identity.user.emplace(session).add_claim("team", "team-" + session);
+    if (!session.empty()) identity.user.emplace(session);
     co_return identity;
   }
 };
@@ -57,7 +57,7 @@ struct guarded_gateway {
         scratch.write("tokens", "client:ann 0123456789abcdef-ann\nclient:eve 0123456789abcdef-eve\n")
             .string();
     config.gateway.max_calls = 80;
-    config.gateway.max_buffer_bytes = 8u << 20;
+    config.max_memory_bytes = 32u << 20;
   }
   void start() {
     lab::host_bench(server.emplace(config), handler_state);
@@ -74,10 +74,18 @@ struct guarded_gateway {
       auto& stranger = strangers.emplace_back(address, 0, "127.0.0." + std::to_string(host));
       for (int i = 0; i < 30; ++i) {
         auto& unread = stranger.start(path, {{":method", "GET"}});
-        REQUIRE(stranger.run_until([&] { return unread.headers.contains(":status"); }));
+        REQUIRE(stranger.run_until([&] { return unread.headers.contains(":status") || unread.is_closed; }));
         last_status = unread.headers[":status"];
       }
     }
+  }
+  /// Opens a stream as the client "eve", and waits for its headers.
+  static http2_client::stream& subscribe(http2_client& client, const std::string& params) {
+    auto& opened = client.start("/shop.Portal/news",
+                                {{"content-type", "application/json"}, {"authorization", eve_token}});
+    client.send(opened, params, true);
+    client.run_until([&] { return opened.headers.contains(":status") || opened.is_closed; });
+    return opened;
   }
   /// Makes 50 concurrent calls on one connection, and returns how many succeeded.
   long call_concurrently(http2_client::header_map headers) const {
@@ -104,7 +112,7 @@ TEST_CASE_FIXTURE(guarded_gateway,
   config.gateway.authenticator = std::make_shared<cookie_authenticator>();
   start();
   hoard("/lab.Bench/echo");
-  CHECK(last_status == "429");
+  CHECK(last_status == "401");
   CHECK(call_concurrently({{"authorization", ann_token}}) == 50);
   CHECK(call_concurrently({{"cookie", "session=bob"}}) == 50);
   CHECK(raw_http::post(address, "/shop.Portal/signUp", "{}").status == 200);
@@ -129,15 +137,14 @@ TEST_CASE_FIXTURE(guarded_gateway,
   for (auto* const started : calls) CHECK(ann.wait(*started).headers[":status"] == "200");
 }
 
-TEST_CASE_FIXTURE(guarded_gateway, "unread dashboard files take no memory from clients with credentials") {
+TEST_CASE_FIXTURE(guarded_gateway, "unread dashboard files leave memory for clients with credentials") {
   start();
   hoard("/page/chart.min.js");
   CHECK(post_as_ann("{" + std::string(4'000'000, ' ') + "}").status == 200);
   CHECK(raw_http::get(address, "/live").status == 200);
 }
 
-TEST_CASE_FIXTURE(guarded_gateway,
-                  "requests that wait for the authenticator do not block clients with tokens") {
+TEST_CASE_FIXTURE(guarded_gateway, "requests that wait for the authenticator do not block other clients") {
   config.gateway.authenticator = std::make_shared<cookie_authenticator>();
   start();
   for (int host = 2; host < 5; ++host) {
@@ -145,7 +152,7 @@ TEST_CASE_FIXTURE(guarded_gateway,
     for (int i = 0; i < 80; ++i) stranger.start("/lab.Bench/echo", {{"cookie", "session=hang"}});
     stranger.call("/live", "", {{":method", "GET"}});  // responds after those requests have been read
   }
-  CHECK(raw_http::get(address, "/lab.Bench/echo", {"Cookie: session=bob"}).status == 429);
+  CHECK(raw_http::get(address, "/lab.Bench/echo", {"Cookie: session=bob"}).status == 200);
   CHECK(call_concurrently({{"authorization", ann_token}}) == 50);
 }
 
@@ -170,19 +177,9 @@ TEST_CASE_FIXTURE(guarded_gateway, "tokens with unknown keys block neither the a
   CHECK(raw_http::post(address, "/shop.Portal/signUp", "{}", {"Authorization: " + expired}).status == 200);
 }
 
-TEST_CASE_FIXTURE(guarded_gateway, "only requests without credentials have an absolute deadline") {
+TEST_CASE_FIXTURE(guarded_gateway, "only calls without credentials have an absolute deadline") {
   tune(config).gateway.unauthenticated_timeout = 500ms;
   start();
-  http2_client stalled(address, 0);
-  auto& signed_in = stalled.start("/nothing", {{":method", "GET"}, {"authorization", ann_token}});
-  auto& watch = stalled.start("/grpc.health.v1.Health/Watch");
-  stalled.send(watch, std::string(5, '\0'), true);
-  auto& file = stalled.start("/", {{":method", "GET"}});
-  auto& rejected = stalled.start("/lab.Bench/echo", {{":method", "GET"}});
-  CHECK(stalled.run_until([&] { return file.is_closed && rejected.is_closed; }));
-  CHECK_FALSE(signed_in.is_closed);
-  CHECK_FALSE(watch.is_closed);
-
   const auto slow_call = raw_http::post(address, "/shop.Portal/signUp", R"({"millis": 10000})");
   CHECK(slow_call.status == 504);
   CHECK(contains(slow_call.body, "send credentials"));
@@ -190,21 +187,59 @@ TEST_CASE_FIXTURE(guarded_gateway, "only requests without credentials have an ab
             .status == 200);
 }
 
-TEST_CASE_FIXTURE(guarded_gateway, "an anonymous stream outlasts the deadline only if its client reads it") {
-  tune(config).gateway.unauthenticated_timeout = 300ms;
+TEST_CASE_FIXTURE(guarded_gateway, "stalled requests of strangers are evicted, and block nothing") {
   start();
-  const auto open_news = [](http2_client & client, const std::string& params) -> auto& {
-    auto& opened = client.start("/shop.Portal/news", {{"content-type", "application/json"}});
-    client.send(opened, params, true);
-    return opened;
-  };
-  http2_client reader(address), stalled(address, 0);
-  auto& read = open_news(reader, R"({"millis": 1600, "bytes": 20000})");
-  auto& blocked = open_news(stalled, R"({"millis": 3600000, "bytes": 20000})");
-  auto& ended = open_news(stalled, R"({"bytes": 1})");
-  CHECK(std::ranges::count(reader.wait(read).body, '\n') == 2);
-  CHECK_FALSE(contains(read.body, "error"));
-  CHECK(stalled.run_until([&] { return blocked.is_closed && ended.is_closed; }));
+  std::string path = "/shop.Portal/signUp", body = "{";
+  SUBCASE("unfinished bodies") {}
+  SUBCASE("unfinished large bodies") { body.resize(60'000, ' '); }
+  SUBCASE("unread rejections") { path = "/lab.Bench/echo"; }
+  SUBCASE("unread responses") { body = "{}"; }
+  http2_client stalled(address, 0);
+  const auto& signed_in =
+      stalled.start("/nothing", {{"content-type", "text/plain"}, {"authorization", ann_token}});
+  std::vector<http2_client::stream*> held;
+  for (int i = 0; i < 300; ++i) {
+    held.push_back(
+        &stalled.start(path, {{"content-type", "application/json"}, {"padding", std::string(20'000, 'x')}}));
+    stalled.send(*held.back(), body, body == "{}");
+    REQUIRE(stalled.call("/live", "", {{":method", "HEAD"}}).is_closed);
+  }
+  CHECK(stalled.wait(*held.front()).is_closed);
+  CHECK_FALSE(signed_in.is_closed);
+  CHECK(raw_http::post(address, "/shop.Portal/signUp", "{" + std::string(100'000, ' ') + "}").status == 200);
+  CHECK(post_as_ann("{}").status == 200);
+}
+
+TEST_CASE_FIXTURE(guarded_gateway,
+                  "stalled subscribers are evicted, and a healthy one of the same client is not") {
+  start();
+  http2_client healthy(address), stalled(address, 0);
+  const auto& idle = subscribe(healthy, R"({"millis": 3600000})");
+  const std::string params = R"({"millis": 3600000, "bytes": 300000})";
+  auto& first = subscribe(stalled, params);
+  for (int i = 0; i < 60; ++i) {
+    subscribe(stalled, params);
+    REQUIRE(healthy.wait(subscribe(healthy, R"({"bytes": 40000})")).body.size() > 100'000);
+  }
+  CHECK(stalled.wait(first).is_closed);
+  CHECK_FALSE(idle.is_closed);
+}
+
+TEST_CASE_FIXTURE(guarded_gateway,
+                  "streams that use up the memory leave room for calls on their connection") {
+  start();
+  const std::string params = R"({"millis": 3600000})";
+  std::optional<http2_client> proxy(address);
+  int streams = 0;
+  while (streams < 5000 && subscribe(*proxy, params).headers[":status"] == "200") ++streams;
+  CHECK((streams > 1200 && streams < 5000));
+  CHECK(proxy->call("/lab.Bench/Echo", raw_http::frame(""), {{"authorization", eve_token}})
+            .headers["grpc-status"] == "0");
+  CHECK(call_concurrently({{"authorization", eve_token}}) == 50);
+  CHECK(raw_http::post(address, "/shop.Portal/signUp", "{}").status == 200);
+  CHECK(raw_http::get(address, "/ready").status == 200);
+  proxy.emplace(address);
+  CHECK(lab::eventually([&] { return subscribe(*proxy, params).headers[":status"] == "200"; }));
 }
 
 TEST_CASE_FIXTURE(guarded_gateway, "a principal at its limit does not affect others at the same address") {
@@ -242,45 +277,33 @@ TEST_CASE_FIXTURE(guarded_gateway, "no single client can take all connections of
     held.emplace_back(address).send(request);
     REQUIRE(contains(held.back().read_until("\r\n\r\n"), "HTTP/1.1"));
   }
+  CHECK(raw_http::get(address, "/lab.Bench/echo", {"Authorization: " + eve_token}).status == 200);
+  CHECK(raw_http::get(address, "/ready").status == 200);
   CHECK(post_as_ann("{}").status == 200);
   CHECK(raw_http::post(address, "/shop.Portal/signUp", "{}").status == 200);
 }
 
-TEST_CASE_FIXTURE(guarded_gateway, "a large request is decoded only if its sender may call the method") {
-  config.gateway.authenticator = std::make_shared<cookie_authenticator>();
-  config.trust.allow = {"lab.Bench.put: client:ann claim:team=team-bob", "shop.Portal.signUp: client:ann"};
+TEST_CASE_FIXTURE(guarded_gateway,
+                  "a request may expand only in proportion to its size, and within its client's memory") {
   start();
-  const auto valid = R"({"item": {"name": ")" + std::string(1'000'000, 'x') + "\"}}";
-  const auto malformed = valid + "!";  // Decoding it would result in status 400.
-  for (const bool is_compressed : {false, true}) {
-    CAPTURE(is_compressed);
-    const auto status_of = [&](const std::string& path, const std::string& body, const std::string& header) {
-      return raw_http::post(address, path, is_compressed ? http::gzip(body) : body,
-                            {header, is_compressed ? "Content-Encoding: gzip" : "Accept: */*"})
-          .status;
-    };
-    for (const auto& allowed : {"Authorization: " + ann_token, std::string("Cookie: session=bob")}) {
-      CHECK(status_of("/lab.Bench/put", valid, allowed) == 200);
-      CHECK(status_of("/lab.Bench/put", malformed, allowed) == 400);
-    }
-    // On a busy machine, the gateway may stop waiting for the check.
-    for (const auto& denied : {"Authorization: " + eve_token, std::string("Cookie: session=eve")})
-      CHECK(lab::eventually([&] { return status_of("/lab.Bench/put", malformed, denied) == 403; }));
-    CHECK(lab::eventually([&] { return status_of("/shop.Portal/signUp", malformed, "Accept: */*") == 401; }));
-  }
-}
+  const auto post_compressed = [&](const std::string& json) {
+    return post_as_ann(http::gzip(json), "Content-Encoding: gzip");
+  };
+  CHECK(post_compressed("{" + std::string(500'000, ' ') + "}").status == 200);
+  const auto bomb = post_compressed("{" + std::string(4'000'000, ' ') + "}");
+  CHECK(bomb.status == 413);
+  CHECK(contains(bomb.body, "send it uncompressed"));
 
-TEST_CASE_FIXTURE(guarded_gateway, "a large request is served if the gateway may not ask about access") {
-  config.trust.allow = {"troupe.Admin.mayCall: user:admin"};
-  start();
-  CHECK(post_as_ann("{" + std::string(100'000, ' ') + "}").status == 200);
-}
-
-TEST_CASE_FIXTURE(guarded_gateway, "a compressed request is charged at its decompressed size") {
-  config.gateway.max_buffer_bytes = 2u << 20;
-  start();
-  const auto bomb = http::gzip("{" + std::string(2'000'000, ' ') + "}");
-  CHECK(post_as_ann(bomb, "Content-Encoding: gzip").status == 429);
+  const auto guest_list = [](int guests) {
+    std::string json = R"({"guests": [{})";
+    while (--guests > 0) json += ",{}";
+    return json + "]}";
+  };
+  const auto as_ann = "Authorization: " + ann_token;
+  CHECK(raw_http::post(address, "/shop.Portal/invite", http::gzip(guest_list(150'000)),
+                       {as_ann, "Content-Encoding: gzip"})
+            .status == 413);
+  CHECK(raw_http::post(address, "/shop.Portal/invite", guest_list(1'000'000), {as_ann}).status == 429);
 }
 
 }  // namespace troupe::gateway::fairness_test

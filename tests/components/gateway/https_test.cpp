@@ -17,6 +17,7 @@
 
 #include "core/api/lab.hpp"
 #include "core/net/security/certificates_fixture.hpp"
+#include "support/raw_http.hpp"
 
 using namespace troupe;
 using test::test_certificate;
@@ -65,6 +66,18 @@ class https_client {
     for (std::size_t filled = 0, size = 0; filled < response.size(); filled += size)
       if (SSL_read_ex(session_.get(), &response[filled], response.size() - filled, &size) != 1) return 0;
     return std::stoi(head.substr(9));
+  }
+  /// Starts a call, and withholds its body.
+  void start_slow_call() {
+    const std::string head =
+        "POST /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nContent-Type: "
+        "application/json\r\nContent-Length: 9\r\n\r\n";
+    SSL_write(session_.get(), head.data(), static_cast<int>(head.size()));
+  }
+  std::string read_all() {
+    std::string text;
+    for (char next = 0; SSL_read(session_.get(), &next, 1) == 1;) text += next;
+    return text;
   }
   int echo(const std::string& text = "hi") { return post("/lab.Bench/echo", R"({"text": ")" + text + "\"}"); }
   bool is_server_certificate(const test_certificate& server) const {
@@ -164,8 +177,11 @@ TEST_CASE_FIXTURE(https_gateway, "removing a CA closes only the HTTPS connection
   https_client revoked(gateway, {removed_ca.issue({ann_uri})});
   https_client trusted(gateway, {other_ca.issue({ann_uri})});
   CHECK(revoked.echo() == 200);
+  https_client busy(gateway, {removed_ca.issue({ann_uri})});
+  busy.start_slow_call();
   secret.update(server_cert.key_pem, server_cert.pem, other_ca.pem);
   CHECK(lab::eventually([&] { return trusted.echo() == 200 && revoked.echo() == 0; }));
+  CHECK(busy.read_all().find("CA was revoked") != std::string::npos);
   CHECK(trusted.echo() == 200);
 }
 
@@ -207,4 +223,13 @@ TEST_CASE_FIXTURE(https_gateway, "the node's status shows whether the gateway's 
   CHECK(needs_renewal());
   secret.update(server_cert.key_pem, server_cert.pem, ca.pem);
   CHECK(lab::eventually([&] { return https_client(gateway, {ann_cert}).echo() == 200 && !needs_renewal(); }));
+}
+
+TEST_CASE_FIXTURE(https_gateway, "a failed TLS handshake is counted") {
+  options.gateway.metrics_listen = "127.0.0.1:0";
+  CHECK(https_client(start(), {}, TLS1_1_VERSION).echo() == 0);
+  CHECK(lab::eventually([&] {
+    return raw_http::get(*server->metrics_address(), "/metrics").body.find(R"(reason="tls_handshake"} 1)") !=
+           std::string::npos;
+  }));
 }

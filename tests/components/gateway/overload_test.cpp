@@ -72,8 +72,8 @@ TEST_CASE("a gateway that makes calls time out sheds and counts them, and then r
   CHECK(lab::eventually([&] { return is_hasty_call_shed() && count_refused_streams() > 0; }));
   is_slow = false;
   const auto metrics = raw_http::get(*server.metrics_address(), "/metrics").body;
-  CHECK(metrics.find("\ntroupe_gateway_shed_requests_total ") != std::string::npos);
-  CHECK(metrics.find("\ntroupe_gateway_shed_requests_total 0") == std::string::npos);
+  CHECK(metrics.find(R"(code="RESOURCE_EXHAUSTED",reason="overloaded")") != std::string::npos);
+  CHECK(metrics.find(R"(status="0",code="UNAVAILABLE",reason="overloaded")") != std::string::npos);
   CHECK(lab::eventually([&] { return !is_hasty_call_shed() && count_refused_streams() == 0; }));
 }
 

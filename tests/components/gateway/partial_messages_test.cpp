@@ -51,7 +51,7 @@ struct remote_replica {
   static node_options proxy_options(const node& seed) {
     auto config = lab::options_of("proxy", {lab::address_of(seed)});
     config.gateway.listen = "127.0.0.1:0";
-    config.gateway.max_buffer_bytes = 36u << 20;
+    config.max_memory_bytes = 72u << 20;
     return config;
   }
   /// Sends a POST to the gateway from the client IP address `source`, and returns the raw response.
@@ -91,7 +91,7 @@ TEST_CASE_FIXTURE(remote_replica,
                 "octet-stream", "x");
   };
   const auto is_dropped = [](const std::string& response) {
-    return response.find("raise gateway.max_buffer_bytes") != std::string::npos;
+    return response.find("raise max_memory_bytes") != std::string::npos;
   };
   raw_http::connection stalled(*proxy.gateway_address(), "127.0.0.2");
   stalled.send("GET /lab.Bench/bulk?message=%7B%22bytes%22:8000000%7D HTTP/1.1\r\nHost: localhost\r\n\r\n");

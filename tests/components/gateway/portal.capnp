@@ -11,4 +11,11 @@ interface Portal $Troupe.service("shop.Portal") $Troupe.timeout("20s") {
 
   news @1 (millis :UInt32, bytes :UInt32) -> (items :Troupe.Stream(Data)) $Troupe.allow("anonymous");
   # Sends `bytes` bytes, and again after `millis` ms.
+
+  invite @2 (guests :List(Guest)) -> ();
+}
+
+struct Guest {
+  name @0 :Text;
+  address @1 :Text;
 }

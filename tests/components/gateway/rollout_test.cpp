@@ -105,7 +105,8 @@ TEST_CASE_FIXTURE(rollout, "in random rollouts, the strictest access applies and
              all.is_exposed && running.settings.is_exposed, all.is_guarded || running.settings.is_guarded};
     for (int i = 0; i < 10; ++i) {
       const auto response = call(all.field_count - 1);
-      REQUIRE_MESSAGE(response.status == (!all.is_exposed ? 404 : all.is_guarded ? 401 : 200), response.body);
+      REQUIRE_MESSAGE(response.status == (!all.is_exposed ? 503 : all.is_guarded ? 401 : 200), response.body);
+      REQUIRE((response.body.find("not exposed") == std::string::npos) == all.is_exposed);
       CHECK(contains(response.body, "kept") == (response.status == 200));
     }
   }
@@ -119,11 +120,11 @@ TEST_CASE_FIXTURE(rollout,
   const auto& strict =
       replicas.emplace_back("strict", release{.is_exposed = false, .is_guarded = true}, gateway);
   settle();
-  CHECK(call(0).status == 404);
+  CHECK(call(0).body.find("not exposed") != std::string::npos);
   const int reads = strict.schema_reads;
   const auto& open = replicas.emplace_back("open", release{}, gateway);
   settle();
-  CHECK(call(0).status == 404);
+  CHECK(call(0).body.find("not exposed") != std::string::npos);
   CHECK(strict.schema_reads == reads);
   CHECK(reports(gateway) == 1);
   CHECK(reports(*open.host) == 1);

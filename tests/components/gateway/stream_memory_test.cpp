@@ -9,20 +9,23 @@ namespace troupe::gateway::stream_memory_test {
 
 constexpr std::size_t mebibyte = 1u << 20;
 
-TEST_CASE("stream items are charged on arrival and only large ones are rejected") {
+TEST_CASE("stream items of any size are counted, and so is the latest item of a resumable stream") {
   const auto memory = std::make_shared<runtime::budget>(16 * mebibyte);
-  auto stream = std::make_shared<stream_memory>(memory, false);
+  const auto pool = std::make_shared<http::eviction_pool>(memory, SIZE_MAX, 1, [] {});
+  http::eviction_pool::member request(*pool, [] {});
+  auto stream = std::make_shared<stream_memory>(request, true);
   const auto admit = stream->admission();
-  CHECK(admit(8 * mebibyte));
-  CHECK(memory->used() >= 8 * mebibyte);
-  stream->release_item(8 * mebibyte);
+  CHECK(!admit(8 * mebibyte));
+  CHECK(admit(4 * mebibyte));
+  stream->release_item(4 * mebibyte);
+  CHECK(memory->used() > 3 * mebibyte);
+  CHECK(admit(100));
+  stream->release_item(100);
   CHECK(memory->used() == 0);
-  const runtime::permit full_budget(memory, 16 * mebibyte);
-  CHECK(!admit(mebibyte));
-  for (int i = 0; i < 100; ++i) CHECK(admit(1000));
-  CHECK(stream->try_resize_output(2000));
+  for (int i = 0; i < 2000; ++i) REQUIRE(admit(1000));
+  CHECK(memory->used() > 2'000'000);
   stream = nullptr;
-  CHECK(memory->used() == 16 * mebibyte);
+  CHECK(memory->used() == 0);
   CHECK(!admit(1000));
 }
 

@@ -206,33 +206,25 @@ TEST_CASE("a reset cancels an upload whose service is not reading") {
   CHECK(lab::eventually([&] { return is_cancelled.load(); }));
 }
 
-TEST_CASE("the memory that open streams retain is limited for each client") {
-  std::string request = "GET /test.Post/parcels?message=%7B%22after%22:%22";
-  std::string first_item;
+TEST_CASE("the metadata of open streams counts against their client's memory") {
   auto config = streaming_fixture::options();
-  SUBCASE("request metadata counts against the limit") {
-    request += "m%22%7D HTTP/1.1\r\nTroupe-Meta-Padding: " + std::string(20'000, 'x');
-    first_item = "\"n\"}";
-    config.gateway.max_buffer_bytes = 4u << 20;
-  }
-  SUBCASE("the last item of a resumable stream counts against the limit") {
-    request += "large%22%7D HTTP/1.1";
-    first_item = "!\"}";
-    config.gateway.max_buffer_bytes = 2u << 20;
-  }
+  config.max_memory_bytes = 16u << 20;
   config.gateway.allowed_metadata = {"padding"};
   const streaming_fixture fixture(config);
   std::vector<std::unique_ptr<raw_http::connection>> streams;
   const auto open = [&](const char* source) {
     auto& client = *streams.emplace_back(
         std::make_unique<raw_http::connection>(*fixture.server.gateway_address(), source));
-    client.send(request + "\r\nHost: localhost\r\n\r\n");
+    client.send(
+        "GET /test.Post/parcels?message=%7B%22after%22:%22m%22%7D HTTP/1.1\r\nHost: localhost\r\n"
+        "Troupe-Meta-Padding: " +
+        std::string(20'000, 'x') + "\r\n\r\n");
     return client.read_until("\"}");
   };
   std::string response;
   do response = open("127.0.0.2");
-  while (response.find(first_item) != std::string::npos && streams.size() < 20);
-  CHECK(streams.size() > 5);
-  CHECK(response.find("gateway.max_buffer_bytes") != std::string::npos);
-  CHECK(open("127.0.0.3").find(first_item) != std::string::npos);
+  while (response.starts_with("HTTP/1.1 200") && streams.size() < 300);
+  CHECK(streams.size() > 50);
+  CHECK(response.find("max_memory_bytes") != std::string::npos);
+  CHECK(open("127.0.0.3").starts_with("HTTP/1.1 200"));
 }

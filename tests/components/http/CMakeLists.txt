@@ -2,6 +2,7 @@
 troupe_add_test(http
   SOURCES
     client_codec_test.cpp
+    end_reason_test.cpp
     gzip_test.cpp
     http1_session_test.cpp
     http2_limits_test.cpp

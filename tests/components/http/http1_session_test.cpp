@@ -325,19 +325,13 @@ TEST_CASE_FIXTURE(http1_driver, "HTTP/1.1 times out a client that is idle or slo
 }
 
 TEST_CASE_FIXTURE(http1_driver,
-                  "HTTP/1.1 closes the connection at a deadline only if the response is unfinished") {
-  send(head_of("GET /hold"));
-  held().set_deadline(now + 1s);
-  held().respond(200, {}, "ok");
-  CHECK(read() == ok_response);
-  advance(2s);
-  send(head_of("GET /endless"));
-  held().set_deadline(now + 10s);
-  advance(9s);
-  CHECK_FALSE(read().empty());
-  CHECK_FALSE(served->is_finished());
-  advance(1s);
-  CHECK((served->is_finished() && application.active.empty()));
+                  "HTTP/1.1 counts a partial head, and resets the connection of an evicted request") {
+  send("GET /endless HTTP/1.1\r\nHost: a\r\nX: " + std::string(9000, 'x'));
+  CHECK(served->memory(false).buffered >= 9000);
+  send("\r\n\r\n");
+  CHECK(served->memory(false).buffered == 0);
+  held().evict();
+  CHECK((served->is_finished() && served->needs_reset() && application.active.empty()));
 }
 
 }  // namespace troupe::http

@@ -93,15 +93,12 @@ TEST_CASE_FIXTURE(http2_driver, "HTTP/2 resets only the stream whose window stay
   CHECK((stream(3).reset_code == NGHTTP2_CANCEL && application.active.empty() && !close_code()));
 }
 
-TEST_CASE_FIXTURE(http2_driver, "HTTP/2 resets a stream at its deadline even if credit keeps trickling in") {
+TEST_CASE_FIXTURE(http2_driver, "HTTP/2 resets only the stream that is evicted") {
   send(frames::get(1, "/endless") + frames::get(3, "/endless"));
-  application.active.at(0)->set_deadline(now + 100s);
-  for (int i = 0; i < 10; ++i) {
-    REQUIRE_FALSE(stream(1).reset_code);
-    send(frames::window_update(1, 1) + frames::window_update(3, 1));
-    advance(10s);
-  }
-  CHECK((stream(1).reset_code == NGHTTP2_CANCEL && !stream(3).reset_code && application.active.size() == 1));
+  application.active.at(0)->evict();
+  CHECK(application.active.size() == 1);
+  send(frames::window_update(1, 1));
+  CHECK((stream(1).reset_code == NGHTTP2_ENHANCE_YOUR_CALM && !stream(3).reset_code && !close_code()));
 }
 
 TEST_CASE_FIXTURE(http2_driver, "HTTP/2 keeps a stalled stream for as long as its handler allows that") {

@@ -214,8 +214,8 @@ TEST_CASE_FIXTURE(server_fixture,
   SUBCASE("because the owner closes it while it has output") {
     on_loop([&] {
       application.active[0]->write("item");
-      served->close_connection(last_id);
-      served->close_connection(last_id);
+      served->close_connection(last_id, end_reason::evicted);
+      served->close_connection(last_id, end_reason::evicted);
       CHECK(open_connections == 0);
     });
   }

@@ -36,7 +36,12 @@ class test_application final : public session_handler {
   std::string describe_rejection(unsigned, std::string_view reason) override {
     return R"({"message":")" + std::string(reason) + R"("})";
   }
+  void on_unhandled_request(unsigned status, end_reason reason) override { record_end(status, reason); }
+  void record_end(unsigned status, end_reason reason) {
+    ends.append(std::to_string(status)).append(" ").append(name_of(reason)).append("; ");
+  }
 
+  std::string ends;                    // the status and the reason of each request that has ended
   std::vector<request_head> requests;  // all that have reached a handler
   std::vector<exchange*> active;       // those whose handlers exist
   std::size_t complete_bodies = 0;
@@ -57,6 +62,8 @@ class test_application final : public session_handler {
       }
     }
     ~handler() override { std::erase(application_.active, &exchange_); }
+
+    void on_ended(unsigned status, end_reason reason) override { application_.record_end(status, reason); }
 
     void on_readable() override {
       if (target_ != "/echo" && (target_ != "/duplex" || exchange_.unsent_bytes() > 0)) return;

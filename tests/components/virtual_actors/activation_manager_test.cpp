@@ -189,9 +189,10 @@ TEST_CASE("an idle actor is deactivated with its timers and is reactivated with 
 }
 
 TEST_CASE("the least recently used actors are deactivated at the activation or memory limit") {
-  for (const actor_options& limits :
-       {actor_options{.max_activations = 20}, actor_options{.max_memory_bytes = 16'000}}) {
-    manager_fixture world(limits);
+  for (const bool is_memory_short : {false, true}) {
+    manager_fixture world({.max_activations = is_memory_short ? 1000u : 20u});
+    const runtime::permit other_uses(world.node_memory,
+                                     is_memory_short ? world.node_memory->limit() - 16'000 : 0);
     for (std::uint32_t key = 2; key < 200; ++key) world.value(key), world.value(1);
     world.advance(100ms);
     CHECK((world.owner().stats().live >= 15 && world.owner().stats().live <= 25));

@@ -89,9 +89,10 @@ TEST_CASE("lost data that one instance finds makes all instances drop their acto
 }
 
 TEST_CASE("the activation and memory limits apply to all instances together") {
-  for (const actor_options& limits :
-       {actor_options{.max_activations = 20}, actor_options{.max_memory_bytes = 16'000}}) {
-    manager_fixture world(limits, 1, instance_count);
+  for (const bool is_memory_short : {false, true}) {
+    manager_fixture world({.max_activations = is_memory_short ? 1000u : 20u}, 1, instance_count);
+    const runtime::permit other_uses(world.node_memory,
+                                     is_memory_short ? world.node_memory->limit() - 16'000 : 0);
     for (const std::uint32_t step : {4u, 1u}) {  // the keys of one instance, and then those of all
       for (std::uint32_t key = 0; key < 400; key += step) world.value(key);
       world.advance(100ms);

@@ -81,7 +81,6 @@ world_fixture::world_fixture(std::size_t count, actor_options settings, actor_cl
       store(storage::make_memory_store()),
       settings_(settings) {
   for (std::size_t i = 0; i < count; ++i) machines[i].id = {i + 1};
-  if (settings_.max_memory_bytes == 0) settings_.max_memory_bytes = 1u << 30;
 }
 
 world_fixture::~world_fixture() {
@@ -110,6 +109,7 @@ void world_fixture::start_instance(machine& host, std::size_t index) {
       service, host.id, actors, settings_, std::make_shared<remote_store>(*this, host), total_shards};
   host_context.cluster = cluster;
   host_context.group = host.group;
+  host_context.memory = memory;
   host_context.instance = index;
   host_context.max_result_bytes = max_result_bytes;
   host_context.interface_id = interface_id;

@@ -86,7 +86,10 @@ class world_fixture {
   std::vector<machine> machines;
   std::size_t instance_count = 1;  // of each machine that starts from now on
   std::uint64_t max_result_bytes = virtual_actors::runtime_context{}.max_result_bytes;  // likewise
-  actor_class actors;                                                                   // likewise
+  /// The memory budget of a node, and the part that other uses leave to the actors of all machines.
+  const runtime::budget_ptr node_memory = std::make_shared<runtime::budget>(1u << 30);
+  const runtime::budget_ptr memory = std::make_shared<runtime::budget>(node_memory, 100u);
+  actor_class actors;  // likewise
   std::string service = "test.Cell", cluster = "one";
   std::uint64_t interface_id = cell::descriptor().id;
   std::shared_ptr<storage::store> store;

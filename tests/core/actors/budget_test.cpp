@@ -55,3 +55,16 @@ TEST_CASE("a share is a percentage of what the other users of the parent leave")
 }
 
 }  // namespace troupe::runtime::budget_test
+
+TEST_CASE("a parent sees only the whole batches of its child") {
+  const auto parent = std::make_shared<troupe::runtime::budget>(100);
+  const auto child = std::make_shared<troupe::runtime::budget>(parent, 50u, 8);
+  troupe::runtime::permit first(child, 7);
+  CHECK(parent->used() == 0);
+  troupe::runtime::permit second(child, 10);
+  CHECK((parent->used() == 16 && child->used() == 17 && child->limit() == 50));
+  first = {};
+  CHECK(parent->used() == 8);
+  second = {};
+  CHECK(parent->used() == 0);
+}

@@ -21,7 +21,8 @@ inline runtime::node_context make_node_context(runtime::actor_runtime& engine, s
           .self = identity{{9}, {1}},
           .address = {},
           .connection_limits = {},
-          .keepalive = {}};
+          .keepalive = {},
+          .memory = std::make_shared<runtime::budget>(1u << 30)};
 }
 
 }  // namespace troupe::test

@@ -21,7 +21,7 @@ service_admission make_ready_service(const options& config = {}) {
   return service;
 }
 
-/// A node with one service and a memory limit of 1,000 bytes for requests.
+/// A node with one service.
 struct node_fixture {
   explicit node_fixture(const options& config = {}) : service(make_ready_service(config)) {}
 
@@ -39,7 +39,7 @@ struct node_fixture {
   }
 
   time_point now{1000s};
-  admission_controller controller{1000, 7};
+  admission_controller controller{7};
   service_admission service;
 };
 
@@ -47,15 +47,13 @@ struct node_fixture {
 
 TEST_CASE("an admitted request is in flight until it is released and its outcome is counted") {
   node_fixture node;
-  for (int i = 0; i < 3; ++i) CHECK(node.admit({.bytes = 200}).action == action::admit);
+  for (int i = 0; i < 3; ++i) CHECK(node.admit().action == action::admit);
   CHECK(node.service.in_flight() == 3);
   CHECK(node.controller.in_flight() == 3);
-  CHECK(node.controller.request_bytes() == 600);
   for (const auto outcome : {request_outcome::succeeded, request_outcome::failed, request_outcome::expired})
-    node.controller.release(node.service, {.bytes = 200, .concurrency = 1}, outcome);
+    node.controller.release(node.service, {.concurrency = 1}, outcome);
   CHECK(node.service.in_flight() == 0);
   CHECK(node.controller.in_flight() == 0);
-  CHECK(node.controller.request_bytes() == 0);
   CHECK(node.service.counters().requests == 3);
   CHECK(node.service.counters().failed == 1);
   CHECK(node.service.counters().expired == 1);
@@ -105,18 +103,6 @@ TEST_CASE("the in-flight limit reserves capacity for more critical requests") {
 
   CHECK(node_fixture({.max_in_flight = 1}).admit_until_rejected({.criticality = criticality::sheddable}) ==
         1);
-}
-
-TEST_CASE("the memory limit is shared by all services of a node") {
-  node_fixture node;
-  auto other_service = make_ready_service();
-  const auto admit_other = [&](std::size_t bytes) {
-    return node.controller.admit(other_service, {.bytes = bytes});
-  };
-  CHECK(node.admit({.bytes = 700}).action == action::admit);
-  CHECK(admit_other(301).rejection.reason == reject_reason::memory_limit);
-  CHECK(admit_other(300).action == action::admit);
-  CHECK(node.controller.request_bytes() == 1000);
 }
 
 TEST_CASE("a request is redirected if the replica has reached the redirect threshold") {

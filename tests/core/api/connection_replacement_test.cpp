@@ -1,7 +1,10 @@
-// Tests that calls and streams survive when their connection is replaced, either at its maximum age or before
-// a certificate expires. Also tests streams that are still opening when they need to move.
+// Tests that calls and streams survive when their connection is replaced for new credentials, and that no
+// connection outlives its credentials. Also tests streams that are still opening when they need to move.
+//
+// The simulations with TLS use `replay`, because `simulate` requires two runs to send the same bytes.
 #include <array>
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,9 +17,11 @@
 #include <troupe/testing/simulation.hpp>
 
 #include "core/api/lab.hpp"
+#include "core/node/key_commands.hpp"
 #include "core/node/test_pki.hpp"
 #include "feed.troupe.hpp"
 #include "store.troupe.hpp"
+#include "support/contains.hpp"
 
 using namespace troupe;
 using lab::eventually;
@@ -146,16 +151,72 @@ void check_first_items(testing::simulation& sim, auto& stream) {
   }
 }
 
+bool has_draining_connection(const node& target) {
+  const auto reply = target.client<admin::Admin>().connections().to_node(target.self().node).result().wait();
+  for (const auto link : reply.value().getConnections())
+    if (link.getState() == "draining") return true;
+  return false;
+}
+
+std::uint64_t counter_of(const node& target, const char* name) {
+  const auto reply = target.client<admin::Admin>().connections().to_node(target.self().node).result().wait();
+  for (const auto counter : reply.value().getCounters())
+    if (counter.getName() == name) return counter.getValue();
+  return 0;
+}
+
+/// The traffic from a simulation's client to the node "server-1": a resumable stream, an endless upload, and
+/// short uploads that are never retried. Only the endless upload may fail.
+class rotation_traffic {
+ public:
+  rotation_traffic(testing::simulation& sim, const std::function<void()>& configure_client) : sim_(sim) {
+    auto& starts = sim.make_fixture<std::vector<std::string>>();
+    sim.add("server", 1, [&](node& server) {
+      configure_client();
+      server.host<slow_opening_feed>({}, server.name(), &starts);
+      server.host<byte_counter>();
+    });
+    resumable_.emplace(sim.client<feed::Feed>().follow(0, 0).result().wait());
+    endless_.emplace(sim.client<store::Store>().append().result().wait());
+  }
+
+  /// Returns the error of the endless upload, or an empty string if it is still open.
+  std::string run_for(duration time) {
+    for (const auto end = sim_.now() + time; sim_.now() < end;) {
+      auto brief = sim_.client<store::Store>().append().result().wait();
+      streaming_pair::read_next(*resumable_, last_);
+      const auto stored = brief.finish().result().wait();
+      REQUIRE_MESSAGE(stored, stored.error().explain());
+      if (failure_.empty() && !endless_->send(byte_vector(1)).result().wait())
+        failure_ = endless_->finish().result().wait().error().message;
+    }
+    return failure_;
+  }
+
+ private:
+  testing::simulation& sim_;
+  std::optional<stream_response<void, feed::Number>> resumable_;
+  std::optional<decltype(sim_.client<store::Store>().append().result().wait())> endless_;
+  std::uint64_t last_ = 0;
+  std::string failure_;
+};
+
 }  // namespace
 
 TEST_CASE("a stream that is still opening when its connection is replaced leaves the old connection") {
-  CHECK(testing::simulate(5, [](testing::simulation& sim) {
-    auto& starts = sim.make_fixture<std::vector<std::string>>();
-    sim.options.connections.max_connection_age = 300ms;
-    auto stream = sim.host<slow_opening_feed>(1, testing::node_name, &starts).follow(0, 0).result().wait();
-    sim.check(sim.eventually([&] { return starts.size() > 1; }, 1s), "the stream is resumed");
-    check_first_items(sim, stream);
-  }));
+  for (const auto* const seed : {"1", "2", "3", "4", "5"})
+    CHECK(testing::replay(seed, [](testing::simulation& sim) {
+      auto& starts = sim.make_fixture<std::vector<std::string>>();
+      auto& stream = sim.make_fixture<std::optional<stream_response<void, feed::Number>>>();
+      sim.options.cluster_key = test::key_of(1).to_text();
+      sim.host<slow_opening_feed>(1, testing::node_name, &starts);
+      sim.add("caller", 1, [](node&) {});
+      sim[1].client<feed::Feed>().follow(0, 0).then([&](auto opened) { stream.emplace(std::move(opened)); });
+      sim.check(sim.eventually([&] { return !starts.empty(); }), "the request reaches the replica");
+      test::use_new_key({&sim[0], &sim[1]}, 2);
+      sim.check(sim.eventually([&] { return starts.size() > 1; }, 32s), "the stream is resumed");
+      check_first_items(sim, stream.value());
+    }));
 }
 
 TEST_CASE("a stream that is still opening when its node starts to drain does not delay the shutdown") {
@@ -175,31 +236,82 @@ TEST_CASE("a stream that is still opening when its node starts to drain does not
   }));
 }
 
-TEST_CASE("a connection with open streams is replaced at its maximum age without failing a stream") {
-  auto options = lab::options_of("client");
-  options.connections.max_connection_age = 100ms;
-  streaming_pair nodes(lab::options_of("server"), options);
+TEST_CASE("a connection with open streams is replaced for a new key without failing a stream") {
+  auto server_options = lab::options_of("server"), options = lab::options_of("client");
+  server_options.cluster_key = options.cluster_key = test::key_of(1).to_text();
+  streaming_pair nodes(server_options, options);
   auto upload = nodes.client.client<store::Store>().append().result().wait();
   const byte_vector part(50'000);
   std::uint64_t uploaded = 0;
+  int rounds_since_replacement = 0;
+  test::use_new_key({&nodes.server, &nodes.client}, 2);
   REQUIRE(eventually([&] {
     nodes.read_resumable();
     REQUIRE(nodes.read_non_resumable() == "");
     REQUIRE(upload.send(part).wait());
     uploaded += part.size();
-    return nodes.counts->resumable_starts > 3;
+    return has_draining_connection(nodes.client) && ++rounds_since_replacement == 100;
   }));
   const auto stored = upload.finish().result().wait();
   CHECK(stored.value() == uploaded);
   { const auto dropped = std::move(nodes.non_resumable); }
   CHECK(eventually([&] { return nodes.counts->closed_by_reader == 1; }));
-  CHECK(eventually([&] {
-    const auto reply =
-        nodes.client.client<admin::Admin>().connections().to_node(nodes.client.self().node).result().wait();
-    for (const auto link : reply.value().getConnections())
-      if (link.getState() == "draining") return false;
-    return true;
+  { const auto dropped = std::move(nodes.resumable); }
+  CHECK(eventually([&] { return !has_draining_connection(nodes.client); }));
+}
+
+TEST_CASE("retiring a key fails no call of a client, and ends only the streams that cannot move") {
+  CHECK(testing::replay("1", [](testing::simulation& sim) {
+    sim.options.cluster_key = test::key_of(1).to_text();
+    rotation_traffic traffic(sim, [] {});
+    test::use_new_key({&sim[0]}, 2);
+    CHECK(traffic.run_for(40s) == "");
+    REQUIRE(test::send_key_command(sim[0], sim[0], test::keyring_of({2}), "retire " + test::id_of(1)) ==
+            code::ok);
+    CHECK(traffic.run_for(28s) == "");
+    CHECK(contains(traffic.run_for(4s), "cluster key was retired"));
+    const auto accepted = counter_of(sim[0], "connections_accepted");
+    traffic.run_for(40s);
+    CHECK(counter_of(sim[0], "connections_accepted") == accepted);
   }));
+}
+
+TEST_CASE("a connection ends when either side removes the other's CA, and a rotation fails no call") {
+  // The certificates must be valid both in the simulation's time and in OpenSSL's.
+  constexpr std::int64_t issued_at = 1'600'000'000;
+  const auto old_ca = security::create_ca("lab", 100 * test::year, issued_at);
+  const auto new_ca = security::create_ca("lab", 100 * test::year, issued_at);
+  const auto old_root = security::extract_roots(old_ca), new_root = security::extract_roots(new_ca);
+  const principal server{"lab", "node", "server-1"}, caller{"lab", "client", "test"};
+  const scratch_directory directory;
+  const auto issue = [&](const principal& subject, const std::string& ca, const std::string& extra_root) {
+    const auto path = (directory.path() / subject.name).string();
+    const auto pem = security::issue_certificate(ca, subject, 99 * test::year, issued_at).value();
+    REQUIRE(security::write_private_file("the certificate", path, pem + extra_root));
+    return path;
+  };
+  for (const auto& first_to_remove : {server, caller})
+    CHECK(testing::replay("1", [&](testing::simulation& sim) {
+      sim.options.cluster = "lab";
+      sim.options.cluster_key = test::key_of(1).to_text();
+      sim.options.trust.certificate = issue(server, old_ca, new_root);
+      rotation_traffic traffic(sim, [&] { sim.options.trust.certificate = issue(caller, old_ca, new_root); });
+      for (const auto& subject : {caller, server}) {
+        issue(subject, new_ca, old_root);
+        CHECK(traffic.run_for(2s) == "");
+      }
+      issue(first_to_remove, new_ca, "");  // a mistake that is undone in time
+      CHECK(traffic.run_for(5s) == "");
+      issue(first_to_remove, new_ca, old_root);
+      CHECK(traffic.run_for(2s) == "");
+      issue(first_to_remove, new_ca, old_root.substr(0, 100));  // a half-written file
+      CHECK(traffic.run_for(40s) == "");
+      CHECK(counter_of(sim[0], "inbound_credentials_ended") == 0);
+      issue(first_to_remove, new_ca, "");
+      CHECK(contains(traffic.run_for(33s),
+                     first_to_remove == caller ? "no longer trusted" : "may have revoked"));
+      CHECK((counter_of(sim[0], "inbound_credentials_ended") > 0) == (first_to_remove == server));
+    }));
 }
 
 TEST_CASE("a connection is replaced after a certificate renewal and never outlives its certificate" *

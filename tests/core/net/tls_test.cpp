@@ -214,7 +214,7 @@ TEST_CASE("the dialing side tries its next key after the peer rejects the primar
   };
   CHECK(handshake() == auth_rejection::this_credential);
   CHECK(handshake() == auth_rejection::none);
-  fixture.on_loop([&] { server_tls.set_keyring(both_keys); });
+  fixture.on_loop([&] { server_tls.set_keyring(both_keys, 0); });
   CHECK(handshake() == auth_rejection::none);
 }
 
@@ -293,6 +293,27 @@ TEST_CASE("the cluster key is still accepted during a migration to certificates"
   CHECK(reversed.io.on_loop([&] { return reversed.pair.a->authentication(); }) == peer_auth::key);
 }
 
+TEST_CASE("retiring a key starts one grace period for its connections, and erasing the key ends it") {
+  auto keys = keyring_of({1, 2});
+  tls_fixture fixture(keys, keys);
+  REQUIRE(fixture.wait_until_open());
+  const auto reload_at = [&](std::int64_t now) {
+    return fixture.io.on_loop([&] {
+      fixture.server_tls.set_keyring(keys, now);
+      return std::pair(fixture.pair.b->credentials(), fixture.pair.b->auth_expiry());
+    });
+  };
+  using state = std::pair<credential_state, std::int64_t>;
+  CHECK(reload_at(80) == state{credential_state::current, INT64_MAX});
+  REQUIRE(keys.use(test::key_of(2).id()));
+  CHECK(reload_at(90) == state{credential_state::replaced, INT64_MAX});
+  REQUIRE(keys.retire(test::key_of(1).id(), security::retirement::routine, test::today));
+  CHECK(reload_at(100) == state{credential_state::revoked, 130});
+  CHECK(reload_at(110) == state{credential_state::revoked, 130});
+  REQUIRE(keys.retire(test::key_of(1).id(), security::retirement::compromised, test::today));
+  CHECK(reload_at(120) == state{credential_state::revoked, 0});
+}
+
 TEST_CASE("switching to a new CA does not close existing connections") {
   const auto old_ca = security::create_ca("shop", hour, std::time(nullptr));
   const auto new_ca = security::create_ca("shop", hour, std::time(nullptr));
@@ -300,7 +321,7 @@ TEST_CASE("switching to a new CA does not close existing connections") {
   REQUIRE(fixture.wait_until_open());
   auto server_credentials = issue_credentials(new_ca, "cart-2");
   server_credentials.roots.push_back(issue_credentials(old_ca, "cart-2").roots[0]);
-  fixture.io.on_loop([&] { fixture.server_tls.set_credentials(server_credentials); });
+  fixture.io.on_loop([&] { fixture.server_tls.set_credentials(server_credentials, 0); });
   fixture.io.on_loop([&] { fixture.pair.b_events.received.clear(); });
   fixture.io.on_loop([&] { return send_bytes(*fixture.pair.a, 10, 1); });
   CHECK(fixture.io.eventually([&] { return fixture.pair.b_events.received.size() == 1; }));

@@ -15,6 +15,7 @@
 
 #include "balancing/replica_table.hpp"
 #include "core/api/lab.hpp"
+#include "core/node/key_commands.hpp"
 #include "node/node_access.hpp"
 
 using namespace troupe;
@@ -24,17 +25,18 @@ namespace {
 
 /// Two replicas of the same service and one caller.
 struct three_nodes {
-  /// `drain_timeout` applies to the replicas, and `max_connection_age` to the caller's connections.
-  explicit three_nodes(duration drain_timeout = 20s, duration max_connection_age = 12h) {
+  /// `drain_timeout` applies to the replicas.
+  explicit three_nodes(duration drain_timeout = 20s, const std::string& cluster_key = "") {
     for (const auto* name : {"one", "two"}) {
       auto options = lab::options_of(name);
       options.drain_timeout = drain_timeout;
+      options.cluster_key = cluster_key;
       if (!servers.empty()) options.join = {lab::address_of(*servers[0])};
       servers.push_back(std::make_unique<node>(options));
       lab::host_bench(*servers.back(), bench_state);
     }
     auto options = lab::options_of("caller", {lab::address_of(*servers[0])});
-    options.connections.max_connection_age = max_connection_age;
+    options.cluster_key = cluster_key;
     caller = std::make_unique<node>(options);
     REQUIRE(eventually([&] { return lab::known_replica_count(*caller, "lab.Bench") == 2; }));
     bench = std::make_unique<client<lab::Bench>>(caller->client<lab::Bench>());
@@ -171,8 +173,8 @@ TEST_CASE("idempotent calls succeed while connections are lost repeatedly") {
   CHECK(failed == 0);
 }
 
-TEST_CASE("connections are replaced at their maximum age without losing a call") {
-  three_nodes cluster(20s, 100ms);
+TEST_CASE("connections are replaced for a new primary key without losing a call") {
+  three_nodes cluster(20s, test::key_of(1).to_text());
   std::vector<std::future<call_outcome>> held;
   for (int i = 0; i < 20; ++i) held.push_back(start_call(cluster.bench->charge(1)));
   REQUIRE(eventually([&] { return cluster.bench_state->executed == 20; }));
@@ -194,6 +196,7 @@ TEST_CASE("connections are replaced at their maximum age without losing a call")
       return accepted_connections(*cluster.servers[0]) >= before + replacements;
     });
   };
+  test::use_new_key({cluster.servers[0].get(), cluster.servers[1].get(), cluster.caller.get()}, 2);
   CHECK(call_until(1));
   cluster.bench_state->release = true;
   for (auto& future : held) CHECK(future.get().status == code::ok);

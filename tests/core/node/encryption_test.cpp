@@ -13,7 +13,7 @@
 #include <troupe/admin.troupe.hpp>
 
 #include "core/api/lab.hpp"
-#include "membership/encryption/packet_aead.hpp"
+#include "core/node/key_commands.hpp"
 #include "net/security/keyring_file.hpp"
 
 using namespace troupe;
@@ -92,20 +92,7 @@ struct encrypted_cluster {
   }
   /// Encrypts and sends a keyring command, as `troupe keyring` does, and returns the status code.
   code send_command(const node& target, const security::keyring& keys, const std::string& command) const {
-    security::packet_aead aead(target.cluster(), security::generate_salt(), 1);
-    const auto encrypted = aead.seal(*keys.primary(), security::content_type::command,
-                                     security::recipient::for_node(target.self()), 0,
-                                     {reinterpret_cast<const std::byte*>(command.data()), command.size()});
-    const auto reply =
-        nodes[0]
-            ->client<admin::Admin>()
-            .updateKeyring([&](auto params) {
-              params.setCommand({reinterpret_cast<const kj::byte*>(encrypted.data()), encrypted.size()});
-            })
-            .to_node(target.self().node)
-            .result()
-            .wait();
-    return reply ? code::ok : reply.error().code;
+    return test::send_key_command(*nodes[0], target, keys, command);
   }
   std::uint64_t counter(const node& target, const std::string& name) const {
     const auto connections =

@@ -84,7 +84,7 @@ TEST_CASE("a drain waits for a slow caller to read a large response until the dr
 
 TEST_CASE("the memory for partial frames is bounded across all connections" * doctest::test_suite("slow")) {
   server_fixture fixture([](auto& options) {
-    options.server.max_memory_bytes = 12u << 20;
+    options.max_memory_bytes = 12u << 20;
     tune(options).server.max_peer_bytes = 224u << 20;
   });
   std::vector<std::unique_ptr<raw_peer>> peers;
@@ -125,4 +125,34 @@ TEST_CASE("handlers pause while a caller does not read and resume without losing
     REQUIRE(response);
     CHECK_FALSE(wire::read_reply(*response).value().failed);
   }
+}
+
+TEST_CASE("large responses count against their caller's memory budget until it drops them") {
+  bool is_local = false;
+  SUBCASE("from another node") {}
+  SUBCASE("from the same node") { is_local = true; }
+  server_fixture fixture([&](auto& options) { options.max_memory_bytes = is_local ? 8u << 20 : 0; });
+  auto options = lab::options_of("small", {lab::address_of(*fixture.server)});
+  options.max_memory_bytes = 4u << 20;
+  node other(options);
+  auto& caller = is_local ? *fixture.server : other;
+  REQUIRE(eventually([&] { return lab::known_replica_count(caller, "lab.Bench") == 1; }));
+  const auto fetch = [bench = caller.client<lab::zero_copy::Bench>()](std::uint32_t size) {
+    return bench.bulk([&](auto params) { params.setBytes(size); }).timeout(20s).result().wait();
+  };
+  {
+    const auto held = fetch(3u << 20), excess = fetch(3u << 20);
+    REQUIRE(held);
+    REQUIRE_FALSE(excess);
+    CHECK(excess.error().message.find("max_memory_bytes") != std::string::npos);
+    CHECK(excess.error().may_have_executed);
+    CHECK(fetch(10));
+  }
+  CHECK(eventually([&] { return bool(fetch(3u << 20)); }));
+}
+
+TEST_CASE("a node does not start with a memory budget that lacks its unit") {
+  auto options = lab::options_of("small");
+  options.max_memory_bytes = 512;
+  CHECK_THROWS_WITH(node{options}, doctest::Contains("max_memory_bytes is 512"));
 }

@@ -7,7 +7,7 @@ using namespace troupe;
 using troupe::server::connection_registry;
 
 TEST_CASE("a new connection goes to the event loop with the fewest connections") {
-  connection_registry registry({}, 1u << 20, 3);
+  connection_registry registry({}, 1u << 20, 3, {std::make_shared<troupe::runtime::budget>(1u << 30)});
   const auto source = *parse_endpoint("192.0.2.1:7000");
   std::array<std::vector<server::connection_id>, 3> by_loop;
   for (int i = 0; i < 6; ++i) {
@@ -23,7 +23,7 @@ TEST_CASE("a new connection goes to the event loop with the fewest connections")
 }
 
 TEST_CASE("the calls of clients that each subscribe first are spread over all event loops") {
-  connection_registry registry({}, 1u << 20, 2);
+  connection_registry registry({}, 1u << 20, 2, {std::make_shared<troupe::runtime::budget>(1u << 30)});
   const auto source = *parse_endpoint("192.0.2.1:7000");
   std::array<int, 2> calling{};
   for (int client = 0; client < 20; ++client) {
@@ -39,7 +39,7 @@ TEST_CASE("the limits on connections and handshakes apply to all event loops tog
   server::options options;
   options.max_connections = 3;
   options.max_pending_handshakes = 2;
-  connection_registry registry(options, 1u << 20, 4);
+  connection_registry registry(options, 1u << 20, 4, {std::make_shared<troupe::runtime::budget>(1u << 30)});
   const auto add = [&] { return *registry.add(*parse_endpoint("192.0.2.1:7000")); };
   const auto first = add(), second = add(), third = add(), fourth = add();
   CHECK_FALSE(second.evicted);

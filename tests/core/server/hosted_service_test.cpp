@@ -14,7 +14,7 @@ TEST_CASE("a service report contains the counters and timings and the number of 
   (void)service.instances[0].lifecycle.on_crash(now);
   service.admission.lifecycle().on_launch(now);
   service.admission.lifecycle().on_ready();
-  admission::admission_controller controller(1000, 1);
+  admission::admission_controller controller(1);
   for (int i = 0; i < 3; ++i) (void)controller.admit(service.admission, {});
   controller.release(service.admission, {.work = 1, .concurrency = 1}, admission::request_outcome::failed);
   service.admission.count_rejection({admission::reject_reason::in_flight_limit});

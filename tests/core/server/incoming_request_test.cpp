@@ -53,8 +53,6 @@ TEST_CASE("a request exposes the admission parameters that its caller set") {
   CHECK(admission_input.criticality == rpc::criticality::sheddable);
   CHECK(request->head.kind() == rpc::attempt_kind::subsequent);
   CHECK(admission_input.redirect_threshold == 4);
-  CHECK(admission_input.bytes == request->message.bytes());
-  CHECK(admission_input.bytes > 0);
 }
 
 TEST_CASE("an admitted request returns to the server with its outcome wherever it is dropped") {

@@ -53,7 +53,8 @@ struct test_client {
 /// complete them explicitly.
 class ingress_fixture {
  public:
-  explicit ingress_fixture(const server::options& options = {}) : config(options) {
+  explicit ingress_fixture(const server::options& options = {}, std::size_t memory_bytes = 1u << 30)
+      : config(options), usage{{std::make_shared<runtime::budget>(memory_bytes)}} {
     auto sockets = net::listen_on(*parse_endpoint("127.0.0.1:0"));
     REQUIRE(sockets);
     address = sockets->bound;
@@ -169,8 +170,8 @@ class ingress_fixture {
   service_table services;
   hosted_service* echo = nullptr;
   std::vector<wire::frame> local_responses;
-  connection_registry registry{config, shared.connection_limits.frames.max_message_size, 1};
-  node_usage usage{config};
+  node_usage usage;
+  connection_registry registry{config, shared.connection_limits.frames.max_message_size, 1, usage.memory};
   request_dispatcher dispatcher{
       shared,
       io.loop(),

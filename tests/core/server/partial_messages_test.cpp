@@ -73,14 +73,15 @@ struct large_senders {
 
 TEST_CASE("large messages that together exceed a limit all arrive and do not block small ones") {
   server::options options;
+  std::size_t memory_bytes = 1u << 30;
   auto peer_count = large_senders::peers::single;
   SUBCASE("the per-peer limit is exceeded") { options.max_peer_bytes = 8u << 20; }
   SUBCASE("the per-node limit is exceeded") {
-    options.max_memory_bytes = 3u << 20;
+    memory_bytes = 3u << 20;
     options.max_peer_bytes = 224u << 20;
     peer_count = large_senders::peers::many;
   }
-  ingress_fixture fixture(options);
+  ingress_fixture fixture(options, memory_bytes);
   large_senders senders(fixture, 12, peer_count);
   REQUIRE(senders.stall());
   std::uint64_t received = 0;
@@ -93,6 +94,7 @@ TEST_CASE("large messages that together exceed a limit all arrive and do not blo
 
 TEST_CASE("a connection with a stalled message is closed but those that waited for it are not") {
   server::options options;
+  std::size_t memory_bytes = 1u << 30;
   auto peer_count = large_senders::peers::single;
   duration timeout = 1s;
   SUBCASE("at the per-peer limit it is closed after the idle timeout") {
@@ -100,11 +102,11 @@ TEST_CASE("a connection with a stalled message is closed but those that waited f
     timeout += options.idle_timeout;
   }
   SUBCASE("at the per-node limit it is closed at the next check") {
-    options.max_memory_bytes = 3u << 20;
+    memory_bytes = 3u << 20;
     options.max_peer_bytes = 224u << 20;
     peer_count = large_senders::peers::many;
   }
-  ingress_fixture fixture(options);
+  ingress_fixture fixture(options, memory_bytes);
   large_senders senders(fixture, 12, peer_count);
   REQUIRE(senders.stall());
   const auto now = runtime::now();

@@ -16,20 +16,27 @@ namespace {
 
 constexpr std::size_t mebibyte = 1u << 20;
 
-std::shared_ptr<peer_budget> budget_of_64_mib(
-    const std::shared_ptr<runtime::budget>& node = std::make_shared<runtime::budget>(1024 * mebibyte)) {
+memory_shares node_of(std::size_t mebibytes = 1024) {
+  return {std::make_shared<runtime::budget>(mebibytes * mebibyte)};
+}
+
+std::shared_ptr<peer_budget> budget_of_64_mib(const memory_shares& node = node_of()) {
   return std::make_shared<peer_budget>(64 * mebibyte, mebibyte, node);
 }
 
 }  // namespace
 
-TEST_CASE("the default memory limits follow the container's memory, up to a maximum") {
-  const memory_limits small({}, 384 * mebibyte), large({}, 64'000 * mebibyte);
-  CHECK((small.per_use == 32 * mebibyte && small.per_peer == 28 * mebibyte));
-  CHECK((large.per_use == 256 * mebibyte && large.per_peer == 224 * mebibyte));
-  const memory_limits configured({{.max_memory_bytes = 3072 * mebibyte}}, 384 * mebibyte);
-  CHECK((configured.per_use == 1024 * mebibyte && configured.per_peer == 896 * mebibyte));
-  CHECK(memory_limits({{}, {.max_peer_bytes = 1}}).per_peer == 8 * mebibyte);
+TEST_CASE("all memory of all peers counts against the node's budget until it is released") {
+  const auto node = node_of(16);
+  std::vector<runtime::permit> held;
+  const auto first = budget_of_64_mib(node), second = budget_of_64_mib(node);
+  for (const auto use :
+       {&peer_budget::requests, &peer_budget::streams, &peer_budget::responses, &peer_budget::buffers})
+    for (const auto& peer : {first, second}) held.push_back(charge_peer(peer, use, 2 * mebibyte));
+  CHECK(node.total->used() == 16 * mebibyte);
+  CHECK_FALSE(first->may_keep_response(mebibyte));
+  held.clear();
+  CHECK(node.total->used() == 0);
 }
 
 TEST_CASE("a budget applies backpressure before it discards responses and recovers afterwards") {
@@ -85,14 +92,13 @@ TEST_CASE("requests may use half of a budget and a single message always fits") 
   const auto held = charge_peer(budget, &peer_budget::requests, 31 * mebibyte);
   CHECK(budget->can_admit(mebibyte));
   CHECK_FALSE(budget->can_admit(mebibyte + 1));
-  const auto small =
-      std::make_shared<peer_budget>(8 * mebibyte, 64 * mebibyte, std::make_shared<runtime::budget>(0));
+  const auto small = std::make_shared<peer_budget>(8 * mebibyte, 64 * mebibyte, node_of(0));
   const auto arriving = charge_peer(small, &peer_budget::buffers, 65 * mebibyte);
   CHECK(small->may_read());
 }
 
 TEST_CASE("a full node backlog applies backpressure only to peers with unsent responses") {
-  const auto node = std::make_shared<runtime::budget>(10 * mebibyte);
+  const auto node = node_of(30);
   const auto first = budget_of_64_mib(node), second = budget_of_64_mib(node), idle = budget_of_64_mib(node);
   const auto first_charge = charge_peer(first, &peer_budget::responses, 8 * mebibyte);
   CHECK_FALSE(first->is_backlogged());
@@ -130,7 +136,7 @@ TEST_CASE("waiting producers resume in batches starting with the oldest and poll
 
 TEST_CASE("a peer and an address may each use half of the connections") {
   const auto address = *parse_endpoint("10.0.0.1:1"), other_address = *parse_endpoint("10.0.0.2:1");
-  peer_table peers({{.max_connections = 200}}, mebibyte);
+  peer_table peers({{.max_connections = 200}}, mebibyte, node_of());
   for (int i = 0; i < 100; ++i) REQUIRE(peers.add_connection("greedy", address));
   CHECK(peers.add_connection("greedy", other_address).error().message.find("server.max_connections") !=
         std::string::npos);
@@ -145,7 +151,7 @@ TEST_CASE("a peer's budget survives a reconnect and is removed once it is unused
   const principal certificate{"shop", "client", "ann"};
   const auto name = peer_table::name_of(&certificate, {1}, address);
   CHECK(name == peer_table::name_of(&certificate, {2}, *parse_endpoint("10.0.0.2:1")));
-  peer_table peers({}, mebibyte);
+  peer_table peers({}, mebibyte, node_of());
   auto running = charge_peer(peers.add_connection(name, address).value(), &peer_budget::requests, 5);
   peers.remove_connection(name, address);
   peers.prune();

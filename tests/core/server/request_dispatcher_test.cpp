@@ -75,7 +75,7 @@ struct dispatcher_fixture {
   int drain_notifications = 0;
   hosted_service echo;
   client_session local;
-  node_usage usage{server::options()};
+  node_usage usage{{shared.memory}};
   request_dispatcher dispatcher{
       shared,
       engine.loop(),
@@ -309,8 +309,7 @@ namespace {
 /// Gives the fixture's caller a memory budget of 8 MiB.
 std::shared_ptr<peer_budget> limit_caller(dispatcher_fixture& fixture) {
   auto limited = *fixture.local.caller;
-  limited.budget =
-      std::make_shared<peer_budget>(8u << 20, 1u << 20, std::make_shared<runtime::budget>(1u << 30));
+  limited.budget = std::make_shared<peer_budget>(8u << 20, 1u << 20, fixture.usage.memory);
   fixture.local.caller = std::make_shared<const sender>(limited);
   return limited.budget;
 }
@@ -351,7 +350,7 @@ TEST_CASE("the error for a caller over its memory budget names the option") {
   dispatcher_fixture fixture;
   const auto budget = limit_caller(fixture);
   SUBCASE("a new request is rejected without being executed") {
-    const auto streams = charge_peer(budget, &peer_budget::requests, 4u << 20);
+    const auto others = charge_peer(budget, &peer_budget::requests, 4u << 20);
     fixture.send();
     CHECK(fixture.last_failure().outcome == rpc::attempt_outcome::rejected);
   }
@@ -367,7 +366,7 @@ TEST_CASE("the error for a caller over its memory budget names the option") {
   }
   const auto failure = fixture.last_failure();
   CHECK(failure.code == code::resource_exhausted);
-  CHECK(failure.message.find("server.max_memory_bytes") != std::string::npos);
+  CHECK(failure.message.find("max_memory_bytes") != std::string::npos);
 }
 
 TEST_CASE("a request with aliased pointers fails before any handler sees it") {

@@ -1,4 +1,5 @@
 // Tests that `troupe top`, `troupe graph`, `troupe stats` and the dashboard report the same error rate.
+#include <algorithm>
 #include <chrono>
 #include <set>
 #include <stop_token>
@@ -46,6 +47,9 @@ TEST_CASE("all tools report the same error rate") {
 
   const auto top = cli.run_ok("top --interval 3s --duration 3s -o json").as_json();
   CHECK(error_rates_of(top.at("methods"), "service") == expected);
+  CHECK(std::ranges::any_of(top.at("gateways"), [&](const json& row) {
+    return row.at("method") == "greet" && row.at("reason") == (is_hedged ? "completed" : "upstream");
+  }));
   const auto graph = cli.run_ok("graph --duration 3s -o json").as_json();
   CHECK(error_rates_of(graph.at("calls"), "to") == expected);
   for (const std::string node : {"greeter-1", "greeter-2"}) {

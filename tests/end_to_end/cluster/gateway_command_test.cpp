@@ -19,7 +19,7 @@ TEST_CASE("up exposes all methods and prints a notice unless the cluster file se
     CHECK(contains(cli.run_ok("up .").out, "exposes all methods") != is_restricted);
     const auto url = cli.run_ok("ps -o json").as_json().at("http").get<std::string>();
     const auto gateway = troupe::parse_endpoint(url.substr(std::string("http://").size())).value();
-    CHECK(raw_http::post(gateway, "/hello.Greeter/greet", "{}").status == (is_restricted ? 404 : 200));
+    CHECK(raw_http::post(gateway, "/hello.Greeter/greet", "{}").status == (is_restricted ? 503 : 200));
     CHECK(contains(cli.run_ok("logs gateway-1").out, "add 'hello.Greeter.*' to gateway.expose") ==
           is_restricted);
     CHECK(raw_http::get(gateway, "/api/members").status == 200);
@@ -31,6 +31,7 @@ TEST_CASE("up rejects anonymous requests if the cluster file configures JWTs") {
   cli.directory().write(
       "cluster.toml",
       "[gateway.jwt]\njwks = 'http://127.0.0.1:1/keys'\nissuer = 'idp'\naudiences = ['api']\n"
+      "other_issuers = ['partner: issuer=other jwks=http://127.0.0.1:1/other audiences=a audiences=b']\n"
       "[cluster]\nname = 'door'\n[[node]]\nname = 'greeter'\nrun = 'hello_greeter'");
   const auto output = cli.run_ok("up .").out;
   const auto token_start = output.find(": ", output.find("Operator token")) + 2;
@@ -38,6 +39,11 @@ TEST_CASE("up rejects anonymous requests if the cluster file configures JWTs") {
   const auto url = cli.run_ok("ps -o json").as_json().at("http").get<std::string>();
   const auto gateway = troupe::parse_endpoint(url.substr(std::string("http://").size())).value();
   CHECK(raw_http::post(gateway, "/hello.Greeter/greet", "{}").status == 401);
+  // {"alg":"EdDSA"} and {"iss":"other","aud":"b","exp":9e9}. The issuer is known, but its keys are
+  // unavailable.
+  const std::string partner = "eyJhbGciOiJFZERTQSJ9.eyJpc3MiOiJvdGhlciIsImF1ZCI6ImIiLCJleHAiOjllOX0.AA";
+  CHECK(raw_http::post(gateway, "/hello.Greeter/greet", "{}", {"Authorization: Bearer " + partner}).status ==
+        503);
   CHECK(raw_http::post(gateway, "/hello.Greeter/greet", "{}", {"Authorization: Bearer " + token}).status ==
         200);
 }

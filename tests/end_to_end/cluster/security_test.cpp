@@ -136,16 +136,13 @@ TEST_CASE("a cluster with certificates enforces its allow rules and can-i report
 
 TEST_CASE("no call fails while keys and certificates and the root CA are rotated under load") {
   const cli_fixture cli;
-  // Limit the age of connections, because only new handshakes use the new credentials.
-  cli.directory().write(
-      "cluster.toml",
-      "[cluster]\nname = 'moving'\ncertificates = true\n[connections]\nmax_connection_age = '200ms'\n"
-      "[[node]]\nname = 'greeter'\nrun = 'hello_greeter'\nreplicas = 3\n");
+  cli.directory().write("cluster.toml",
+                        "[cluster]\nname = 'moving'\ncertificates = true\n"
+                        "[[node]]\nname = 'greeter'\nrun = 'hello_greeter'\nreplicas = 3\n");
   const auto up = cli.run_ok("up --no-gateway . -o json").as_json();
   const auto state_directory = (cli.directory().path() / ".troupe/moving").string();
   troupe::node_options options{.keyring = state_directory + "/keys/greeter-1", .log = {.level = "off"}};
   options.trust.certificate = state_directory + "/certificates/operator.pem";
-  options.connections.max_connection_age = std::chrono::milliseconds(200);
   const auto caller = troupe::connect(up.at("nodes")[0].at("address").get<std::string>(), options);
   troupe::load::generator load(
       troupe::load::steady_rate(2000),

@@ -73,7 +73,9 @@ node = cluster.start_node("attach", "troupe", "attach", f"127.0.0.1:{port}", "--
                           "--proto", PROTO, "-I", PROTO.parent)
 node.read_address()
 cluster.replicas.append(node)
-gateway = cluster.start_gateway("--gateway.allowed_metadata", "x-grpc-test-*", "--gateway.allow_anonymous", "true",
+# Two cases expect the message of an UNKNOWN error, which a public gateway hides.
+gateway = cluster.start_gateway("--gateway.error_detail", "full",
+                                "--gateway.allowed_metadata", "x-grpc-test-*", "--gateway.allow_anonymous", "true",
                                 service="grpc.testing.TestService")
 client = [DIRECTORY / "bin/client", "--server_host=127.0.0.1", f"--server_port={gateway.address.partition(':')[2]}"]
 failed = [case for case in CASES

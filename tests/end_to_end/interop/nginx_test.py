@@ -38,7 +38,8 @@ cluster = harness.Cluster()
 cluster.start_replica()
 http_gateway = cluster.start_gateway("--gateway.trusted_proxies", "127.0.0.1/32", "--gateway.access_log", "true",
                                      path_prefix="/rpc")
-HTTP_PROXY, GRPC_PROXY = start_nginx(http_gateway.address, cluster.start_gateway().address)
+grpc_gateway, backup = cluster.start_gateway(), cluster.start_gateway()
+HTTP_PROXY, GRPC_PROXY = start_nginx(http_gateway.address, f"{grpc_gateway.address}; server {backup.address} backup")
 URL = f"http://{HTTP_PROXY}/rpc"
 probe = connect(GRPC_PROXY)
 
@@ -95,6 +96,16 @@ class GrpcPass(unittest.TestCase):
         self.assertEqual((error.code(), problem_of(error).reason), (grpc.StatusCode.NOT_FOUND, "requested"))
         error = error_of(lambda: probe.Echo(rpc.EchoRequest(data=bytes(2 << 20))))
         self.assertEqual(error.code(), grpc.StatusCode.UNAUTHENTICATED)
+
+    def test_calls_go_to_another_gateway_while_one_drains(self):
+        call = probe.Hold.future(rpc.HoldRequest(id="drain"), metadata=[AUTHORIZATION])
+        wait_for_handler(probe, "drain", running=True)
+        grpc_gateway.process.terminate()
+        harness.wait_until(lambda: not subprocess.check_output(["ss", "-Hltn", "src", grpc_gateway.address]),
+                           "the gateway has stopped listening")
+        for _ in range(10):
+            self.assertEqual(probe.Echo(rpc.EchoRequest(text="hi"), **CALL).text, "hi")
+        self.assertTrue(call.cancel(), "the drain has ended a call in flight")
 
     def test_cancellation(self):
         call = probe.Hold.future(rpc.HoldRequest(id="grpc_pass"), metadata=[AUTHORIZATION])

@@ -16,7 +16,7 @@ CLANG = "clang++-19"
 OPTIONS = ["-fsyntax-only", "-w", "-x", "c++-header"]
 ERROR = re.compile(r"^([^:\n]+):(\d+):\d+: (?:fatal )?error: (.*)$", re.MULTILINE)
 # These files need an optional package, or are built outside this project.
-OPTIONAL = re.compile(r"tools/attach/(?!core/)|tools/dev/benchmarks/echo/grpc_"
+OPTIONAL = re.compile(r"tools/dev/benchmarks/(echo/)?grpc_"
                       r"|tests/end_to_end/package/(outside|embedded)/|examples/starter/")
 
 

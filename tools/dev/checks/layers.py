@@ -27,7 +27,7 @@ LIBRARY_INCLUDES = [
     (r"caf/", "caf"),
     (r"capnp/|kj/", "capnp"), (r"troupe/\w+\.(capnp\.h|troupe\.hpp)$", "idl"),
     (r"spdlog/|fmt/", "spdlog"), (r"CLI/", "cli"), (r"toml\+\+/", "toml"), (r"nlohmann/", "json"), (r"tsl/", "tsl"),
-    (r"prometheus/", "prometheus"), (r"sqlite3\.h$", "sqlite"), (r"libpq-fe\.h$", "postgres"), (r"cjose/", "cjose"),
+    (r"prometheus/", "prometheus"), (r"sqlite3\.h$", "sqlite"), (r"libpq-fe\.h$", "postgres"),
     (r"boost/", "beast"), (r"nghttp2/", "nghttp2"), (r"zlib\.h$", "zlib"), (r"google/protobuf/", "protobuf"),
     (r"openssl/", "openssl"), (r"xxh(ash|3)\.h$", "xxhash"), (r"arpa/inet\.h$", "addresses system"),
     (r"backtrace\.h$", "backtrace"), (r"(sys|netinet|net|arpa|linux|bits|sanitizer)/|\w+\.h$", "system")]

@@ -32,7 +32,7 @@ is_debian_12() { grep -qs '^12' /etc/debian_version; }
 if is_debian_12 && [ -z "${CXX:-}" ]; then core_packages+=(clang-19); fi
 packages=(
   "${core_packages[@]}" robin-map-dev libsqlite3-dev libpq-dev
-  prometheus-cpp-dev libcjose-dev libnghttp2-dev zlib1g-dev libjs-chart.js libprotobuf-dev libprotoc-dev
+  prometheus-cpp-dev libnghttp2-dev zlib1g-dev libjs-chart.js libprotobuf-dev libprotoc-dev
 )
 
 needs_components=true

@@ -84,11 +84,7 @@ troupe_add_package(development libtroupe-dev libdevel
   "${all_libraries}, capnproto, libcapnp-dev (>= 0.9.2), libspdlog-dev, libssl-dev, pkgconf, zlib1g-dev")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS "troupe, g++ (>= 4:13) | clang-19, cmake, make, libcaf-dev")
 troupe_add_package(command troupe net
-  "Command-line tool to run, inspect and call clusters, with an HTTP gateway." "")
-if(TARGET troupe_attach)
-  troupe_add_package(attach troupe-attach net
-    "Makes a gRPC server in any language a replica of a Troupe cluster." "")
-endif()
+  "Command-line tool to run, inspect and call clusters, with a gateway and a gRPC sidecar." "")
 list(FILTER library_packages EXCLUDE REGEX testing)
 list(JOIN library_packages ", " example_libraries)
 troupe_add_package(examples troupe-examples devel

@@ -1,5 +1,5 @@
 // `troupe attach` runs the program troupe-attach, which makes a gRPC server a replica. That program is
-// separate, so that this one does not depend on gRPC.
+// separate, so that this one does not depend on the gateway.
 #include <algorithm>
 #include <string>
 #include <vector>

@@ -60,9 +60,40 @@ std::vector<top_row> compute_top_rows(const traffic_sample& sample, const std::s
   return rows;
 }
 
+/// The outcomes of the requests to all gateways, each with its rate. Rejections come first.
+using gateway_rows = std::vector<std::pair<cluster_view::gateway_outcome, double>>;
+
+gateway_rows compute_gateway_rows(const traffic_sample& sample, const std::string& only_service) {
+  gateway_rows rows;
+  for (const auto& [outcome, count] : sample.gateways.requests)
+    if (count > 0 && (only_service.empty() || outcome.service == only_service))
+      rows.emplace_back(outcome, count / sample.seconds);
+  std::ranges::stable_sort(rows, {},
+                           [](const auto& row) { return std::pair(!row.first.is_rejection(), -row.second); });
+  return rows;
+}
+
+void print_hidden_rows(std::size_t rows, std::size_t max_rows) {
+  if (rows > max_rows) std::printf("%zu more rows are hidden; raise --limit to show them\n", rows - max_rows);
+}
+
 std::string format_rounded(double number) { return format_fixed(number, number < 10 ? 1 : 0); }
 
-void print_top_table(const std::vector<top_row>& rows, std::size_t max_rows) {
+void print_gateway_table(const gateway_rows& rows, std::size_t max_rows) {
+  std::puts("");
+  table output(
+      {{"METHOD AT GATEWAYS"}, {"PORT"}, {"REQUESTS/S", align::right}, {"STATUS"}, {"CODE"}, {"REASON"}});
+  for (std::size_t i = 0; i < std::min(rows.size(), max_rows); ++i) {
+    const auto& [outcome, rate] = rows[i];
+    output.add_row({outcome.target(), outcome.port, format_rounded(rate), outcome.status,
+                    to_string(outcome.error_code),
+                    outcome.is_rejection() ? cell(outcome.reason, color::yellow) : cell(outcome.reason)});
+  }
+  output.print();
+  print_hidden_rows(rows.size(), max_rows);
+}
+
+void print_top_table(const std::vector<top_row>& rows, const gateway_rows& outcomes, std::size_t max_rows) {
   if (::isatty(STDOUT_FILENO) == 1) std::fputs("\x1b[H\x1b[J", stdout);
   table output({{"METHOD"},
                 {"REPLICA"},
@@ -80,13 +111,13 @@ void print_top_table(const std::vector<top_row>& rows, std::size_t max_rows) {
   }
   output.print();
   if (rows.empty()) std::puts("no calls were observed");
-  if (rows.size() > max_rows)
-    std::printf("%zu more rows are hidden; raise --limit to show them\n", rows.size() - max_rows);
+  print_hidden_rows(rows.size(), max_rows);
+  if (!outcomes.empty()) print_gateway_table(outcomes, max_rows);
   std::fflush(stdout);
 }
 
-void print_top_json(const std::vector<top_row>& rows) {
-  json methods = json::array();
+void print_top_json(const std::vector<top_row>& rows, const gateway_rows& outcomes) {
+  json methods = json::array(), gateways = json::array();
   for (const auto& row : rows)
     methods.push_back(json::object({{"service", row.service},
                                     {"method", row.method},
@@ -96,7 +127,17 @@ void print_top_json(const std::vector<top_row>& rows) {
                                     {"p50Micros", row.percentile_micros(.5)},
                                     {"p99Micros", row.percentile_micros(.99)},
                                     {"errorShare", row.calls.error_share()}}));
-  std::puts(format_json(json::object({{"methods", std::move(methods)}}), layout::one_line).c_str());
+  for (const auto& [outcome, rate] : outcomes)
+    gateways.push_back(json::object({{"service", outcome.service},
+                                     {"method", outcome.method},
+                                     {"port", outcome.port},
+                                     {"requestsPerSecond", rate},
+                                     {"status", outcome.status},
+                                     {"code", to_string(outcome.error_code)},
+                                     {"reason", outcome.reason}}));
+  std::puts(format_json(json::object({{"methods", std::move(methods)}, {"gateways", std::move(gateways)}}),
+                        layout::one_line)
+                .c_str());
   std::fflush(stdout);
 }
 
@@ -107,8 +148,11 @@ void run_top(const common_options& common, const top_options& options) {
   const until_interrupted interrupt_guard(options.run_time);
   while (interrupt_guard.should_continue()) {
     interrupt_guard.pause(options.interval);
-    const auto rows = compute_top_rows(sampler.next(), options.service);
-    common.format == format::json ? print_top_json(rows) : print_top_table(rows, options.max_rows);
+    const auto sample = sampler.next();
+    const auto rows = compute_top_rows(sample, options.service);
+    const auto outcomes = compute_gateway_rows(sample, options.service);
+    common.format == format::json ? print_top_json(rows, outcomes)
+                                  : print_top_table(rows, outcomes, options.max_rows);
   }
 }
 

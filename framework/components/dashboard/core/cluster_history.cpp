@@ -107,11 +107,6 @@ void cluster_history::add_poll(poll_result poll) {
     }
     if (node.departed_at || response == poll.statuses.end()) node.status.reset();
   }
-  for (const auto& [service, count] : poll.unavailable_calls) {
-    client_counters counters;
-    counters.calls.by_code[static_cast<std::size_t>(code::unavailable)] = count;
-    add_client_counters(service, counters);
-  }
   end_interval(elapsed);
   drop_old_data();
 }
@@ -210,6 +205,7 @@ void cluster_history::drop_departed() {
 // --- Counters ------------------------------------------------------------------------------------------
 
 void cluster_history::begin_interval() {
+  gateway_intervals_.push_back({now(), {}});
   for (auto& [name, node] : nodes_) node.points.emplace_back();
   for (auto& [name, service] : services_) {
     service.intervals.push_back({now(), {}});
@@ -261,6 +257,7 @@ replica_history* cluster_history::find_replica(const std::string& service, const
 // Only the replicas in the member list are counted, so a node cannot add any number of series.
 void cluster_history::add_counters(const std::string& name, const node_status& status,
                                    const node_status& previous, double scale) {
+  add(gateway_intervals_.back().counters, increase(status.gateway, previous.gateway, scale));
   for (const auto& [service, hosted] : status.hosted) {
     auto* const replica = find_replica(service, name);
     if (replica == nullptr) continue;
@@ -336,6 +333,14 @@ void cluster_history::end_interval(duration elapsed) {
   if (!services_.empty() &&
       std::ranges::all_of(services_, [](const auto& service) { return lacks_counters(service.second); }))
     mark_rates_unknown(cluster_points_.back());
+  const auto gateway_rate = [&](auto is_selected) {
+    return seconds > 0
+               ? static_cast<float>(gateway_intervals_.back().counters.calls(is_selected).total() / seconds)
+               : no_data;
+  };
+  gateway_points_.push_back(
+      {gateway_rate(&gateway_outcome::is_external), gateway_rate(&gateway_outcome::is_rejection)});
+  drop_intervals(gateway_intervals_, window_start());
   // The window begins with the last poll before its first interval ended.
   const auto first_in_window = std::ranges::upper_bound(times_, window_start());
   window_seconds_ =
@@ -348,6 +353,7 @@ void cluster_history::drop_old_data() {
     while (points.size() > times_.size()) points.pop_front();
   };
   trim(cluster_points_);
+  trim(gateway_points_);
   for (auto& [name, node] : nodes_) trim(node.points);
   for (auto& [name, service] : services_) {
     trim(service.points);

@@ -46,6 +46,9 @@ struct service_point {
   float failed_calls = 0, retried = 0;       // counted by the callers
   float p50 = no_data, p90 = no_data, p99 = no_data;
 };
+struct gateway_point {
+  float external = 0, rejected = 0;
+};
 struct replica_point {
   float requests = no_data;
   float latency = no_data;  // see `typical_latency`
@@ -151,6 +154,9 @@ class cluster_history {
   const hosted_service* find_hosted(const std::string& node, const std::string& service) const;
   /// The sums over all services.
   const series<service_point>& cluster_points() const { return cluster_points_; }
+  /// The sums over all gateways. The counters cover the current window.
+  const series<gateway_point>& gateway_points() const { return gateway_points_; }
+  gateway_counters gateway_traffic() const { return sum_since(gateway_intervals_, window_start()); }
   const event_timeline& events() const { return events_; }
   event_timeline& events() { return events_; }
   /// The name of the gateway's node.
@@ -180,6 +186,8 @@ class cluster_history {
   std::map<std::string, node_history> nodes_;
   std::map<std::string, service_history> services_;
   series<service_point> cluster_points_;
+  series<gateway_point> gateway_points_;
+  std::deque<interval<gateway_counters>> gateway_intervals_;
   event_timeline events_;
   std::string gateway_, connectivity_problem_;
   std::vector<std::string> unreachable_seeds_;

@@ -133,6 +133,7 @@ std::vector<problem> find_problems(const cluster_history& history) {
   std::vector<problem> problems;
   find_node_problems(history, problems);
   find_service_problems(history, problems);
+  find_gateway_problems(history, problems);
   return problems;
 }
 

@@ -18,6 +18,8 @@ using cluster_view::add;
 using cluster_view::call_counts;
 using cluster_view::caller_counts;
 using cluster_view::client_counters;
+using cluster_view::gateway_counters;
+using cluster_view::gateway_outcome;
 using cluster_view::hosted_service;
 using cluster_view::increase;
 using cluster_view::network_counts;
@@ -37,9 +39,6 @@ struct poll_result {
   std::vector<membership::past_event> events;  // the membership events since the previous poll
   /// The response of each member that was polled, by its name. A member that has just joined has none.
   std::map<std::string, result<node_status>> statuses;
-  /// By service, the calls since the previous poll that failed in the gateway because no replica was
-  /// available.
-  std::map<std::string, double> unavailable_calls;
   /// The reason why the gateway's member list may be wrong, or an empty string.
   std::string connectivity_problem;
   std::vector<std::string> unreachable_seeds;  // each has an address and an error message

@@ -23,11 +23,28 @@ bool is_worse(const problem& a, const problem& b) {
 }  // namespace
 
 std::string_view to_string(problem_kind kind) {
-  constexpr std::array names{
-      "gateway_isolated", "no_replicas", "node_down",    "store",          "load_shedding",
-      "timeouts",         "errors",      "latency",      "stuck",          "not_ready",
-      "ejected",          "slow",        "crash",        "node_restarted", "stuck_messages",
-      "dead_letters",     "certificate", "disagreement", "no_status"};
+  constexpr std::array names{"gateway_isolated",
+                             "no_replicas",
+                             "node_down",
+                             "gateway_failures",
+                             "gateway_connections",
+                             "gateway_denials",
+                             "store",
+                             "load_shedding",
+                             "timeouts",
+                             "errors",
+                             "latency",
+                             "stuck",
+                             "not_ready",
+                             "ejected",
+                             "slow",
+                             "crash",
+                             "node_restarted",
+                             "stuck_messages",
+                             "dead_letters",
+                             "certificate",
+                             "disagreement",
+                             "no_status"};
   static_assert(names.size() == static_cast<std::size_t>(problem_kind::no_status) + 1);
   return names.at(static_cast<std::size_t>(kind));
 }

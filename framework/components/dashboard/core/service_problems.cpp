@@ -14,8 +14,6 @@ namespace troupe::dashboard {
 
 namespace {
 
-/// The shares of calls with server errors at which a warning and a critical problem begin.
-constexpr double warning_error_share = .01, critical_error_share = .05;
 /// From this share on, errors with any code are a problem.
 constexpr double total_failure_share = .9;
 

@@ -147,6 +147,38 @@ std::string render_totals(const cluster_history& history) {
       .text();
 }
 
+/// Returns what the clients of all gateways have seen.
+std::string render_gateways(const cluster_history& history) {
+  auto traffic = history.gateway_traffic();
+  const auto is_zero = [](const auto& entry) { return entry.second <= 0; };
+  std::erase_if(traffic.requests, is_zero);
+  std::erase_if(traffic.closed_connections, is_zero);
+  const auto outcome_to_json = [&](const auto& entry) {
+    const auto& outcome = entry.first;
+    return json_object()
+        .add("method", outcome.target())
+        .add("port", outcome.port)
+        .add("status", outcome.status)
+        .add("code", to_string(outcome.error_code))
+        .add("reason", outcome.reason)
+        .add_json("isRejection", json_bool(outcome.is_rejection()))
+        .add_json("rate", json_number(history.rate_of(entry.second)))
+        .text();
+  };
+  std::map<std::string, double> sums;
+  for (const auto& [name, node] : history.nodes())
+    if (const auto* const status = node.current_status()) add(sums, status->gateway_metrics);
+  json_object metrics, closed;
+  for (const auto& [name, value] : sums) metrics.add_json(name, std::to_string(value));
+  for (const auto& [reason, count] : traffic.closed_connections)
+    closed.add_json(reason, json_number(history.rate_of(count)));
+  return metrics_of(history, traffic.calls(&gateway_outcome::is_external))
+      .add_json("requests", json_list(traffic.requests, outcome_to_json))
+      .add_json("metrics", metrics.text())
+      .add_json("closedConnections", closed.text())
+      .text();
+}
+
 std::string render_summary(const view_source& source) {
   const auto& history = source.history;
   const auto problem_to_json = [&](const problem& entry) { return render_problem(source, entry); };
@@ -158,6 +190,7 @@ std::string render_summary(const view_source& source) {
       .add_json("isStale",
                 json_bool(source.now > history.now() + idle_poll_interval + 3 * history.poll_interval()))
       .add_json("totals", render_totals(history))
+      .add_json("gateways", render_gateways(history))
       .add_json("problemCount", std::to_string(source.problems.active_count()))
       .add_json("problems", json_list(source.problems.active(), problem_to_json))
       .add_json("resolved", json_list(source.problems.resolved(), problem_to_json))
@@ -393,7 +426,10 @@ std::string render_node_history(const view_source& source, const std::string& na
 std::string render_cluster_history(const view_source& source) {
   auto object = begin_history(source, [](const event&) { return true; });
   add_service_columns(object, source.history, source.history.cluster_points());
-  return object.text();
+  const auto& points = source.history.gateway_points();
+  return object.add_json("external", json_column(source.history, points, &gateway_point::external))
+      .add_json("rejected", json_column(source.history, points, &gateway_point::rejected))
+      .text();
 }
 
 }  // namespace

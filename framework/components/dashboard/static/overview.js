@@ -3,10 +3,11 @@
 import {fetchView} from "./api.js";
 import {createCharts} from "./charts.js";
 import {byId, setContent, setText} from "./dom.js";
-import {formatDuration, formatPercent, formatRate, pluralize} from "./format.js";
+import {formatCount, formatDuration, formatPercent, formatRate, pluralize} from "./format.js";
 import {createGraph} from "./graph_drawing.js";
 import {createEventList, createProblemList, worstStatusOf} from "./problems.js";
 import {errorChart, latencyChart, rateChart, shareChart} from "./service_charts.js";
+import {createTable, numberColumn} from "./table.js";
 
 const maxGraphServices = 12; // With more services, the graph shows only the bottleneck and its neighbors.
 
@@ -22,6 +23,19 @@ const showCharts = createCharts(byId("overview-charts"), [
   latencyChart,
   errorChart,
 ]);
+const showGatewayRequests = createTable(byId("overview-gateways"), {
+  caption: "Requests at the gateways",
+  keyOf: ({method, port, status, code, reason}) => [method, port, status, code, reason].join(),
+  emptyText: "No request has ended in the last 10 s.",
+  pageSize: 8,
+  columns: [
+    {title: "Method", content: ({method, port}) => (port === "outbound" ? `${method} (outbound)` : method)},
+    numberColumn("Requests/s", ({rate}) => formatRate(rate)),
+    {title: "HTTP status", content: ({status}) => (status === "0" ? "none" : status)},
+    {title: "Code", content: ({code}) => code},
+    {title: "Reason", content: ({reason, isRejection}) => (isRejection ? {text: reason, status: "bad"} : reason)},
+  ],
+});
 const showGraph = createGraph(byId("overview-graph"));
 const showEvents = createEventList(byId("overview-events"), 5);
 
@@ -32,10 +46,23 @@ function featuredServiceOf({problems, resolved, services}) {
   return affected.find(Boolean) ?? byRate[0];
 }
 
-function renderTotals({totals, services}) {
+function renderGateways({requests, metrics, closedConnections}) {
+  const rank = ({isRejection, code}) => (isRejection ? 0 : code === "OK" ? 2 : 1);
+  showGatewayRequests(requests.toSorted((a, b) => rank(a) - rank(b) || b.rate - a.rate));
+  const usage = name =>
+    `${formatCount(metrics[`gateway_${name}`] ?? 0)} of ${formatCount(metrics[`gateway_${name}_limit`])} ${name}`;
+  const closed = Object.entries(closedConnections).map(([reason, rate]) => `${formatRate(rate)} ${reason}`);
+  setText(
+    byId("overview-gateway-usage"),
+    `Open: ${usage("connections")}, ${usage("streams")}. Connections closed per second: ${closed.join(", ") || 0}.`,
+  );
+}
+
+function renderTotals({totals, gateways, services}) {
+  setText(byId("total-external"), formatRate(gateways.rate));
   setText(byId("total-rate"), formatRate(totals.rate));
-  // The replicas do not see the calls that fail to reach them, and the callers' counts omit clients outside the cluster.
-  const errorShare = Math.max(totals.errorShare, totals.failedCallShare ?? 0);
+  // Replicas, callers and gateways each miss some failures and share others, so a sum would count those twice.
+  const errorShare = Math.max(totals.errorShare, totals.failedCallShare ?? 0, gateways.errorShare);
   setText(byId("total-errors"), totals.rate || errorShare ? formatPercent(errorShare) : "–");
   setText(byId("total-retried"), formatRate(totals.retriedRate));
   setText(byId("total-p99"), formatDuration(totals.p99));
@@ -50,6 +77,7 @@ export async function refresh({summary, isCurrent}) {
   });
   showProblems(summary);
   renderTotals(summary);
+  renderGateways(summary.gateways);
   const service = featuredServiceOf(summary);
   showGraph(summary, summary.services.length > maxGraphServices ? (summary.bottleneck?.service ?? service) : "");
   const [history, featured] = await Promise.all([fetchView("history"), service && fetchView("history", {service})]);

@@ -30,6 +30,7 @@ const statusOf = problem => (problem.resolvedAt ? "faint" : problem.severity ===
 /// Returns the view that shows the cause of a problem.
 function causeOf({kind, node, services: [service]}) {
   if (nodeKinds.includes(kind)) return ["node", node];
+  if (["gateway_failures", "gateway_connections", "gateway_denials"].includes(kind)) return ["overview"];
   if (!service) return ["nodes"];
   return [["store", "stuck_messages", "dead_letters"].includes(kind) ? "actors" : "service", service];
 }

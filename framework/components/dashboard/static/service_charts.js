@@ -6,7 +6,10 @@ export const rateChart = {
   title: "Requests per second",
   format: formatRate,
   minimumMax: 1,
-  lines: history => [{label: "Requests", values: history.requests}],
+  lines: history => [
+    {label: "Requests", values: history.requests},
+    ...(history.external ? [{label: "External", values: history.external}] : []),
+  ],
 };
 
 export const latencyChart = {
@@ -25,6 +28,7 @@ export const errorChart = {
     {label: "Replica errors", values: history.errors, color: "series-1"},
     {label: "Shed", values: history.shed, color: "series-3"},
     {label: "Retried", values: history.retried, color: "series-0"},
+    ...(history.rejected ? [{label: "Rejected by gateways", values: history.rejected, color: "series-6"}] : []),
   ],
 };
 

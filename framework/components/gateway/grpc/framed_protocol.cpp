@@ -84,13 +84,15 @@ std::string to_json(const http::header_list& trailers) {
 
 class framed_protocol final : public call_protocol {
  public:
-  framed_protocol(http::client_request& request, const framed_content_type& type, const options& config)
-      : call_protocol(request, config), type_(type) {
+  framed_protocol(http::client_request& request, const framed_content_type& type, bool is_codec_known,
+                  const options& config)
+      : call_protocol(request, config), type_(type), is_codec_known_(is_codec_known) {
     if (type.kind == dialect::grpc_web_text) body_.enable_base64();
   }
 
   std::optional<protobuf::encoding> protobuf_encoding() const override { return type_.format; }
   codec_ptr select_codec(const service_ptr& service, const reflection::method_view& method) override {
+    check_head();
     return value_or_fail(make_protobuf_codec(service, method, type_.format));
   }
   bool supports_streams() const override { return true; }
@@ -101,7 +103,7 @@ class framed_protocol final : public call_protocol {
     const bool has_more = co_await body_.wait_for_input(body_.next_deadline());
     // The gRPC specification prescribes this code for a wrong number of messages.
     if (!message || has_more)
-      throw request_failure(error{code::unimplemented, "this method takes exactly one request message"});
+      throw request_failure(400, {code::unimplemented, "this method takes exactly one request message"});
     co_return message;
   }
 
@@ -115,6 +117,7 @@ class framed_protocol final : public call_protocol {
   task<message_ptr> read_item() override {
     if (first_message_) co_return std::exchange(first_message_, nullptr);
     request_.memory()->resize(0);
+    request_.release_input();
     co_await body_.wait_for_input(never);  // a stream may be idle between messages
     co_return co_await read_frame();
   }
@@ -149,20 +152,30 @@ class framed_protocol final : public call_protocol {
     return type_.kind == dialect::connect ? "connect-content-encoding" : "grpc-encoding";
   }
 
-  /// Returns null at the end of the body.
-  task<message_ptr> read_frame() {
+  void check_head() const {
+    if (std::string_view(request_.head().method) != "POST")
+      throw request_failure(405, {code::unimplemented, "unsupported HTTP method; gRPC requires POST"});
+    if (!is_codec_known_)
+      throw request_failure(415, {code::unimplemented, "unsupported codec in the Content-Type '" +
+                                                           std::string(request_.header("content-type")) +
+                                                           "'; use proto or json"});
     if (type_.kind == dialect::grpc && request_.head().version != http::version::http_2)
       throw request_failure(
           505, {code::unimplemented, "gRPC requires HTTP/2; make the proxy forward HTTP/2, or use gRPC-Web"});
+  }
+
+  /// Returns null at the end of the body.
+  task<message_ptr> read_frame() {
+    check_head();
     const bool may_be_compressed = is_gzip_declared(compression_header());
     const auto header = co_await body_.read_prefix(length_prefix_bytes);
     if (header.empty()) co_return nullptr;
     const auto flags = static_cast<unsigned char>(header[0]);
     if (header.size() < length_prefix_bytes || (flags != 0 && flags != compressed_flag))
       throw request_failure(
-          error{code::internal, "the request body does not consist of length-prefixed messages"});
+          400, {code::internal, "the request body does not consist of length-prefixed messages"});
     if (flags == compressed_flag && !may_be_compressed)
-      throw request_failure(error{code::internal, std::string("a message is compressed, but the header ") +
+      throw request_failure(400, {code::internal, std::string("a message is compressed, but the header ") +
                                                       compression_header() + " names no compression"});
     std::size_t size = 0;
     for (const char byte : std::string_view(header).substr(1))
@@ -223,6 +236,7 @@ class framed_protocol final : public call_protocol {
   }
 
   const framed_content_type& type_;
+  const bool is_codec_known_;
   message_ptr first_message_;  // holds the parameters of a request stream, and possibly its first item
 };
 
@@ -230,16 +244,23 @@ class framed_protocol final : public call_protocol {
 
 std::unique_ptr<call_protocol> make_framed_protocol(http::client_request& request,
                                                     std::string_view media_type, const options& config) {
-  const auto* const type = std::ranges::find(framed_content_types, media_type, &framed_content_type::name);
-  if (type == framed_content_types.end()) return nullptr;
-  return std::make_unique<framed_protocol>(request, *type, config);
+  const auto find_type = [](std::string_view name) {
+    return std::ranges::find(framed_content_types, name, &framed_content_type::name);
+  };
+  // gRPC clients expect a gRPC status for an unknown codec or HTTP method, and Connect clients an HTTP
+  // status.
+  const auto* type = find_type(media_type);
+  const bool is_codec_known = type != framed_content_types.end();
+  if (!is_codec_known) type = find_type(media_type.substr(0, media_type.find('+')));
+  if (type == framed_content_types.end() ||
+      (type->kind == dialect::connect && request.head().method != "POST"))
+    return nullptr;
+  return std::make_unique<framed_protocol>(request, *type, is_codec_known, config);
 }
 
 http::header_list grpc_trailers(const request_failure& failure, const metadata_list& handler_trailers) {
   const auto& cause = failure.cause;
-  // A failure must never look like a success, and clients know only the standard codes.
-  const auto status =
-      cause.code == code::ok ? code::unknown : code_from_wire(static_cast<std::uint16_t>(cause.code));
+  const auto status = failure.standard_code();
   const auto message = to_status_message(cause.message);
   http::header_list trailers;
   trailers.add("grpc-status", std::to_string(static_cast<unsigned>(status)));

@@ -26,7 +26,6 @@ protobuf::serving_status to_serving_status(const result<void>& health) {
 
 task<> serve_health_service(http::client_request& request, call_protocol& protocol, std::string_view path,
                             monitoring::health_endpoints& health) {
-  if (!request.admit(http::slot::other)) co_return request.refuse();
   const auto method = path.substr(monitoring::grpc_health_prefix.size());
   const auto format = protocol.protobuf_encoding();
   if (!format || (method != "Check" && (method != "Watch" || !protocol.supports_streams())))
@@ -35,7 +34,7 @@ task<> serve_health_service(http::client_request& request, call_protocol& protoc
   protocol.body().limit_message_size(max_health_request_bytes);
   const auto message = co_await protocol.read_request();
   const auto service = value_or_fail(protobuf::decode_health_request(*message, *format));
-  if (method == "Watch") succeed_or_fail(request.admit(http::slot::watch));
+  if (method == "Watch") succeed_or_fail(request.admit(http::request_kind::stream));
   std::optional<protobuf::serving_status> reported;
   while (true) {
     const bool was_draining = health.draining().is_set();
@@ -48,7 +47,10 @@ task<> serve_health_service(http::client_request& request, call_protocol& protoc
     }
     if (!reported) protocol.start_stream();
     if (std::exchange(reported, status) != status) protocol.write(std::move(answer));
-    if (was_draining) throw request_failure(error{code::unavailable, "this gateway is shutting down"});
+    if (was_draining) {
+      request.blame(http::end_reason::draining);
+      throw request_failure(error{code::unavailable, "this gateway is shutting down"});
+    }
     (void)co_await with_timeout(health_watch_interval, health.draining().wait()).result();
   }
 }

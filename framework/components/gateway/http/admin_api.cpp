@@ -152,7 +152,6 @@ task<> admin_api::serve_dashboard_view(http::client_request& request, std::strin
 
 task<> admin_api::serve(http::client_request& request, call_protocol& protocol, std::string_view path,
                         const std::string& principal) {
-  if (!request.admit(http::slot::other)) co_return request.refuse();
   if (path.starts_with(dashboard_view_prefix)) {
     co_return co_await serve_dashboard_view(request, std::string(path.substr(dashboard_view_prefix.size())));
   }
@@ -166,7 +165,6 @@ task<> admin_api::serve(http::client_request& request, call_protocol& protocol, 
       .codec = make_json_codec(interface_with(method.info.name), method, accepted_stream_format(request)),
       .cluster_client = node_.cluster_client.on_behalf_of(principal),
       .errors = error_filter::none(),
-      .stream_slot = http::slot::watch,
       .params = std::make_shared<const std::string>(std::move(message))};
   const auto members = co_await http::await_callback<std::vector<named_node>>(node_.list_members);
   if (target == "*" && !method.result_item_type) co_return co_await query_all_members(request, spec, members);

@@ -13,6 +13,9 @@ namespace troupe::gateway {
 
 namespace {
 
+// Envoy has the same ratio. The allowance admits small messages of padding, as in gRPC's own tests.
+constexpr std::size_t max_compression_ratio = 100, decompression_allowance = 512u << 10;
+
 request_failure invalid_base64() {
   return error{code::invalid_argument, "the request body is not valid base64"};
 }
@@ -29,7 +32,7 @@ std::string take_base64_groups(std::string& text) {
     bytes += *part;
     begin = end;
   }
-  text.erase(0, complete_size);
+  text.erase(0, complete_size).shrink_to_fit();
   return bytes;
 }
 
@@ -42,7 +45,7 @@ std::string_view body_reader::peek() {
     const auto text = exchange.peek_body();
     undecoded_ += text;
     consume_received(text.size());
-    decoded_ = take_base64_groups(undecoded_);
+    take_base64_groups(undecoded_).swap(decoded_);
     decoded_offset_ = 0;
     if (!undecoded_.empty() && exchange.is_body_complete()) throw invalid_base64();
   }
@@ -59,6 +62,7 @@ void body_reader::consume(std::size_t size) {
 void body_reader::consume_received(std::size_t size) {
   auto& exchange = request_.exchange();
   exchange.consume(size);
+  request_.hold_input(size);
   if (has_one_message_ || request_.head().version != http::version::http_2) return;
   const auto now = runtime::now();
   if (!window_) window_.emplace(request_.account().memory, now);
@@ -92,26 +96,25 @@ task<> body_reader::fill(std::string& buffer, std::size_t size, std::optional<ti
   }
 }
 
-task<> body_reader::reserve_message(std::size_t bytes) {
-  if (bytes > http::max_uncounted_bytes && large_message_check_) {
-    const auto check = std::exchange(large_message_check_, nullptr);
-    co_await check();
-  }
+void body_reader::reserve_message(std::size_t bytes) {
   succeed_or_fail(http::reserve(*request_.memory(), bytes, "the request was not read"));
 }
 
 // Memory is reserved only after the first 32 KiB have arrived, so that a client cannot tie it up just by
-// declaring a large size.
+// declaring a large size. An unauthenticated peer's message reserves nothing, and can be evicted until it is
+// complete.
 task<std::string> body_reader::read_reserved(std::size_t size, bool is_size_known) {
+  max_expanded_bytes_.reset();
   std::string message;
   std::optional<time_point> deadline;  // most bodies arrive with their headers, and need none
-  auto capacity = std::min(size, http::max_uncounted_bytes);
+  auto capacity = std::min(size, http::max_small_message_bytes);
   while (true) {
     co_await fill(message, capacity, deadline);
     if (message.size() < capacity || capacity == size) co_return message;
     capacity = is_size_known ? size : std::min(size, 2 * capacity);
-    co_await reserve_message(capacity);
     if (has_one_message_) request_.exchange().widen_window(size);
+    if (request_.account().is_unauthenticated) continue;
+    reserve_message(capacity);
     message.reserve(capacity);
   }
 }
@@ -121,6 +124,13 @@ request_failure body_reader::too_large() const {
           {code::resource_exhausted,
            "the request body, or one of its messages, exceeds " + std::to_string(max_message_bytes_) +
                " bytes" + (max_message_bytes_ == config_.max_body_bytes ? " (gateway.max_body_bytes)" : "")}};
+}
+
+request_failure body_reader::expands_too_much() {
+  return {413,
+          {code::resource_exhausted, "a compressed message expands to more than " +
+                                         std::to_string(max_compression_ratio) +
+                                         " times its size; send it uncompressed"}};
 }
 
 task<std::string> body_reader::read_all() {
@@ -173,7 +183,8 @@ task<std::optional<std::string>> body_reader::read_line() {
 
 task<result<std::string>> body_reader::decompress_within(message_ptr compressed, std::size_t max_bytes) {
   const auto bytes = compressed->size() + max_bytes;
-  co_await reserve_message(bytes);
+  reserve_message(bytes);
+  request_.hold_input(std::min(bytes, http::max_small_message_bytes));
   co_await request_.yield_if_busy();
   co_return co_await request_.convert(bytes, [compressed, max_bytes, reserved = request_.memory()] {
     return http::gunzip(*compressed, max_bytes);
@@ -182,14 +193,16 @@ task<result<std::string>> body_reader::decompress_within(message_ptr compressed,
 
 task<std::string> body_reader::decompress(std::string compressed) {
   const auto input = std::make_shared<const std::string>(std::move(compressed));
-  is_compressed_ = true;
+  max_expanded_bytes_ = decompression_allowance + max_compression_ratio * input->size();
+  const auto limit = std::min(*max_expanded_bytes_, max_message_bytes_);
   // The size that the data declares is wrong if the data is forged, or consists of several gzip members.
-  for (auto max_bytes = std::min(http::declared_gunzip_size(*input), max_message_bytes_);;
-       max_bytes = max_message_bytes_) {
+  for (auto max_bytes = std::min(http::declared_gunzip_size(*input), limit);; max_bytes = limit) {
     auto message = co_await decompress_within(input, max_bytes);
     if (message || message.error().code != code::resource_exhausted)
       co_return value_or_fail(std::move(message));
-    if (max_bytes == max_message_bytes_) throw too_large();
+    if (max_bytes < limit) continue;
+    throw std::max(limit, http::declared_gunzip_size(*input)) < max_message_bytes_ ? expands_too_much()
+                                                                                   : too_large();
   }
 }
 

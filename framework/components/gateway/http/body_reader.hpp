@@ -2,7 +2,7 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,9 +34,6 @@ class body_reader {
   void limit_message_size(std::size_t max_bytes) { max_message_bytes_ = max_bytes; }
   /// Declares that the body holds only one message, so that flow control need not pace it.
   void expect_one_message() { has_one_message_ = true; }
-  /// Runs `check` once, before the first message above 32 KiB is read in full or decompressed. It rejects the
-  /// request by throwing. Pass null to remove the check. It does not apply to `read_some` and `read_line`.
-  void check_before_large_message(std::function<task<>()> check) { large_message_check_ = std::move(check); }
   /// Treats the body as base64, in which padding may occur more than once.
   void enable_base64() { is_base64_ = true; }
 
@@ -52,13 +49,17 @@ class body_reader {
   task<std::optional<std::string>> read_line();
   /// Waits until the body has unread bytes, and returns false if it ends instead. `deadline` may be `never`.
   task<bool> wait_for_input(time_point deadline);
-  /// The limits on size and memory apply to the decompressed message.
+  /// The limits on size and memory apply to the decompressed message, which may also be only a multiple of
+  /// the size of `compressed`.
   task<std::string> decompress(std::string compressed);
   /// Returns the size to pass to `client_request::convert` for decoding `message`. Compressed messages cost
   /// their sender little, so they leave the event loop at a smaller size.
   std::size_t decoding_cost(const std::string& message) const {
-    return message.size() * (is_compressed_ ? 8 : 1);
+    return message.size() * (max_expanded_bytes_ ? 8 : 1);
   }
+  /// Returns the limit on the latest message as Cap'n Proto, which bounds the work that few bytes can cause.
+  std::size_t max_decoded_bytes() const { return max_expanded_bytes_ ? 2 * *max_expanded_bytes_ : SIZE_MAX; }
+  static request_failure expands_too_much();
 
   /// Returns the deadline for something that the client starts to send now.
   time_point next_deadline() const;
@@ -71,7 +72,7 @@ class body_reader {
   /// Appends to `buffer` until it has `size` bytes or the body ends. Sets `deadline` if it is empty and the
   /// function must wait.
   task<> fill(std::string& buffer, std::size_t size, std::optional<time_point>& deadline);
-  task<> reserve_message(std::size_t bytes);
+  void reserve_message(std::size_t bytes);
   /// Reads up to `size` bytes, and reserves memory for them. If `is_size_known` is false, `size` is only a
   /// bound.
   task<std::string> read_reserved(std::size_t size, bool is_size_known);
@@ -82,12 +83,11 @@ class body_reader {
   http::client_request& request_;
   const options& config_;
   std::size_t max_message_bytes_;
-  std::function<task<>()> large_message_check_;
   std::optional<upload_window> window_;  // set for a request stream over HTTP/2
   bool has_one_message_ = false;
   bool is_base64_ = false;
-  bool is_compressed_ = false;  // true once a message has been decompressed
-  std::string undecoded_;       // up to three characters of base64
+  std::optional<std::size_t> max_expanded_bytes_;  // set if the latest message was compressed
+  std::string undecoded_;                          // up to three characters of base64
   std::string decoded_;
   std::size_t decoded_offset_ = 0;  // the consumed part of `decoded_`
 };

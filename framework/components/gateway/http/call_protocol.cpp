@@ -36,21 +36,31 @@ bool is_connect_call(const http::client_request& request, std::string_view metho
 std::unique_ptr<call_protocol> select_protocol(http::client_request& request, std::string_view path,
                                                const options& config) {
   auto media_type = media_type_of(request.head().headers);
-  if (request.head().method == "POST")
-    if (auto framed = make_framed_protocol(request, media_type, config)) return framed;
+  if (auto framed = make_framed_protocol(request, media_type, config)) return framed;
   if (const auto target = parse_method_path(path);
       target && is_connect_call(request, target->method, media_type))
     return std::make_unique<connect_unary_protocol>(request, std::move(media_type), config);
   return std::make_unique<json_protocol>(request, std::move(media_type), config);
 }
 
+/// Returns nothing if the reason follows from the error code.
+std::optional<http::end_reason> reason_of(const request_failure& failure) {
+  const auto status = failure.http_status;
+  if (failure.lists_attempts) return http::end_reason::upstream;
+  if (status == 408) return http::end_reason::slow_client;
+  if (status == 413) return http::end_reason::too_large;
+  if (status == 400 || status == 405 || status == 415 || status == 505)
+    return http::end_reason::invalid_request;
+  return std::nullopt;
+}
+
 }  // namespace
 
 void call_protocol::fail(const request_failure& failure) {
   if (request_.outcome().has_ended) return;
-  request_.outcome().error_code = failure.cause.code;
+  request_.outcome().error_code = failure.standard_code();
+  if (const auto reason = reason_of(failure)) request_.blame(*reason);
   request_.renew_memory();
-  if (!request_.is_admitted() && !request_.admit(http::slot::other)) return request_.refuse();
   request_.exchange().allow_stalls(false);
   send_failure(failure);
 }
@@ -95,7 +105,7 @@ task<> serve_in_protocol(http::client_request& request, const http::port_state& 
     const error failure{
         code::resource_exhausted,
         "the gateway ran out of memory, and the call may have been executed; give the process more "
-        "memory or lower gateway.max_buffer_bytes"};
+        "memory or lower max_memory_bytes"};
     port.log_internal_error(failure.message);
     protocol->fail(failure);
   } catch (...) {

@@ -6,6 +6,7 @@
 //   4. the client's certificate, or else the principal "anonymous" if that is allowed
 #pragma once
 
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,6 +29,9 @@ struct http_caller {
   std::optional<end_user> user = {};
   metadata_list metadata = {};    // overrides the client's metadata
   time_point expires_at = never;  // the time at which the caller's streams end
+  /// The request ends if `credential_id` is removed from this set. Null if the credentials cannot be revoked.
+  const http::credential_set* trusted_by = nullptr;
+  std::string credential_id = {};
 };
 
 /// Thread-safe. Its tasks may run on any `executor`.
@@ -36,7 +40,7 @@ class http_authenticator {
   /// The references must outlive this object. Throws `std::runtime_error` if a configured file is invalid.
   http_authenticator(const options& config, const node_interface& node);
 
-  /// Starts keeping the JWT keys up to date. Call it once, on the event loop of `tasks`.
+  /// Starts keeping the tokens and the JWT keys up to date. Call it once, on the event loop of `tasks`.
   void start(http::executor& tasks);
   /// Returns true if a cookie could authenticate a request that has no Authorization header.
   bool reads_cookies() const { return !config_.jwt.cookie.empty() || config_.authenticator != nullptr; }
@@ -46,24 +50,19 @@ class http_authenticator {
   /// authenticator.
   task<result<http_caller>> authenticate(http::client_request& source, std::string_view path,
                                          const credentials& presented);
-  /// Returns true if `caller` was authenticated by a token from the tokens file.
-  bool is_revocable(const credentials& presented, const http_caller& caller) const {
-    return !caller.user && !config_.tokens.empty() && !presented.authorization.empty();
-  }
-  /// See `client_authenticator::wait_until_revoked`.
-  task<> wait_until_revoked(const credentials& presented, const http_caller& caller) {
-    return clients_.wait_until_revoked(presented, caller.principal);
-  }
 
  private:
   /// Returns the request's JWT, or an empty string if the request should be authenticated in another way.
   std::string_view find_jwt(const authentication_request& request) const;
+  /// Returns the issuer that `token` names, or else the first one, which will reject it.
+  jwt_authenticator& find_issuer(std::string_view token);
+  result<http_caller> to_caller(result<verified_jwt> outcome, const jwt_authenticator& issuer);
   /// Falls back to the client's other credentials if `outcome` has no user.
   result<http_caller> to_caller(result<authentication> outcome, const credentials& presented);
 
   const options& config_;
   client_authenticator clients_;
-  std::optional<jwt_authenticator> jwt_;
+  std::deque<jwt_authenticator> issuers_;
   custom_authenticator custom_;
 };
 

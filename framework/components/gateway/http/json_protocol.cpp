@@ -121,6 +121,7 @@ task<message_ptr> json_protocol::read_stream_params(const reflection::method_vie
 }
 
 task<message_ptr> json_protocol::read_item() {
+  request_.release_input();
   if (media_type_ == bytes_type) {
     auto chunk = co_await body_.read_some();
     if (chunk.empty()) co_return nullptr;

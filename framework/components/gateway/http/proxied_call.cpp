@@ -1,10 +1,7 @@
 #include "gateway/http/proxied_call.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
-
-#include <capnp/message.h>
 
 #include <troupe/combinators.hpp>
 #include <troupe/timer.hpp>
@@ -22,30 +19,32 @@ namespace {
 /// Proxies typically close a connection that has been idle for a minute.
 constexpr duration keepalive_interval = 15s;
 
+/// JSON can be many times larger than its message. An unusually large encoding is attempted a second time,
+/// with half of the free part of `memory`.
+result<std::string> encode_within(const runtime::budget_ptr& memory, std::size_t message_bytes,
+                                  const auto& encode) {
+  const auto usual_bytes = std::clamp<std::size_t>(2 * message_bytes, 8u << 20, max_encoded_bytes);
+  auto encoded = encode(usual_bytes);
+  if (encoded) return encoded;
+  const auto limit = memory->limit();
+  const runtime::permit extra(
+      memory, std::min((limit - std::min(limit, memory->used())) / 2, max_encoded_bytes - usual_bytes));
+  return encode(usual_bytes + extra.size());
+}
+
 task<> fail_at(time_point time, code status, const char* message) {
   co_await sleep(time - runtime::now());
   throw request_failure(error{status, message});
 }
 
-task<> fail_when_draining(const async_event& draining) {
+task<> fail_when_draining(http::client_request& request, const async_event& draining) {
   co_await draining.wait();
+  request.blame(http::end_reason::draining);
   throw request_failure(
       error{code::unavailable, "this gateway is shutting down; resume the stream at another gateway"});
 }
 
 }  // namespace
-
-/// A message builder whose first segment is inline, so that small messages need no further allocation.
-struct proxied_call::decoded_message {
-  capnp::AnyPointer::Reader root() { return builder.getRoot<capnp::AnyPointer>().asReader(); }
-  capnp::DynamicStruct::Reader as(capnp::StructSchema schema) {
-    return root().getAs<capnp::DynamicStruct>(schema);
-  }
-  std::size_t bytes() { return builder.sizeInWords() * sizeof(capnp::word); }
-
-  std::array<capnp::word, 64> scratch{};
-  capnp::MallocMessageBuilder builder{kj::arrayPtr(scratch.data(), scratch.size())};
-};
 
 proxied_call::proxied_call(http::client_request& request, call_protocol& protocol, call_spec spec,
                            const options& config, const async_event& draining)
@@ -66,20 +65,29 @@ task<proxied_call::decoded_ptr> proxied_call::read_params() {
     auto reading = method_.param_item_type ? protocol_.read_stream_params(method_) : protocol_.read_request();
     message = co_await std::move(reading);
   }
-  // The items of a request stream are read only after a replica has authorized the call.
-  protocol_.body().check_before_large_message(nullptr);
   co_await request_.yield_if_busy();
-  auto params = std::make_shared<decoded_message>();
-  const auto root = params->builder.initRoot<capnp::DynamicStruct>(method_.params);
+  auto params =
+      std::make_shared<decoded_message>(request_, message->size(), protocol_.body().max_decoded_bytes());
+  const auto root = params->initRoot<capnp::DynamicStruct>(method_.params);
   const auto decoded =
       co_await request_.convert(protocol_.body().decoding_cost(*message),
                                 [codec = spec_.codec, message, params, root, reserved = request_.memory()] {
+                                  const auto working_memory = params->reserve_for_parsing();
                                   return codec->decode_params(*message, root);
                                 });
+  if (!decoded) request_.blame(http::end_reason::invalid_request);
   succeed_or_fail(decoded);
   if (method_.resume_fields && !spec_.options.last_event_id.empty())
     succeed_or_fail(reflection::fill_position(method_, spec_.options.last_event_id, root));
   co_return params;
+}
+
+result<void> proxied_call::admit(http::request_kind kind, std::size_t params_bytes) {
+  // The gateway and the router each keep a copy of the user and the metadata.
+  auto context_bytes = spec_.user ? spec_.user->bytes() : 0;
+  for (const auto& entry : spec_.options.metadata)
+    context_bytes += sizeof entry + entry.first.size() + entry.second.size();
+  return request_.admit(kind, params_bytes + 2 * context_bytes);
 }
 
 duration proxied_call::remaining_timeout() const {
@@ -117,10 +125,11 @@ task<response_message> proxied_call::encode_message(std::size_t message_bytes, e
     co_await request_.yield_if_busy();
     if (auto small = encode(2 * http::max_bytes_on_event_loop)) co_return framing.apply(*std::move(small));
   }
-  auto large = co_await request_.run_on_pool(
-      [framing, encode = std::move(encode), message_bytes]() -> result<response_message> {
+  auto large =
+      co_await request_.run_on_pool([framing, encode = std::move(encode), message_bytes,
+                                     memory = request_.account().memory]() -> result<response_message> {
         os::release_free_memory_before_copying(message_bytes);
-        auto encoded = encode(max_encoded_bytes);
+        auto encoded = encode_within(memory, message_bytes, encode);
         if (!encoded) return encoded.error();
         return framing.apply(*std::move(encoded));
       });
@@ -144,7 +153,11 @@ task<> proxied_call::respond(raw_response outcome) {
 
 task<> proxied_call::run_unary() {
   auto params = co_await read_params();
-  succeed_or_fail(http::reserve(*request_.memory(), params->bytes(), call_not_executed));
+  const auto bytes = params->bytes();
+  if (!spec_.params)  // The admin API must work even if calls have used up their quota.
+    if (const auto admitted = admit(http::request_kind::call, bytes - http::counted_bytes(bytes)); !admitted)
+      co_return protocol_.fail(admitted.error());
+  succeed_or_fail(http::reserve(*request_.memory(), bytes, call_not_executed));
   auto sending = send_within(request_.memory(),
                              apply_options(spec_.cluster_client.start(method_, params->as(method_.params)))
                                  .timeout(remaining_timeout()));
@@ -157,7 +170,6 @@ task<> proxied_call::run_unary() {
 // --- Streams -------------------------------------------------------------------------------------------
 
 task<> proxied_call::run_stream() {
-  succeed_or_fail(request_.admit(spec_.stream_slot));
   auto tasks = watch_stream();
   tasks.push_back(open_and_forward_streams());
   (void)co_await when_any(std::move(tasks));
@@ -166,12 +178,9 @@ task<> proxied_call::run_stream() {
 std::vector<task<>> proxied_call::watch_stream() {
   std::vector<task<>> watchers;
   if (method_.result_item_type) {
-    watchers.push_back(fail_when_draining(draining_));
+    watchers.push_back(fail_when_draining(request_, draining_));
     watchers.push_back(send_keepalives());
   }
-  if (spec_.credentials_expire_at != never)
-    watchers.push_back(fail_at(spec_.credentials_expire_at, code::unauthenticated,
-                               "the credentials have expired; resume the stream with new ones"));
   // The router's timeout applies only until the stream opens.
   if (client_deadline() != never)
     watchers.push_back(fail_at(client_deadline(), code::deadline_exceeded, "the call timed out"));
@@ -189,14 +198,9 @@ task<> proxied_call::send_keepalives() {
 
 task<> proxied_call::open_and_forward_streams() {
   auto params = co_await read_params();
-  // The router and the serving node each keep a copy of the parameters and metadata while the stream is open.
-  constexpr std::size_t stream_overhead = 5u << 10, entry_overhead = 64;
-  auto bytes = stream_overhead + params->bytes() + (spec_.user ? spec_.user->bytes() : 0);
-  for (const auto& entry : spec_.options.metadata)
-    bytes += entry_overhead + entry.first.size() + entry.second.size();
   if (!method_.param_item_type) request_.memory()->resize(0);
-  runtime::permit retained(request_.account().retained_memory);
-  if (!retained.try_resize(bytes)) throw request_failure(http::buffers_full_error(bytes, call_not_executed));
+  if (const auto admitted = admit(http::request_kind::stream, params->bytes()); !admitted)
+    co_return protocol_.fail(admitted.error());
   auto forwarding = !method_.result_item_type  ? run_upload(std::move(params))
                     : !method_.param_item_type ? run_server_stream(std::move(params))
                                                : run_bidi(std::move(params));
@@ -206,7 +210,7 @@ task<> proxied_call::open_and_forward_streams() {
 task<> proxied_call::run_upload(decoded_ptr params) {
   // The response has its own reservation, because it may arrive while the request is still being read.
   const auto response_memory = request_.new_memory();
-  auto admit = [weak_memory = std::weak_ptr(response_memory)](std::size_t bytes) {
+  auto reserve = [weak_memory = std::weak_ptr(response_memory)](std::size_t bytes) {
     const auto memory = weak_memory.lock();
     return memory ? reserve_response(*memory, bytes)
                   : http::buffers_full_error(bytes, http::response_dropped);
@@ -214,7 +218,7 @@ task<> proxied_call::run_upload(decoded_ptr params) {
   cancellable_call opening(
       apply_options(spec_.cluster_client.start_upload(method_, params->as(method_.params)))
           .timeout(remaining_timeout())
-          .limit_memory(admit));
+          .limit_memory(reserve));
   params = nullptr;
   auto stream = co_await opening;
   auto outcome = co_await when_any(stream.receive_response().result(), forward_early_headers(stream),
@@ -227,7 +231,7 @@ task<> proxied_call::run_upload(decoded_ptr params) {
 
 task<> proxied_call::run_server_stream(decoded_ptr params) {
   const auto memory =
-      std::make_shared<stream_memory>(request_.account().memory, method_.resume_fields.has_value());
+      std::make_shared<stream_memory>(request_.waiting_memory(), method_.resume_fields.has_value());
   cancellable_call opening(apply_options(spec_.cluster_client.start_stream(
                                              method_, params->as(method_.params), memory->admission()))
                                .timeout(remaining_timeout())
@@ -238,7 +242,7 @@ task<> proxied_call::run_server_stream(decoded_ptr params) {
 }
 
 task<> proxied_call::run_bidi(decoded_ptr params) {
-  const auto memory = std::make_shared<stream_memory>(request_.account().memory, false);
+  const auto memory = std::make_shared<stream_memory>(request_.waiting_memory(), false);
   cancellable_call opening(
       apply_options(spec_.cluster_client.start_bidi(method_, params->as(method_.params), memory->admission()))
           .timeout(remaining_timeout())
@@ -256,12 +260,15 @@ task<> proxied_call::forward_request_items(Stream& stream) {
     const auto message = co_await protocol_.read_item();
     if (!message) break;
     co_await request_.yield_if_busy();
-    const auto item = std::make_shared<decoded_message>();
+    const decoded_ptr item =
+        std::make_shared<decoded_message>(request_, message->size(), protocol_.body().max_decoded_bytes());
     auto has_item = co_await request_.convert(
         protocol_.body().decoding_cost(*message),
         [codec = spec_.codec, message, is_first, item, reserved = request_.memory()] {
-          return codec->decode_item(*message, is_first, item->builder.getRoot<capnp::AnyPointer>());
+          const auto working_memory = item->reserve_for_parsing();
+          return codec->decode_item(*message, is_first, item->getRoot<capnp::AnyPointer>());
         });
+    if (!has_item) request_.blame(http::end_reason::invalid_request);
     if (!value_or_fail(std::move(has_item))) continue;
     // The router keeps the items, for a retry, until they fill the first window.
     const bool keeps_all = method_.info.traits.idempotency != rpc::idempotency::none &&
@@ -269,6 +276,7 @@ task<> proxied_call::forward_request_items(Stream& stream) {
     const auto bytes = (keeps_all ? sent_bytes : 0) + item->bytes();
     succeed_or_fail(http::reserve(memory, bytes, stream_cancelled));
     sent_bytes += item->bytes();
+    request_.hold_input(bytes - http::counted_bytes(bytes));
     is_open = static_cast<bool>(co_await stream.send(item->root()).result());
     if (!keeps_all) memory.resize(0);
   }
@@ -307,34 +315,24 @@ task<> proxied_call::forward_response_items(item_stream& stream, std::shared_ptr
   request_.exchange().allow_stalls(true);
   if (method_.has_result_values()) {
     co_await write_message(
-        *memory, head_bytes, head_bytes,
-        [codec = spec_.codec, head = raw_response(static_cast<const raw_response&>(stream)),
-         memory](std::size_t max_bytes) { return codec->encode_results(*head, max_bytes); });
+        head_bytes, [codec = spec_.codec, head = raw_response(static_cast<const raw_response&>(stream)),
+                     memory](std::size_t max_bytes) { return codec->encode_results(*head, max_bytes); });
   }
   while (request_.head().method != "HEAD") {
     co_await request_.wait_for_output();
-    (void)memory->try_resize_output(head_bytes);  // shrinking always succeeds
     auto received = co_await stream.next();
     if (!received) break;
     const auto bytes = received.message_bytes();
     co_await write_message(
-        *memory, head_bytes, bytes,
-        [codec = spec_.codec,
-         item = std::make_shared<const stream_item<capnp::AnyPointer>>(std::move(received)),
-         memory](std::size_t max_bytes) { return codec->encode_item(**item, max_bytes); });
+        bytes, [codec = spec_.codec,
+                item = std::make_shared<const stream_item<capnp::AnyPointer>>(std::move(received)),
+                memory](std::size_t max_bytes) { return codec->encode_item(**item, max_bytes); });
     memory->release_item(bytes);
   }
 }
 
-task<> proxied_call::write_message(stream_memory& memory, std::size_t retained_bytes,
-                                   std::size_t message_bytes, encoder encode) {
-  const auto reserve_output = [&](std::size_t bytes) {
-    if (!memory.try_resize_output(retained_bytes + bytes))
-      throw request_failure(http::buffers_full_error(bytes, stream_cancelled));
-  };
-  reserve_output(message_bytes);  // avoids encoding a message that cannot fit
+task<> proxied_call::write_message(std::size_t message_bytes, encoder encode) {
   auto message = co_await encode_message(message_bytes, std::move(encode));
-  reserve_output(message.bytes.size());
   protocol_.write(std::move(message));
 }
 

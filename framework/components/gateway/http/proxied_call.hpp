@@ -19,6 +19,7 @@
 
 #include "gateway/error_filter.hpp"
 #include "gateway/http/call_protocol.hpp"
+#include "gateway/http/decoded_message.hpp"
 #include "gateway/http/request_headers.hpp"
 #include "gateway/stream_memory.hpp"
 
@@ -31,9 +32,7 @@ struct call_spec {
   error_filter errors;
   call_options options = {};
   std::optional<end_user> user = {};
-  time_point credentials_expire_at = never;
-  node_id node = {};  // if set, the call goes to this node
-  http::slot stream_slot = http::slot::stream;
+  node_id node = {};             // if set, the call goes to this node
   message_ptr params = nullptr;  // if set, it replaces the request's message
 };
 
@@ -50,7 +49,6 @@ class proxied_call {
   task<> run() { return method_.param_item_type || method_.result_item_type ? run_stream() : run_unary(); }
 
  private:
-  struct decoded_message;
   using decoded_ptr = std::shared_ptr<decoded_message>;
   using item_stream = stream_response<capnp::AnyPointer, capnp::AnyPointer>;
   /// Encodes a message in at most the given number of bytes.
@@ -64,6 +62,7 @@ class proxied_call {
   task<> run_bidi(decoded_ptr params);
 
   task<decoded_ptr> read_params();
+  result<void> admit(http::request_kind kind, std::size_t params_bytes);
   /// Forwards the request stream. It never returns, because only the response can end the call.
   template <class Stream>
   task<> forward_request_items(Stream& stream);
@@ -72,10 +71,8 @@ class proxied_call {
   /// Forwards the headers, the messages and the trailers of a response stream.
   task<> forward_response(item_stream& stream, std::shared_ptr<stream_memory> memory);
   task<> forward_response_items(item_stream& stream, std::shared_ptr<stream_memory> memory);
-  /// Encodes and writes one message of a response stream. `retained_bytes` stay in memory until the stream
-  /// ends.
-  task<> write_message(stream_memory& memory, std::size_t retained_bytes, std::size_t message_bytes,
-                       encoder encode);
+  /// Encodes and writes one message of a response stream.
+  task<> write_message(std::size_t message_bytes, encoder encode);
   /// Sends a unary response, for which `client_request::memory` has been reserved.
   task<> respond(raw_response outcome);
   /// Runs `encode` and compresses its output, on the worker pool if either is large.

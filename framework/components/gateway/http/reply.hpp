@@ -32,6 +32,11 @@ struct request_failure {
         lists_attempts(true),
         details(std::move(typed_errors)) {}
 
+  /// A failure must never look like a success, and clients know only the standard codes.
+  code standard_code() const {
+    return cause.code == code::ok ? code::unknown : code_from_wire(static_cast<std::uint16_t>(cause.code));
+  }
+
   unsigned http_status;
   call_error cause;
   bool lists_attempts = false;  // in the details of a JSON error

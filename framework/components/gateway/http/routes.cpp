@@ -5,15 +5,15 @@
 #include <utility>
 #include <vector>
 
-#include <troupe/admin.troupe.hpp>
 #include <troupe/combinators.hpp>
 #include <troupe/principal.hpp>
+#include <troupe/timer.hpp>
 
+#include "actors/clock.hpp"
+#include "base/admin_services.hpp"
 #include "base/did_you_mean.hpp"
-#include "base/escape.hpp"
 #include "base/method_names.hpp"
 #include "base/rpc/metadata.hpp"
-#include "gateway/cancellable_call.hpp"
 #include "gateway/grpc/health_service.hpp"
 #include "gateway/grpc/server_reflection.hpp"
 #include "gateway/http/openapi.hpp"
@@ -32,9 +32,6 @@ constexpr const char* cors_request_headers =
     "Connect-Protocol-Version, Connect-Timeout-Ms, Connect-Content-Encoding, Connect-Accept-Encoding, "
     "Grpc-Timeout, Grpc-Encoding, Grpc-Accept-Encoding, X-Grpc-Web, X-User-Agent";
 
-/// The longest time for which an unresponsive replica can delay a large request.
-constexpr duration access_check_timeout = 100ms;
-
 /// gRPC and Connect report an unknown service or method as `unimplemented`. They keep `not_found` for
 /// handlers.
 code unknown_method_code(bool is_protobuf) { return is_protobuf ? code::unimplemented : code::not_found; }
@@ -44,9 +41,21 @@ const reflection::method_view* find_exposed(const exposed_service& service, std:
   return is_grpc_name ? service.find_by_grpc_name(name) : service.find(name);
 }
 
-error shutting_down_error() {
+error blame_shutdown(http::client_request& request) {
+  request.blame(http::end_reason::draining);
   return {code::unavailable,
           "this gateway is shutting down; the call was not executed, so send it to another gateway"};
+}
+
+/// The outbound port needs no credentials, so it must be out of reach for a browser, and for a bug that makes
+/// the server fetch a URL (server-side request forgery). Neither can send gRPC over cleartext HTTP/2.
+void require_grpc(const http::client_request& request, std::string_view path) {
+  const auto& head = request.head();
+  const auto type = media_type_of(head.headers);
+  if (head.version != http::version::http_2 || head.method != "POST" || !parse_method_path(path) ||
+      (type != "application/grpc" && !type.starts_with("application/grpc+")))
+    throw request_failure(
+        415, {code::unimplemented, "the outbound port accepts only gRPC; send other requests to a gateway"});
 }
 
 task<> send_redirect(http::client_request& request, std::string location) {
@@ -80,10 +89,16 @@ task<> call_routes::serve(http::client_request& request) {
 }
 
 task<> call_routes::route(http::client_request& request, call_protocol& protocol, std::string_view path) {
+  const bool is_preflight = std::string_view(request.head().method) == "OPTIONS";
+  if (!is_preflight) request.outcome().method = server_.counters().find_label(path);
+  if (request.outcome().method == http::method_label::unknown)
+    if (const std::string_view name = is_preflight ? "preflight" : endpoint_at(path); !name.empty())
+      label(request, name, gateway_endpoints_name, name);
+  if (config_.is_outbound) require_grpc(request, path);
   if (const auto origin = request.header("origin"); is_allowed_origin(origin))
     request.allow_origin(origin, uses_cookies());
   check_host(request);
-  if (request.head().method == "OPTIONS") return send_preflight(request);
+  if (is_preflight) return send_preflight(request);
   if (monitoring::health_endpoints::is_probe(path)) return health_.serve_probe(request, path);
   if (path.starts_with(monitoring::grpc_health_prefix))
     return serve_health_service(request, protocol, path, health_);
@@ -93,8 +108,22 @@ task<> call_routes::route(http::client_request& request, call_protocol& protocol
   if (!dashboard_->is_file_path(path)) return serve_protected(request, protocol, path);
   if (!request.is_read())
     throw request_failure(405, {code::unimplemented, "the dashboard accepts only GET and HEAD requests"});
-  succeed_or_fail(request.admit(http::slot::other));
   return request.compress_and_send(dashboard_->read_file(path));
+}
+
+void call_routes::label(http::client_request& request, std::string_view path, std::string_view service,
+                        std::string_view method) {
+  if (auto& current = request.outcome().method; current == http::method_label::unknown)
+    current = server_.counters().add_label(path, service, method);
+}
+
+std::string_view call_routes::endpoint_at(std::string_view path) const {
+  if (monitoring::health_endpoints::is_probe(path) || path.starts_with(monitoring::grpc_health_prefix))
+    return "health";
+  if (path == "/metrics") return "metrics";
+  if (path.starts_with("/api/")) return "admin";
+  if (path == "/openapi.json" || is_server_reflection(path)) return "schema";
+  return dashboard_ != nullptr && dashboard_->is_file_path(path) ? "dashboard" : "";
 }
 
 void call_routes::check_host(const http::client_request& request) const {
@@ -123,7 +152,7 @@ void call_routes::check_origin(const http::client_request& request) const {
   const auto origin = request.header("origin");
   if (origin.empty() || is_allowed_origin(origin)) return;
   const bool may_use_cookie = uses_cookies() && !request.header("cookie").empty();
-  if (request.connection().certificate_principal.empty() && !may_use_cookie && !config_.is_outbound) return;
+  if (request.connection().certificate_principal.empty() && !may_use_cookie) return;
   // A gateway without a certificate may be behind a proxy that serves HTTPS.
   const auto& host = request.head().authority;
   if (origin == "https://" + host || (config_.certificate.empty() && origin == "http://" + host)) return;
@@ -160,19 +189,50 @@ task<> call_routes::serve_protected(http::client_request& request, call_protocol
       target && protocol.protobuf_encoding() && !is_server_reflection(path))
     schema_path.replace(path.size() - target->method.size(), target->method.size(),
                         schema_method_name(target->method));
-  const auto caller = co_await authenticator_.authenticate(request, schema_path, presented);
+  auto caller = co_await authenticator_.authenticate(request, schema_path, presented);
   if (!caller && caller.error().code == code::unauthenticated)
     co_return co_await serve_unauthenticated(request, protocol, path, caller.error());
+  if (!caller && caller.error().code != code::permission_denied)
+    request.blame(http::end_reason::authenticator);
   if (!caller) co_return protocol.fail(caller.error());
   if (config_.access_log) request.outcome().principal = caller->principal;
   if (const auto charged = request.charge_to(caller->principal); !charged)
     co_return protocol.fail(charged.error());
+  if (const auto& certificate = request.connection().certificate) {
+    caller->expires_at = std::min(caller->expires_at, certificate->expires_at);
+    if (caller->trusted_by == nullptr) {
+      caller->trusted_by = &port_.certificate->client_authorities();
+      caller->credential_id = certificate->trust_anchor;
+    }
+  }
   auto serving = serve_authenticated(request, protocol, path, *caller);
-  if (!authenticator_.is_revocable(presented, *caller)) co_return co_await std::move(serving);
-  const auto ended =
-      co_await when_any(std::move(serving), authenticator_.wait_until_revoked(presented, *caller));
-  if (ended.index() == 1)
-    throw request_failure(error{code::unauthenticated, "the request's token was revoked"});
+  if (caller->trusted_by == nullptr && caller->expires_at == never) co_return co_await std::move(serving);
+  const auto ended = co_await when_any(std::move(serving), wait_until_expired(request, *caller),
+                                       wait_until_revoked(*caller));
+  if (ended.index() == 0) co_return;
+  protocol.fail(error{code::unauthenticated,
+                      ended.index() == 1 ? "the credentials have expired; resume the stream with new ones"
+                                         : "the request's token, its signing key or the client's CA was "
+                                           "revoked; continue with new credentials"});
+}
+
+task<> call_routes::wait_until_expired(const http::client_request& request, const http_caller& caller) {
+  if (caller.expires_at == never) co_await std::suspend_always();
+  co_await sleep(caller.expires_at - runtime::now());
+  if (request.is_admitted_call()) co_await std::suspend_always();
+  co_await sleep(pace_ending());
+}
+
+task<> call_routes::wait_until_revoked(const http_caller& caller) {
+  if (caller.trusted_by == nullptr) co_await std::suspend_always();
+  co_await caller.trusted_by->wait_until_revoked(caller.credential_id);
+  co_await sleep(pace_ending());
+}
+
+duration call_routes::pace_ending() {
+  const auto now = runtime::now();
+  last_ending_at_ = std::max(last_ending_at_ + std::chrono::microseconds(250), now);
+  return last_ending_at_ - now;
 }
 
 task<> call_routes::serve_unauthenticated(http::client_request& request, call_protocol& protocol,
@@ -180,13 +240,11 @@ task<> call_routes::serve_unauthenticated(http::client_request& request, call_pr
   const auto target = parse_method_path(path);
   if (!target) co_return protocol.fail(denial);
   const http_caller caller{std::string(principal_kind::anonymous)};
-  auto looking_up = request.acquire(http::slot::authentication);
-  if (!looking_up) co_return protocol.fail(looking_up.error());
   auto service = value_or_fail(co_await schemas_.find_anonymous(
       std::string(target->service), error_filter(config_, caller.principal, log_error_)));
-  looking_up->resize(0);
   const auto* const method =
       service ? find_exposed(*service, target->method, protocol.protobuf_encoding().has_value()) : nullptr;
+  if (method != nullptr) label(request, path, service->service(), method->info.name);
   if (method == nullptr || !method->allows_anonymous) co_return protocol.fail(denial);
   if (config_.access_log) request.outcome().principal = caller.principal;
   auto serving = serve_call(request, protocol, path, caller, service);
@@ -211,7 +269,6 @@ task<> call_routes::serve_authenticated(http::client_request& request, call_prot
 }
 
 task<> call_routes::serve_openapi(http::client_request& request) {
-  if (!request.admit(http::slot::other)) co_return request.refuse();
   auto services = co_await schemas_.find_all();
   const openapi_options described{
       .path_prefix = config_.path_prefix,
@@ -227,11 +284,11 @@ task<> call_routes::serve_openapi(http::client_request& request) {
 }
 
 task<> call_routes::serve_reflection(http::client_request& request, call_protocol& protocol) {
-  succeed_or_fail(request.admit(http::slot::stream));
+  succeed_or_fail(request.admit(http::request_kind::stream));
   // Tools keep the stream open for as long as they run, which must not delay a shutdown.
   const auto ended =
       co_await when_any(draining_.wait(), serve_server_reflection(request, protocol, schemas_));
-  if (ended.index() == 0) throw request_failure(shutting_down_error());
+  if (ended.index() == 0) throw request_failure(blame_shutdown(request));
 }
 
 task<> call_routes::serve_call(http::client_request& request, call_protocol& protocol, std::string_view path,
@@ -253,11 +310,10 @@ task<> call_routes::serve_call(http::client_request& request, call_protocol& pro
     rpc::override_metadata(settings.metadata,
                            {{config_.client_address_metadata, format_ip_address(request.client())}});
 
-  if (request.connection().rejects_calls) co_return protocol.fail(shutting_down_error());
+  if (request.connection().rejects_calls) co_return protocol.fail(blame_shutdown(request));
   if (const auto in_time = server_.check_wait(request, settings.timeout); !in_time)
     co_return protocol.fail(in_time.error());
-  if (const auto admitted = request.admit(http::slot::call); !admitted)
-    co_return protocol.fail(admitted.error());
+  request.delay_shutdown();
 
   const error_filter errors(config_, caller.principal, log_error_);
   const std::string service_name(target->service);
@@ -266,40 +322,18 @@ task<> call_routes::serve_call(http::client_request& request, call_protocol& pro
     auto found = co_await schemas_.find(service_name, errors);
     if (!found && found.error().code == code::not_found)
       throw request_failure(error{unknown_method_code(is_protobuf), found.error().message});
-    if (!found && found.error().code == code::unavailable && dashboard_ != nullptr)
-      dashboard_->record_unavailable_call(service_name);
+    if (!found && schemas_.lacks_schema_of(service_name))
+      label(request, service_name + "/", service_name, "unknown");
     service = value_or_fail(std::move(found));
   }
   const auto& method = find_method(*service, target->method, is_protobuf);
-  if (!config_.is_outbound)
-    protocol.body().check_before_large_message([&] { return check_access(*service, method, caller); });
+  label(request, path, service_name, method.info.name);
   call_spec spec{
       protocol.select_codec(service, method),
       config_.is_outbound ? node_.cluster_client : node_.cluster_client.on_behalf_of(caller.principal),
-      errors,
-      std::move(settings),
-      caller.user,
-      caller.expires_at};
+      errors, std::move(settings), caller.user};
   proxied_call forwarded(request, protocol, std::move(spec), config_, draining_);
   co_await forwarded.run();
-}
-
-task<> call_routes::check_access(const exposed_service& service, const reflection::method_view& method,
-                                 const http_caller& caller) {
-  auto query = client<admin::Admin>(node_.channel)
-                   .mayCall(caller.principal, service.service(), method.info.name)
-                   .to_node(service.replica())
-                   .timeout(access_check_timeout);
-  cancellable_call asking(caller.user ? std::move(query).as_user(*caller.user) : std::move(query));
-  const auto access = co_await asking;
-  if (!access || access->getAllowed()) co_return;
-  call_error denial;
-  denial.code =
-      caller.principal == principal_kind::anonymous ? code::unauthenticated : code::permission_denied;
-  denial.target = service.service() + "." + method.info.name;
-  denial.message = caller.principal + " may not call " + denial.target + ": " + access->getReason().cStr();
-  node_.log_denial("denied a request: " + escape_log_entry(denial.message));
-  throw request_failure(error_filter(config_, caller.principal, log_error_).apply(std::move(denial)), {});
 }
 
 const reflection::method_view& call_routes::find_method(const exposed_service& service, std::string_view name,

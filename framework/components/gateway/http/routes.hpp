@@ -32,6 +32,11 @@ class call_routes {
 
  private:
   task<> route(http::client_request& request, call_protocol& protocol, std::string_view path);
+  /// Sets the labels under which the request, and later ones for `path`, are counted.
+  void label(http::client_request& request, std::string_view path, std::string_view service,
+             std::string_view method);
+  /// Returns the name of the gateway's own endpoint at `path`, or an empty string if there is none.
+  std::string_view endpoint_at(std::string_view path) const;
   /// Throws if the Host header is not allowed. This prevents DNS rebinding attacks.
   void check_host(const http::client_request& request) const;
   bool is_allowed_origin(std::string_view origin) const;
@@ -53,13 +58,16 @@ class call_routes {
   /// `service` is the schema if it has been looked up already, or else null.
   task<> serve_call(http::client_request& request, call_protocol& protocol, std::string_view path,
                     const http_caller& caller, service_ptr service);
-  /// Asks a replica whether `caller` may call `method`, and throws if not. This only saves work, because the
-  /// node that executes the call checks again. It therefore succeeds if the replica does not respond.
-  task<> check_access(const exposed_service& service, const reflection::method_view& method,
-                      const http_caller& caller);
   /// Throws if the method is hidden or does not exist.
   const reflection::method_view& find_method(const exposed_service& service, std::string_view name,
                                              bool is_grpc_name);
+
+  /// Never returns for a unary call that was admitted while its credentials were valid.
+  task<> wait_until_expired(const http::client_request& request, const http_caller& caller);
+  task<> wait_until_revoked(const http_caller& caller);
+  /// Returns how long to wait before ending a request for its credentials. Thousands of streams may share a
+  /// signing key, and ending them all at once would stall the event loop.
+  duration pace_ending();
 
   const http::port_state& port_;
   http::request_server& server_;
@@ -72,6 +80,7 @@ class call_routes {
   dashboard_backend* const dashboard_;
   monitoring::health_endpoints health_;
   admin_api admin_;
+  time_point last_ending_at_{};
 };
 
 }  // namespace troupe::gateway

@@ -14,14 +14,13 @@
 #include "actors/clock.hpp"
 #include "base/escape.hpp"
 #include "base/url.hpp"
-#include "gateway/jwt/jwt_verifier.hpp"
 #include "net/security/private_file.hpp"
 
 namespace troupe::gateway {
 
 namespace {
 
-constexpr duration min_key_load_interval = 1s;
+constexpr duration min_key_load_interval = http::credential_reload_interval;
 constexpr duration key_retry_interval = 5s;
 /// The time between fetches of a URL, which bounds how long a removed key stays valid.
 constexpr duration key_refresh_interval = 5min;
@@ -37,7 +36,7 @@ result<std::string> download_keys(const http::client& client, const std::string&
   return std::move(response->body);
 }
 
-bool has_unknown_key(const result<authentication>& outcome) {
+bool has_unknown_key(const result<verified_jwt>& outcome) {
   return !outcome && outcome.error().code == code::not_found;
 }
 
@@ -47,7 +46,7 @@ error keys_unavailable() {
 
 }  // namespace
 
-jwt_authenticator::jwt_authenticator(const jwt_options& config, const node_interface& node)
+jwt_authenticator::jwt_authenticator(const jwt_issuer& config, const node_interface& node)
     : config_(config), node_(node) {
   if (parse_http_url(config.jwks))
     client_.emplace(net::tls_client_config::read("").value(), key_download_timeout, max_key_set_bytes);
@@ -106,9 +105,12 @@ result<void> jwt_authenticator::install_keys(const result<std::string>& text) {
   if (text && !keys()->empty() && *text == keys_text_) return {};
   auto parsed = text ? key_set::parse(*text) : text.error();
   if (!parsed)  // The URL's query is left out, because it may hold a secret.
-    return {parsed.error().code, "cannot load the JWT keys from " + std::string(without_query(config_.jwks)) +
-                                     " (gateway.jwt.jwks): " + escape_log_entry(parsed.error().message)};
+    return {parsed.error().code,
+            "cannot load the JWT keys from " + std::string(without_query(config_.jwks)) +
+                (config_.name.empty() ? " (gateway.jwt.jwks): " : " (gateway.jwt.other_issuers): ") +
+                escape_log_entry(parsed.error().message)};
   keys_text_ = *text;
+  trusted_keys_.assign(parsed->fingerprints());
   const std::lock_guard lock(mutex_);
   keys_ = std::make_shared<const key_set>(*std::move(parsed));
   node_.report_jwt_keys();
@@ -117,19 +119,23 @@ result<void> jwt_authenticator::install_keys(const result<std::string>& text) {
 
 void jwt_authenticator::record_load(const result<void>& outcome) {
   if (is_failing_.exchange(!outcome) == !outcome) return;
-  if (outcome) return node_.warn("loaded the JWT keys after an earlier failure");
-  node_.warn(outcome.error().message + (keys()->empty() ? "; the gateway is not ready until it can"
+  if (outcome) return node_.warn("loaded the JWT keys of " + config_.issuer + " after an earlier failure");
+  node_.warn(outcome.error().message + (keys()->empty() ? "; that issuer's tokens get status 503 until it can"
                                                         : "; the previous keys stay in use"));
 }
 
-std::optional<result<authentication>> jwt_authenticator::authenticate_with_known_keys(
+std::optional<result<verified_jwt>> jwt_authenticator::authenticate_with_known_keys(
     const std::string& token) const {
   auto outcome = verify_jwt(token, *keys(), config_, runtime::wall_time());
   if (has_unknown_key(outcome)) return std::nullopt;
   return outcome;
 }
 
-task<result<authentication>> jwt_authenticator::authenticate_after_key_load(std::string token) {
+task<result<verified_jwt>> jwt_authenticator::authenticate_after_key_load(std::string token) {
+  // The users of an issuer that is down must not fill the slots in which other issuers' users wait.
+  if (is_failing_ && waiting_requests_ > 0) co_return keys_unavailable();
+  ++waiting_requests_;
+  KJ_DEFER(--waiting_requests_);
   const auto load = next_load();
   load.requested.set();
   co_await load.finished.wait();

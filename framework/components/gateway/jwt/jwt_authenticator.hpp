@@ -1,4 +1,4 @@
-// Authenticates JWTs, and keeps the issuer's keys up to date from a file or a URL.
+// Authenticates the JWTs of one issuer, and keeps its keys up to date from a file or a URL.
 //
 // The keys are reloaded periodically, and also when a token has an unknown key. Loads are at least a second
 // apart, so forged tokens cannot flood the issuer. A token with an unknown key waits for the next load
@@ -12,33 +12,35 @@
 #include <optional>
 #include <string>
 
-#include <troupe/authenticator.hpp>
-#include <troupe/options/gateway.hpp>
-
-#include "gateway/jwt/key_set.hpp"
+#include "gateway/jwt/jwt_verifier.hpp"
 #include "gateway/node_interface.hpp"
-#include "gateway/shared_event.hpp"
 #include "http/client.hpp"
+#include "http/port/credential_set.hpp"
+#include "http/port/shared_event.hpp"
 
 namespace troupe::gateway {
 
 /// Thread-safe. Its tasks may run on any `executor`.
 class jwt_authenticator {
  public:
-  /// The references must outlive this object. Throws `std::runtime_error` if the keys are in a file that is
+  /// `node` must outlive this object. Throws `std::runtime_error` if the keys are in a file that is
   /// unreadable or invalid.
-  jwt_authenticator(const jwt_options& config, const node_interface& node);
+  jwt_authenticator(const jwt_issuer& config, const node_interface& node);
+
+  const std::string& issuer() const { return config_.issuer; }
+  /// Holds the valid values of `verified_jwt::signing_key`.
+  const http::credential_set& trusted_keys() const { return trusted_keys_; }
 
   /// Reloads the keys until the task is destroyed. Call it once.
   task<> run();
   /// Returns nullopt if the token's key is unknown. Errors: `unauthenticated`.
-  std::optional<result<authentication>> authenticate_with_known_keys(const std::string& token) const;
+  std::optional<result<verified_jwt>> authenticate_with_known_keys(const std::string& token) const;
   /// Errors: `unauthenticated`; `unavailable` if the token's key is unknown and the keys cannot be loaded.
-  task<result<authentication>> authenticate_after_key_load(std::string token);
+  task<result<verified_jwt>> authenticate_after_key_load(std::string token);
 
  private:
   struct key_load {
-    shared_event requested, finished;
+    http::shared_event requested, finished;
   };
 
   std::shared_ptr<const key_set> keys() const;
@@ -52,11 +54,13 @@ class jwt_authenticator {
   void record_load(const result<void>& outcome);
   duration reload_delay() const;
 
-  const jwt_options& config_;
+  const jwt_issuer config_;
   const node_interface& node_;
   std::optional<http::client> client_;  // empty if the keys are in a file
   std::string keys_text_;               // the JWKS from which `keys_` was parsed; requests do not use it
   std::atomic<bool> is_failing_{false};
+  std::atomic<std::size_t> waiting_requests_{0};
+  http::credential_set trusted_keys_;
   mutable std::mutex mutex_;  // guards the following members
   std::shared_ptr<const key_set> keys_ = std::make_shared<const key_set>();
   /// The load that has not started yet. A load in progress could miss a brand-new key.

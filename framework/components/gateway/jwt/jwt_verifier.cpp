@@ -2,14 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdint>
-#include <memory>
 #include <string>
 #include <utility>
 
-#include <cjose/cjose.h>
-
 #include "base/glob.hpp"
+#include "gateway/http/base64.hpp"
 #include "gateway/jwt/json_member.hpp"
 
 namespace troupe::gateway {
@@ -25,25 +22,28 @@ error invalid_token(const std::string& reason) { return {code::unauthenticated, 
 
 /// Decodes one part of a token. The result is not an object if the part is malformed.
 nlohmann::json decode_part(std::string_view part) {
-  std::uint8_t* bytes = nullptr;
-  std::size_t size = 0;
-  if (part.empty() || !::cjose_base64url_decode(part.data(), part.size(), &bytes, &size, nullptr)) return {};
-  const std::unique_ptr<void, cjose_dealloc_fn_t> owner(bytes, ::cjose_get_dealloc());
-  return nlohmann::json::parse(bytes, bytes + size, nullptr, false);
+  return nlohmann::json::parse(decode_base64(std::string(part)).value_or(""), nullptr, false);
+}
+
+nlohmann::json decode_claims(std::string_view token) {
+  const auto after_header = token.substr(token.find('.') + 1);
+  return decode_part(after_header.substr(0, after_header.find('.')));
+}
+
+/// Returns the name of the option that holds the issuer's setting `key`.
+std::string option_with(const char* key, const jwt_issuer& config) {
+  return std::string("gateway.jwt.") + (config.name.empty() ? key : "other_issuers");
 }
 
 /// The header's members "jwk", "jku" and "x5u" are never read, because a token must not choose its own key.
-result<void> check_signature(std::string_view token, const key_set& keys, const jwt_options& config) {
+result<std::string> check_signature(std::string_view token, const key_set& keys, const jwt_issuer& config) {
   const auto header = decode_part(token.substr(0, token.find('.')));
   if (!header.is_object()) return invalid_token("its header is not a base64url-encoded JSON object");
   const auto algorithm = string_member(header, "alg");
   if (std::ranges::count(config.algorithms, algorithm) == 0)
-    return invalid_token("its algorithm is not listed in gateway.jwt.algorithms");
+    return invalid_token("its algorithm is not listed in " + option_with("algorithms", config));
   if (header.contains("crit")) return invalid_token("its header requires an extension ('crit')");
-  const auto status = keys.verify(token, algorithm, string_member(header, "kid"));
-  if (status == signature_status::valid) return {};
-  if (status == signature_status::invalid) return invalid_token("its signature is wrong");
-  return error{code::not_found, "invalid JWT: it is not signed with a key from gateway.jwt.jwks"};
+  return keys.verify(token, algorithm, string_member(header, "kid"));
 }
 
 /// Checks "exp" and "nbf", and returns the time for which the token stays valid.
@@ -84,9 +84,21 @@ std::pair<std::string_view, std::string_view> split_mapping(std::string_view ent
   return {entry.substr(0, entry.find('=')), entry.substr(entry.find('=') + 1)};
 }
 
-result<authentication> read_claims(const nlohmann::json& claims, const jwt_options& config) {
-  end_user user(std::string(string_member(claims, "sub")), config.issuer);
-  authentication verified;
+/// Returns a subject that no other issuer's user has. Both of its ends are marked, so that it matches neither
+/// "user:*@shop.example" nor "user:staff-*".
+result<std::string> unique_subject(const std::string& claimed, const jwt_issuer& config) {
+  if (!config.name.empty() && !claimed.empty()) return config.name + "(" + claimed + ")";
+  for (const auto& entry : config.other_issuers)
+    if (const auto name = entry.substr(0, entry.find(':')); claimed.starts_with(name + "("))
+      return invalid_token("its subject is reserved for '" + name + "' in gateway.jwt.other_issuers");
+  return claimed;
+}
+
+result<verified_jwt> read_claims(const nlohmann::json& claims, const jwt_issuer& config) {
+  auto subject = unique_subject(std::string(string_member(claims, "sub")), config);
+  if (!subject) return subject.error();
+  end_user user(*std::move(subject), config.issuer);
+  verified_jwt verified;
   const auto add_value = [&](const std::string& name, const std::string& text) {
     for (const auto& entry : config.metadata)
       if (const auto [key, claim] = split_mapping(entry);
@@ -100,8 +112,9 @@ result<authentication> read_claims(const nlohmann::json& claims, const jwt_optio
   };
   for (const auto& member : claims.items()) flatten_claim(member.key(), member.value(), 0, add_value);
   if (const auto valid = user.validate(); !valid)
-    return invalid_token(valid.error().message +
-                         (user.bytes() > end_user::max_bytes ? " (gateway.jwt.claims)" : ""));
+    return invalid_token(valid.error().message + (user.bytes() > end_user::max_bytes
+                                                      ? " (" + option_with("claims", config) + ")"
+                                                      : ""));
   verified.user = std::move(user);
   return verified;
 }
@@ -113,27 +126,32 @@ bool looks_like_jwt(std::string_view token) {
   return std::ranges::count(token, '.') == 2 && token.find_first_not_of(alphabet) == std::string_view::npos;
 }
 
-result<authentication> verify_jwt(std::string_view token, const key_set& keys, const jwt_options& config,
-                                  duration now) {
+std::string claimed_issuer(std::string_view token) {
+  return std::string(string_member(decode_claims(token), "iss"));
+}
+
+result<verified_jwt> verify_jwt(std::string_view token, const key_set& keys, const jwt_issuer& config,
+                                duration now) {
   if (!looks_like_jwt(token)) return invalid_token("it does not have three base64url-encoded parts");
-  const auto is_signed = check_signature(token, keys, config);
+  const auto signing_key = check_signature(token, keys, config);
   // An unknown key is reported last, so that a token that no key could make valid does not wait for one.
-  if (!is_signed && is_signed.error().code != code::not_found) return is_signed.error();
-  const auto after_header = token.substr(token.find('.') + 1);
-  const auto claims = decode_part(after_header.substr(0, after_header.find('.')));
+  if (!signing_key && signing_key.error().code != code::not_found) return signing_key.error();
+  const auto claims = decode_claims(token);
   if (!claims.is_object()) return invalid_token("its payload is not a base64url-encoded JSON object");
   if (string_member(claims, "iss") != config.issuer)
-    return invalid_token("its issuer is not gateway.jwt.issuer");
+    return invalid_token("its issuer is neither gateway.jwt.issuer nor in gateway.jwt.other_issuers");
   const auto is_addressed = [&](const std::string& audience) {
     return member_contains(claims, "aud", audience);
   };
   if (std::ranges::none_of(config.audiences, is_addressed))
-    return invalid_token("its audience is not listed in gateway.jwt.audiences");
+    return invalid_token("its audience is not listed in " + option_with("audiences", config));
   const auto lifetime = check_lifetime(claims, now);
   if (!lifetime) return lifetime.error();
-  if (!is_signed) return is_signed.error();
+  if (!signing_key) return signing_key.error();
   auto verified = read_claims(claims, config);
-  if (verified) verified->expires_in = *lifetime;
+  if (!verified) return verified;
+  verified->expires_in = *lifetime;
+  verified->signing_key = *signing_key;
   return verified;
 }
 

@@ -2,25 +2,33 @@
 // Sans-IO: the caller supplies the keys and the time.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include <troupe/authenticator.hpp>
-#include <troupe/options/gateway.hpp>
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
 #include "gateway/jwt/key_set.hpp"
+#include "node/config/gateway_options.hpp"
 
 namespace troupe::gateway {
 
 /// Returns true if `token` has the three parts of a signed JWT, whether or not they are valid.
 bool looks_like_jwt(std::string_view token);
 
+/// Returns the claim `iss` without verifying the token, or an empty string.
+std::string claimed_issuer(std::string_view token);
+
+struct verified_jwt : authentication {
+  std::string signing_key = {};  // see `key_set::fingerprints`
+};
+
 /// Returns the token's user, metadata and remaining lifetime. `now` is the time since the Unix epoch.
 /// Errors: `not_found` if `keys` lacks the token's key, so that newer keys might help; `unauthenticated`.
 /// REQUIRES: `config` is valid.
-result<authentication> verify_jwt(std::string_view token, const key_set& keys, const jwt_options& config,
-                                  duration now);
+result<verified_jwt> verify_jwt(std::string_view token, const key_set& keys, const jwt_issuer& config,
+                                duration now);
 
 /// Returns true if `config.metadata` sets the metadata `key` from a claim.
 bool is_set_from_claim(std::string_view key, const jwt_options& config);

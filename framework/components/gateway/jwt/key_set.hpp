@@ -1,19 +1,19 @@
-// A JSON Web Key Set (JWKS, RFC 7517): the public keys with which an issuer signs its tokens. The library
-// cjose does the cryptography. Sans-IO.
+// A JSON Web Key Set (JWKS, RFC 7517): the public keys with which an issuer signs its tokens. OpenSSL
+// does the cryptography. Sans-IO.
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
-#include <functional>
+#include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <troupe/result.hpp>
 
-namespace troupe::gateway {
+struct evp_pkey_st;  // OpenSSL's EVP_PKEY
 
-enum class signature_status : std::uint8_t { valid, invalid, unknown_key };
+namespace troupe::gateway {
 
 /// Immutable, and therefore thread-safe.
 class key_set {
@@ -28,16 +28,19 @@ class key_set {
   static result<key_set> parse(std::string_view text);
 
   bool empty() const { return keys_.empty(); }
-  /// Verifies the signature of `token`, whose header has the given `algorithm` and `key_id`. A key verifies
-  /// only the algorithms of its own type and curve. If `key_id` is empty, all such keys are tried, and a
-  /// failure is `unknown_key`.
-  signature_status verify(std::string_view token, std::string_view algorithm, std::string_view key_id) const;
+  std::set<std::string> fingerprints() const;
+  /// Returns the fingerprint of the key that has signed `token`, whose header has the given `algorithm` and
+  /// `key_id`. A key verifies only the algorithms of its own type and curve. If `key_id` is empty, all such
+  /// keys are tried. Errors: `unauthenticated` if the key `key_id` is in this set; otherwise `not_found`.
+  result<std::string> verify(std::string_view token, std::string_view algorithm,
+                             std::string_view key_id) const;
 
   /// For internal use.
   struct key {
     std::string id;
     std::vector<std::string> algorithms;
-    std::function<bool(std::string_view token)> has_signed;
+    std::shared_ptr<evp_pkey_st> public_key;
+    std::string fingerprint;  // a hash of `public_key`, because an issuer may reuse an id
   };
 
  private:

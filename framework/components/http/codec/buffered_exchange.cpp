@@ -43,9 +43,11 @@ void buffered_exchange::consume(std::size_t size) {
   if (size > 0 && !is_body_complete_) on_changed();
 }
 
-void buffered_exchange::set_deadline(time_point deadline) {
-  handler_deadline_ = deadline;
-  on_changed();
+void buffered_exchange::discard_buffers() {
+  const auto discarded = std::exchange(response_body_, {});
+  ending_ = response_end::aborted;
+  request_body_.clear();
+  clear_request();
 }
 
 void buffered_exchange::respond(unsigned status, header_list headers, std::string body) {
@@ -93,12 +95,15 @@ void buffered_exchange::accept_request() {
       request_.version != version::http_1_0 && to_lower(request_.headers.get("expect")) == "100-continue";
 }
 
-void buffered_exchange::reject_request(const rejection& cause, session_handler& application) {
-  drop_handler();
-  if (response_) return abort();
-  header_list headers;
-  headers.add("content-type", "application/json");
-  respond(cause.status, std::move(headers), application.describe_rejection(cause.status, cause.reason));
+void buffered_exchange::reject_request(const rejection& cause) {
+  if (response_) {
+    abort();
+  } else {
+    header_list headers;
+    headers.add("content-type", "application/json");
+    respond(cause.status, std::move(headers), application_.describe_rejection(cause.status, cause.reason));
+  }
+  end(cause.kind());
 }
 
 void buffered_exchange::append_body(std::string_view data) {
@@ -116,9 +121,9 @@ void buffered_exchange::end_body() {
   is_body_complete_ = is_readable_due_ = true;
 }
 
-void buffered_exchange::notify_handler(session_handler& application) {
-  if (std::exchange(is_start_due_, false)) {
-    handler_ = application.on_request(*this);
+void buffered_exchange::notify_handler() {
+  if (std::exchange(is_start_due_, false) && !is_reported_) {
+    handler_ = application_.on_request(*this);
     TROUPE_INVARIANT(handler_ != nullptr);
     if (has_peeked_) is_readable_due_ = false;
   }
@@ -139,8 +144,11 @@ void buffered_exchange::clear_request() {
   request_.version = discarded.version;
 }
 
-void buffered_exchange::drop_handler() {
-  is_start_due_ = false;
+void buffered_exchange::end(end_reason reason) {
+  if (std::exchange(is_reported_, true)) return;
+  const auto status = response_ ? response_->status : 0;
+  if (!handler_) return application_.on_unhandled_request(status, reason);
+  handler_->on_ended(status, reason);
   handler_.reset();
 }
 

@@ -29,7 +29,8 @@ enum class response_end : std::uint8_t { none, finished, aborted };
 
 class buffered_exchange : public exchange {
  public:
-  buffered_exchange() = default;
+  /// `application` must outlive this object.
+  explicit buffered_exchange(session_handler& application) : application_(application) {}
   buffered_exchange(const buffered_exchange&) = delete;
   buffered_exchange& operator=(const buffered_exchange&) = delete;
 
@@ -41,7 +42,7 @@ class buffered_exchange : public exchange {
   bool is_body_complete() const final { return is_body_complete_; }
   void widen_window(std::size_t) override {}
   void allow_stalls(bool) override {}
-  void set_deadline(time_point deadline) final;
+  std::size_t unread_memory() const final { return request_body_.memory(); }
   void respond(unsigned status, header_list headers, std::string body) final;
   void start_response(unsigned status, header_list headers) final;
   void write(std::string data) final;
@@ -59,7 +60,7 @@ class buffered_exchange : public exchange {
   void accept_request();
   /// Destroys the handler, if any. Responds with the error unless a response has started, and otherwise
   /// aborts the response unless it has ended.
-  void reject_request(const rejection& cause, session_handler& application);
+  void reject_request(const rejection& cause);
   /// Buffers a part of the request body for the handler, or discards it if the response has ended.
   void append_body(std::string_view data);
   void end_body();
@@ -75,12 +76,11 @@ class buffered_exchange : public exchange {
   // --- For the session: the handler --------------------------------------------------------------------
 
   /// Creates the handler if necessary, and makes the calls to it that are due.
-  void notify_handler(session_handler& application);
-  /// Destroys the handler, or ensures that it is never created.
-  void drop_handler();
+  void notify_handler();
+  /// Reports the end of the request to the application, and destroys the handler or ensures that it is never
+  /// created. Only the first call has an effect.
+  void end(end_reason reason);
   bool has_handler() const { return handler_ != nullptr; }
-  /// Returns the time from `set_deadline`, or `never` once the handler is gone.
-  time_point handler_deadline() const { return has_handler() ? handler_deadline_ : never; }
 
   // --- For the session: the response -------------------------------------------------------------------
 
@@ -94,11 +94,15 @@ class buffered_exchange : public exchange {
   const header_list& trailers() const { return trailers_; }
 
  protected:
-  ~buffered_exchange() = default;
+  /// Ensures that no request goes unreported.
+  ~buffered_exchange() { end(end_reason::internal); }
+  /// Frees both bodies and the request's head. The response then counts as aborted.
+  void discard_buffers();
   /// Called when the handler has done something that the session must act on.
   virtual void on_changed() = 0;
 
  private:
+  session_handler& application_;
   request_head request_;
   flat_buffer request_body_;
   std::size_t consumed_bytes_ = 0;
@@ -107,11 +111,11 @@ class buffered_exchange : public exchange {
   string_queue response_body_;
   header_list trailers_;
   response_end ending_ = response_end::none;
-  time_point handler_deadline_ = never;
 
   bool is_body_complete_ = false;
   bool awaits_continue_ = false;
   bool has_peeked_ = false;
+  bool is_reported_ = false;
   // The calls that `notify_handler` must make.
   bool is_start_due_ = false, is_readable_due_ = false, is_writable_due_ = false;
   std::unique_ptr<exchange_handler> handler_;

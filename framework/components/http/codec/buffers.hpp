@@ -17,6 +17,7 @@ class flat_buffer {
   std::string_view view() const { return std::string_view(bytes_).substr(consumed_); }
   std::size_t size() const { return bytes_.size() - consumed_; }
   bool empty() const { return size() == 0; }
+  std::size_t memory() const { return bytes_.empty() ? 0 : bytes_.capacity(); }
 
   void append(std::string_view data) {
     // Move the remaining bytes only once as many have been consumed, so that the amortized cost is constant.

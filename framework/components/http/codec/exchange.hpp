@@ -1,7 +1,7 @@
 // The interface between an HTTP session and the application, for one request and its response. It is the same
 // for HTTP/1.1 and HTTP/2. Not thread-safe.
 //
-// No function of `exchange` invokes or destroys a handler before it returns. Handlers may therefore call them
+// Only `exchange::evict` invokes or destroys a handler before it returns. Handlers may call the others
 // at any time, including from their constructors.
 #pragma once
 
@@ -12,6 +12,7 @@
 
 #include <troupe/time.hpp>
 
+#include "http/codec/end_reason.hpp"
 #include "http/codec/message.hpp"
 
 namespace troupe::http {
@@ -31,6 +32,8 @@ class exchange {
   virtual std::string_view peek_body() = 0;
   /// REQUIRES: `size` is at most the size of `peek_body()`.
   virtual void consume(std::size_t size) = 0;
+  /// Returns the memory that the bytes of `peek_body` occupy.
+  virtual std::size_t unread_memory() const = 0;
   /// Returns true if `peek_body` includes the end of the body.
   virtual bool is_body_complete() const = 0;
   /// Lets an HTTP/2 client send up to `size` bytes of the body without waiting for flow control, instead of
@@ -62,10 +65,9 @@ class exchange {
   /// A client that reads a stream slowly does so, because it grants credit only after it has read half its
   /// window.
   virtual void allow_stalls(bool is_allowed) = 0;
-  /// Cancels the exchange and discards its output unless the whole response has been passed on to the socket
-  /// by `deadline`, which may be `never`. Unlike `limits::write_timeout`, a client's progress does not extend
-  /// it. HTTP/1.1 closes the connection, and HTTP/2 resets the stream.
-  virtual void set_deadline(time_point deadline) = 0;
+  /// Destroys the handler at once, and frees the exchange's buffers. HTTP/1.1 resets the connection, and
+  /// HTTP/2 the stream. Must not be called from a handler.
+  virtual void evict() = 0;
 
  protected:
   ~exchange() = default;
@@ -82,6 +84,9 @@ class exchange_handler {
   virtual void on_readable() = 0;
   /// Called when `exchange::unsent_bytes` has dropped to 0.
   virtual void on_writable() = 0;
+  /// Called once, just before the destructor, and must not use the exchange either. `status` is 0 if no
+  /// response has started. `reason` is `completed` if the handler's whole response has been sent.
+  virtual void on_ended(unsigned /*status*/, end_reason /*reason*/) {}
 };
 
 /// The application's state for one connection. It outlives the connection's exchange handlers.
@@ -94,9 +99,16 @@ class session_handler {
   /// Called for each request, after the session has parsed all input that has arrived. `new_exchange`
   /// outlives the returned handler, which must not be null.
   virtual std::unique_ptr<exchange_handler> on_request(exchange& new_exchange) = 0;
+  /// Returns the number of exchange handlers that exist and count their exchange's memory themselves.
+  virtual std::size_t handler_count() const { return 0; }
   /// Returns the JSON body for a response with which the session itself rejects a request, such as a
   /// malformed one. `reason` names the cause and the remedy.
   virtual std::string describe_rejection(unsigned status, std::string_view reason) = 0;
+  /// Like `exchange_handler::on_ended`, for a request that ends without a handler. Every request causes
+  /// exactly one of the two calls.
+  virtual void on_unhandled_request(unsigned /*status*/, end_reason /*reason*/) {}
+  /// Called when the connection is going to close. The first call has the cause, and more may follow.
+  virtual void on_closing(end_reason /*reason*/) {}
 };
 
 }  // namespace troupe::http

@@ -8,7 +8,8 @@
 namespace troupe::http {
 
 frame_monitor::frame_monitor(std::uint32_t max_concurrent_streams)
-    : capacity_(2 * tokens_per_second + max_concurrent_streams * tokens_per_response_frame),
+    : capacity_(2 * tokens_per_second +
+                std::min(max_concurrent_streams, 10'000u) * tokens_per_response_frame),
       tokens_(capacity_),
       missing_payload_bytes_(NGHTTP2_CLIENT_MAGIC_LEN) {}
 

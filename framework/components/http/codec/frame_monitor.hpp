@@ -33,7 +33,8 @@ class frame_monitor {
   static constexpr double tokens_per_response_frame = 4;
   static constexpr double header_bytes_per_token = 1024;
 
-  /// The bucket holds the tokens of two seconds, plus those for `max_concurrent_streams` requests.
+  /// The bucket holds the tokens of two seconds, plus those for `max_concurrent_streams` requests, up to
+  /// 10,000.
   explicit frame_monitor(std::uint32_t max_concurrent_streams);
 
   /// Removes a frame header or a payload from the start of `input`, and returns the bytes to pass to nghttp2.

@@ -81,9 +81,10 @@ std::size_t declared_gunzip_size(std::string_view data) {
   return size;
 }
 
-result<std::string> gunzip(std::string_view data, std::size_t max_bytes) {
+result<std::string> gunzip(std::string_view data, std::size_t max_bytes, deflate_wrapper wrapper) {
   z_stream stream{};
-  TROUPE_INVARIANT(inflateInit2(&stream, gzip_window_bits) == Z_OK);
+  TROUPE_INVARIANT(inflateInit2(&stream, wrapper == deflate_wrapper::gzip ? gzip_window_bits : MAX_WBITS) ==
+                   Z_OK);
   const std::unique_ptr<z_stream, int (*)(z_stream*)> cleanup(&stream, inflateEnd);
   std::string output;
   int status = Z_OK;

@@ -21,8 +21,12 @@ std::string gzip(std::string_view data);
 /// Returns the decompressed size that the last gzip member in `data` declares, without verifying it.
 std::size_t declared_gunzip_size(std::string_view data);
 
+/// What surrounds the compressed data. HTTP and gRPC call the zlib format (RFC 1950) "deflate".
+enum class deflate_wrapper : bool { gzip, zlib };
+
 /// Decompresses `data`. Errors: `resource_exhausted` as soon as the output exceeds `max_bytes`;
 /// `invalid_argument` if `data` is not complete and valid gzip.
-result<std::string> gunzip(std::string_view data, std::size_t max_bytes);
+result<std::string> gunzip(std::string_view data, std::size_t max_bytes,
+                           deflate_wrapper wrapper = deflate_wrapper::gzip);
 
 }  // namespace troupe::http

@@ -41,7 +41,7 @@ class http1_session final : public session {
  public:
   explicit http1_session(session_context context)
       : context_(std::move(context)), deadline_(context_.first_request_deadline) {}
-  ~http1_session() override { close(); }
+  ~http1_session() override { close(end_reason::client_left); }
 
   void receive(std::string_view input, time_point now) override;
   void end_input() override;
@@ -51,9 +51,8 @@ class http1_session final : public session {
 
   bool wants_input() const override;
   bool needs_dispatch() const override { return needs_dispatch_; }
-  time_point deadline() const override {
-    return std::min(deadline_, current_ ? current_->handler_deadline() : never);
-  }
+  time_point deadline() const override { return deadline_; }
+  connection_memory memory(bool) const override;
   bool has_output() const override;
   bool has_unsent_output() const override { return has_output(); }
   bool is_finished() const override { return is_finished_; }
@@ -65,7 +64,14 @@ class http1_session final : public session {
 
   struct http1_exchange final : buffered_exchange {
     explicit http1_exchange(http1_session& parent)
-        : owner(parent), parser(*this, parent.context_.config.max_header_bytes) {}
+        : buffered_exchange(parent.context_.application),
+          owner(parent),
+          parser(*this, parent.context_.config.max_header_bytes) {}
+    void evict() override {
+      on_changed();
+      owner.needs_reset_ = true;
+      owner.close(end_reason::evicted);
+    }
     void on_changed() override {
       if (!std::exchange(owner.needs_dispatch_, true)) owner.context_.wake();
     }
@@ -85,7 +91,7 @@ class http1_session final : public session {
   void produce_end(std::string& output);
   /// Moves on to the next request, if there is to be one. REQUIRES: the response is done.
   void complete_exchange(time_point now);
-  void close();
+  void close(end_reason reason);
 
   session_context context_;
   flat_buffer input_;  // an incomplete line, or pipelined requests
@@ -119,7 +125,8 @@ std::size_t http1_session::parse(std::string_view input, time_point now) {
   const auto used = parser.parse(input);
   if (parser.failure()) {
     current_->is_last = true;
-    current_->reject_request(*parser.failure(), context_.application);
+    current_->reject_request(*parser.failure());
+    context_.application.on_closing(parser.failure()->kind());
   }
   if ((parser.is_head_complete() || parser.failure()) && current_->next != stage::done) deadline_ = never;
   return used;
@@ -129,19 +136,19 @@ void http1_session::end_input() {
   if (current_ && current_->next != stage::done && current_->ending() != response_end::none)
     current_->is_last = true;
   else
-    close();
+    close(end_reason::client_left);
 }
 
 void http1_session::dispatch(time_point now) {
   if (current_ && current_->next == stage::done) complete_exchange(now);
-  if (now >= deadline()) close();
-  if (current_ && current_->parser.is_head_complete()) current_->notify_handler(context_.application);
+  if (now >= deadline()) close(current_ ? end_reason::slow_client : end_reason::idle);
+  if (current_ && current_->parser.is_head_complete()) current_->notify_handler();
   needs_dispatch_ = false;
 }
 
 void http1_session::complete_exchange(time_point now) {
-  current_->drop_handler();
-  if (current_->is_last || !can_skip_request_body()) return close();
+  current_->end(end_reason::completed);
+  if (current_->is_last || !can_skip_request_body()) return close(end_reason::completed);
   if (!current_->parser.is_complete()) {
     deadline_ = std::min(deadline_, now + context_.config.header_timeout);
     return;
@@ -158,8 +165,9 @@ bool http1_session::can_skip_request_body() const {
   return missing_bytes && *missing_bytes <= max_skipped_body_bytes;
 }
 
-void http1_session::close() {
-  if (current_) current_->drop_handler();
+void http1_session::close(end_reason reason) {
+  context_.application.on_closing(reason);
+  if (current_) current_->end(current_->next == stage::done ? end_reason::completed : reason);
   current_.reset();
   input_.clear();
   deadline_ = never;
@@ -171,6 +179,11 @@ bool http1_session::wants_input() const {
   // Keep reading after a complete request, in order to notice if the client disconnects.
   const auto buffered = current_->parser.is_complete() ? input_.size() : current_->buffered_body_bytes();
   return buffered < max_buffered_input_bytes || current_->parser.failure();
+}
+
+connection_memory http1_session::memory(bool) const {
+  const bool has_partial_head = current_ && !current_->parser.is_head_complete();
+  return {sizeof(*this), input_.memory() + (has_partial_head ? current_->request().memory() : 0)};
 }
 
 bool http1_session::has_output() const {

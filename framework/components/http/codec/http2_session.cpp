@@ -31,6 +31,8 @@ constexpr std::size_t max_early_output_bytes = 16u << 10;  // likewise
 // A header block that exceeds `max_header_bytes` by more than this ends the connection instead of getting a
 // 431. HPACK lets one byte expand to 4 KiB, so decoding all of such a block would be expensive.
 constexpr std::size_t max_excess_header_bytes = 64u << 10;
+// Further requests in the same input are refused, because only `dispatch` lets the application count them.
+constexpr std::size_t max_pending_header_bytes = 4u << 20;
 // How long a draining session waits for the acknowledgement of its PING before it sends the final GOAWAY.
 constexpr duration drain_ping_timeout = 5s;
 constexpr std::size_t frame_header_bytes = 9;
@@ -44,29 +46,13 @@ void disable_reset_rate_limit(Options* options) {
     nghttp2_option_set_stream_reset_rate_limit(options, unlimited, unlimited);
 }
 
-template <auto Member, class Signature = decltype(Member)>
-struct callback_adapter;
-template <auto Member, class Object, class... Arguments>
-struct callback_adapter<Member, int (Object::*)(Arguments...)> {
-  static int call(nghttp2_session*, Arguments... arguments, void* object) {
-    return (static_cast<Object*>(object)->*Member)(arguments...);
-  }
-};
-/// Turns a member function into a callback for nghttp2, which passes the object as the last argument.
-template <auto Member>
-constexpr auto callback = &callback_adapter<Member>::call;
-
-std::string_view to_text(const std::uint8_t* data, std::size_t size) {
-  return {reinterpret_cast<const char*>(data), size};
-}
-
 class http2_session final : public session {
  public:
   explicit http2_session(session_context context);
-  ~http2_session() override { drop_handlers(); }
+  ~http2_session() override { cancel_streams(end_reason::client_left); }
 
   void receive(std::string_view input, time_point now) override;
-  void end_input() override { terminate(NGHTTP2_NO_ERROR); }
+  void end_input() override { terminate(NGHTTP2_NO_ERROR, end_reason::client_left); }
   void dispatch(time_point now) override;
   void produce(std::string& output, std::size_t max_bytes, time_point now) override;
   void drain() override;
@@ -80,6 +66,7 @@ class http2_session final : public session {
     return !early_output_.empty() || nghttp2_session_want_write(protocol_.get()) != 0;
   }
   bool has_unsent_output() const override;
+  connection_memory memory(bool is_stalled) const override;
   bool is_finished() const override {
     return !has_output() && nghttp2_session_want_read(protocol_.get()) == 0;
   }
@@ -88,7 +75,9 @@ class http2_session final : public session {
  private:
   struct stream final : http2_stream {
     stream(http2_session& parent, std::int32_t stream_id)
-        : http2_stream(*parent.protocol_, stream_id, parent.context_.config.write_timeout), owner(parent) {}
+        : http2_stream(parent.context_.application, *parent.protocol_, stream_id,
+                       parent.context_.config.write_timeout),
+          owner(parent) {}
     void on_changed() override {
       if (std::exchange(is_changed, true)) return;
       owner.changed_.push_back(this);
@@ -99,6 +88,7 @@ class http2_session final : public session {
     std::list<stream>::iterator position;  // in `streams_`
     bool is_changed = false;               // The stream is in `changed_`, or is being dispatched.
     bool is_closed = false;
+    end_reason close_reason = end_reason::client_left;
     std::size_t refundable_header_bytes = 0;
   };
 
@@ -111,6 +101,8 @@ class http2_session final : public session {
   static nghttp2_session* create_protocol(http2_session* self);
   static void set_callbacks(nghttp2_session_callbacks* callbacks);
 
+  int on_begin_frame(const nghttp2_frame_hd* frame);
+  int on_invalid_frame(const nghttp2_frame* frame, int cause);
   int on_begin_headers(const nghttp2_frame* frame);
   int on_header(const nghttp2_frame* frame, const std::uint8_t* name, std::size_t name_size,
                 const std::uint8_t* value, std::size_t value_size, std::uint8_t);
@@ -134,8 +126,10 @@ class http2_session final : public session {
   void enforce_timeouts();
   void send_final_goaway();
   /// Cancels all requests, and ends the connection with GOAWAY.
-  void terminate(std::uint32_t error_code);
-  void drop_handlers();
+  void terminate(std::uint32_t error_code, end_reason reason);
+  void cancel_streams(end_reason reason);
+  /// Reports the latest request, unless it has got a `stream` or has been reported.
+  void report_skipped_request(end_reason reason);
 
   session_context context_;
   frame_monitor monitor_;
@@ -143,10 +137,14 @@ class http2_session final : public session {
   std::vector<stream*> changed_, dispatching_;
   std::unique_ptr<nghttp2_session, void (*)(nghttp2_session*)> protocol_;
   deadline_set<timeout> deadlines_;
-  std::size_t header_block_bytes_ = 0;  // the decoded size of the current header block
-  std::size_t pending_streams_ = 0;     // opened since the last `dispatch`
-  std::string early_output_;            // frames that `receive` has serialized
-  bool has_refused_stream_ = false;     // in the current piece of input
+  std::size_t header_block_bytes_ = 0;    // the decoded size of the current header block
+  std::size_t pending_streams_ = 0;       // opened since the last `dispatch`
+  std::size_t pending_header_bytes_ = 0;  // of those streams
+  std::size_t largest_header_block_ = 0, peak_streams_ = 0;
+  std::string early_output_;         // frames that `receive` has serialized
+  bool has_refused_stream_ = false;  // in the current piece of input
+  std::int32_t last_request_id_ = 0;
+  bool is_request_unreported_ = false;  // The latest request has no `stream` that would report its end.
   drain_stage drain_stage_ = drain_stage::none;
   bool is_terminated_ = false;
 
@@ -189,6 +187,9 @@ nghttp2_session* http2_session::create_protocol(http2_session* self) {
 }
 
 void http2_session::set_callbacks(nghttp2_session_callbacks* callbacks) {
+  nghttp2_session_callbacks_set_on_begin_frame_callback(callbacks, callback<&http2_session::on_begin_frame>);
+  nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(callbacks,
+                                                               callback<&http2_session::on_invalid_frame>);
   nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks,
                                                           callback<&http2_session::on_begin_headers>);
   nghttp2_session_callbacks_set_on_header_callback(callbacks, callback<&http2_session::on_header>);
@@ -211,13 +212,14 @@ void http2_session::receive(std::string_view input, time_point now) {
   monitor_.advance_to(now);
   while (!input.empty()) {
     const auto piece = monitor_.take(input);
-    if (!monitor_.has_tokens()) return terminate(NGHTTP2_ENHANCE_YOUR_CALM);
+    if (!monitor_.has_tokens()) return terminate(NGHTTP2_ENHANCE_YOUR_CALM, end_reason::malformed);
     if (piece.empty()) continue;
     // nghttp2 responds to protocol errors itself. It fails only for a wrong preface or an exceeded limit.
     const auto status = nghttp2_session_mem_recv(
         protocol_.get(), reinterpret_cast<const std::uint8_t*>(piece.data()), piece.size());
-    if (status == NGHTTP2_ERR_BAD_CLIENT_MAGIC) return terminate(NGHTTP2_PROTOCOL_ERROR);
-    if (status < 0) return terminate(NGHTTP2_ENHANCE_YOUR_CALM);
+    if (status == NGHTTP2_ERR_BAD_CLIENT_MAGIC)
+      return terminate(NGHTTP2_PROTOCOL_ERROR, end_reason::malformed);
+    if (status < 0) return terminate(NGHTTP2_ENHANCE_YOUR_CALM, end_reason::malformed);
     // nghttp2 keeps a stream until its reset is serialized. Doing that now makes a refusal much cheaper.
     if (std::exchange(has_refused_stream_, false))
       while (queued_frames() > 0 && serialize_frame(early_output_, 0)) {
@@ -228,19 +230,43 @@ void http2_session::receive(std::string_view input, time_point now) {
                  block_start == never ? never : block_start + context_.config.header_timeout);
 }
 
+// nghttp2 refuses or ignores some requests before `on_begin_headers`.
+int http2_session::on_begin_frame(const nghttp2_frame_hd* frame) {
+  if (frame->type != NGHTTP2_HEADERS || frame->stream_id <= last_request_id_) return 0;
+  report_skipped_request(end_reason::malformed);
+  last_request_id_ = frame->stream_id;
+  is_request_unreported_ = true;
+  if (drain_stage_ == drain_stage::complete) report_skipped_request(end_reason::draining);
+  return 0;
+}
+
+int http2_session::on_invalid_frame(const nghttp2_frame*, int cause) {
+  report_skipped_request(cause == NGHTTP2_ERR_REFUSED_STREAM ? end_reason::request_limit
+                                                             : end_reason::malformed);
+  return 0;
+}
+
+void http2_session::report_skipped_request(end_reason reason) {
+  if (std::exchange(is_request_unreported_, false)) context_.application.on_unhandled_request(0, reason);
+}
+
 int http2_session::on_begin_headers(const nghttp2_frame* frame) {
   header_block_bytes_ = 0;
   // The final GOAWAY promises that later streams are not executed, even if it has not been sent yet.
   if (frame->headers.cat != NGHTTP2_HCAT_REQUEST || drain_stage_ == drain_stage::complete) return 0;
-  if (context_.application.refuses_stream(pending_streams_)) {
+  if (pending_header_bytes_ > max_pending_header_bytes ||
+      context_.application.refuses_stream(pending_streams_)) {
+    report_skipped_request(end_reason::overloaded);
     has_refused_stream_ = true;
     monitor_.record_response_frame();
     check_queued(nghttp2_submit_rst_stream(protocol_.get(), NGHTTP2_FLAG_NONE, frame->hd.stream_id,
                                            NGHTTP2_REFUSED_STREAM));
     return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
   }
+  is_request_unreported_ = false;
   ++pending_streams_;
   auto& opened = streams_.emplace_back(*this, frame->hd.stream_id);
+  peak_streams_ = std::max(peak_streams_, streams_.size());
   opened.position = std::prev(streams_.end());
   deadlines_.clear(timeout::idle);
   return nghttp2_session_set_stream_user_data(protocol_.get(), opened.id(), &opened);
@@ -285,11 +311,13 @@ void http2_session::start_request(stream& target, bool has_body) {
   deadlines_.clear(timeout::first_request);
   if (context_.is_draining) drain();
   if (header_block_bytes_ > context_.config.max_header_bytes) {
-    target.reject_request(headers_too_large(context_.config.max_header_bytes), context_.application);
+    target.reject_request(headers_too_large(context_.config.max_header_bytes));
     return target.discard_headers();
   }
   target.refundable_header_bytes = header_block_bytes_;
-  target.end_headers(has_body, context_.application);
+  pending_header_bytes_ += header_block_bytes_;
+  largest_header_block_ = std::max(largest_header_block_, header_block_bytes_);
+  target.end_headers(has_body);
 }
 
 int http2_session::on_stream_closed(std::int32_t stream_id, std::uint32_t) {
@@ -307,7 +335,7 @@ int http2_session::on_stream_closed(std::int32_t stream_id, std::uint32_t) {
 void http2_session::dispatch(time_point now) {
   if (is_terminated_) return;
   now_ = now;
-  pending_streams_ = 0;
+  pending_streams_ = pending_header_bytes_ = 0;
   // A handler can cause changes to other streams. Those wait for the next call.
   dispatching_.swap(changed_);
   for (auto* const target : dispatching_) dispatch_stream(*target);
@@ -317,13 +345,13 @@ void http2_session::dispatch(time_point now) {
 
 void http2_session::dispatch_stream(stream& target) {
   if (target.is_closed) {
-    target.drop_handler();
+    target.cancel(target.close_reason);
     streams_.erase(target.position);
     if (streams_.empty()) deadlines_.set(timeout::idle, now_ + context_.config.idle_timeout);
     return;
   }
-  if (target.is_response_sent()) target.drop_handler();
-  target.notify_handler(context_.application);
+  if (target.is_response_sent()) target.end(end_reason::completed);
+  target.notify_handler();
   target.is_changed = false;
   target.queue_frames(now_);
   // This deadline is not postponed when the stream makes progress. `enforce_timeouts` checks all streams.
@@ -331,9 +359,10 @@ void http2_session::dispatch_stream(stream& target) {
 }
 
 void http2_session::enforce_timeouts() {
-  if (deadlines_.is_due(timeout::header_block, now_)) return terminate(NGHTTP2_ENHANCE_YOUR_CALM);
+  if (deadlines_.is_due(timeout::header_block, now_))
+    return terminate(NGHTTP2_ENHANCE_YOUR_CALM, end_reason::slow_client);
   if (deadlines_.is_due(timeout::first_request, now_) || deadlines_.is_due(timeout::idle, now_))
-    return terminate(NGHTTP2_NO_ERROR);
+    return terminate(NGHTTP2_NO_ERROR, end_reason::idle);
   if (deadlines_.take_if_due(timeout::final_goaway, now_)) send_final_goaway();
   if (!deadlines_.take_if_due(timeout::streams, now_)) return;
   for (auto& target : streams_) {
@@ -377,6 +406,13 @@ int http2_session::on_frame_sent(const nghttp2_frame* frame) {
       monitor_.refund_headers(std::exchange(target->refundable_header_bytes, 0));
       target->on_frame_sent(frame->hd, now_);
     }
+  } else if (type == NGHTTP2_RST_STREAM) {
+    // A stream that has been neither aborted nor reported is reset by nghttp2, for a protocol error.
+    if (auto* const target = find(frame->hd.stream_id))
+      target->close_reason =
+          target->ending() == response_end::aborted ? end_reason::completed : end_reason::malformed;
+  } else if (type == NGHTTP2_GOAWAY && frame->goaway.error_code != NGHTTP2_NO_ERROR) {
+    context_.application.on_closing(end_reason::malformed);
   } else if (type == NGHTTP2_GOAWAY && drain_stage_ == drain_stage::announced) {
     // Queue the PING only now, because nghttp2 would send it ahead of the GOAWAY.
     check_queued(nghttp2_submit_ping(protocol_.get(), NGHTTP2_FLAG_NONE, nullptr));
@@ -390,7 +426,7 @@ int http2_session::on_frame_not_sent(const nghttp2_frame* frame, int cause) {
   // nghttp2 drops a header block of more than 64 KiB. Without a reset, the client would wait forever.
   if (auto* const target = find(frame->hd.stream_id);
       target != nullptr && cause == NGHTTP2_ERR_FRAME_SIZE_ERROR)
-    target->reset(NGHTTP2_INTERNAL_ERROR);
+    target->reset(NGHTTP2_INTERNAL_ERROR, end_reason::internal);
   return 0;
 }
 
@@ -399,6 +435,19 @@ bool http2_session::has_unsent_output() const {
   return !is_terminated_ && std::any_of(streams_.begin(), streams_.end(), [](const stream& target) {
     return !target.is_closed && target.has_unsent_response();
   });
+}
+
+connection_memory http2_session::memory(bool is_stalled) const {
+  constexpr std::size_t session_bytes = 18u << 10, stream_bytes = 2u << 10, frame_bytes = 1u << 10;
+  // nghttp2 allocates the declared size of a header's name and value, up to 64 KiB each.
+  constexpr std::size_t open_block_bytes = 192u << 10;
+  // The tables of streams, here and in nghttp2, do not shrink.
+  connection_memory used{session_bytes + 32 * peak_streams_, early_output_.size()};
+  used.buffered += (streams_.size() - context_.application.handler_count()) * stream_bytes;
+  if (monitor_.header_block_start() != never) used.buffered += open_block_bytes;
+  // A response's headers can quote those of its request.
+  if (is_stalled) used.buffered += queued_frames() * (frame_bytes + largest_header_block_);
+  return used;
 }
 
 // --- Shutdown ------------------------------------------------------------------------------------------
@@ -417,14 +466,16 @@ void http2_session::send_final_goaway() {
                                      NGHTTP2_NO_ERROR, nullptr, 0));
 }
 
-void http2_session::terminate(std::uint32_t error_code) {
+void http2_session::terminate(std::uint32_t error_code, end_reason reason) {
+  context_.application.on_closing(reason);
   is_terminated_ = true;
   check_queued(nghttp2_session_terminate_session(protocol_.get(), error_code));
-  drop_handlers();
+  cancel_streams(reason);
 }
 
-void http2_session::drop_handlers() {
-  for (auto& target : streams_) target.drop_handler();
+void http2_session::cancel_streams(end_reason reason) {
+  report_skipped_request(reason);
+  for (auto& target : streams_) target.cancel(target.is_closed ? target.close_reason : reason);
 }
 
 }  // namespace

@@ -12,18 +12,11 @@ namespace {
 // The reset follows after this delay, because curl 7.88 drops a response that arrives together with it.
 constexpr duration early_response_reset_delay = 1s;
 
-/// The result refers to `name` and `value`. nghttp2 copies them when it queues the frame.
-nghttp2_nv to_field(std::string_view name, std::string_view value) {
-  const auto bytes_of = [](std::string_view text) {
-    return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
-  };
-  return {bytes_of(name), bytes_of(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
-}
-
 }  // namespace
 
-http2_stream::http2_stream(nghttp2_session& protocol, std::int32_t stream_id, duration write_timeout)
-    : protocol_(protocol), id_(stream_id), write_timeout_(write_timeout) {
+http2_stream::http2_stream(session_handler& application, nghttp2_session& protocol, std::int32_t stream_id,
+                           duration write_timeout)
+    : buffered_exchange(application), protocol_(protocol), id_(stream_id), write_timeout_(write_timeout) {
   mutable_request().version = version::http_2;
   mutable_request().headers.reserve(8);
   // Send the responses round-robin, whatever priority the client asks for, so that none can starve.
@@ -49,12 +42,12 @@ void http2_stream::add_header(std::string_view name, std::string_view value) {
   }
 }
 
-void http2_stream::end_headers(bool has_body, session_handler& application) {
+void http2_stream::end_headers(bool has_body) {
   auto& head = mutable_request();
   if (!cookies_.empty()) head.headers.add("cookie", std::move(cookies_));
   if (head.authority.empty()) head.authority = head.headers.get("host");
   if (!has_body) head.content_length = 0;
-  if (const auto cause = check_request(head)) return reject_request(*cause, application);
+  if (const auto cause = check_request(head)) return reject_request(*cause);
   accept_request();
 }
 
@@ -78,6 +71,11 @@ void http2_stream::widen_window(std::size_t size) {
 
 void http2_stream::allow_stalls(bool is_allowed) {
   allows_stalls_ = is_allowed;
+  on_changed();
+}
+
+void http2_stream::evict() {
+  reset(NGHTTP2_ENHANCE_YOUR_CALM, end_reason::evicted);
   on_changed();
 }
 
@@ -159,8 +157,8 @@ void http2_stream::on_frame_sent(const nghttp2_frame_hd& frame, time_point now) 
   }
 }
 
-void http2_stream::reset(std::uint32_t error_code) {
-  drop_handler();
+void http2_stream::reset(std::uint32_t error_code, end_reason reason) {
+  cancel(reason);
   check_queued(nghttp2_submit_rst_stream(&protocol_, NGHTTP2_FLAG_NONE, id_, error_code));
   stage_ = stage::done;
   deadline_ = never;

@@ -15,42 +15,44 @@
 #include <troupe/time.hpp>
 
 #include "http/codec/buffered_exchange.hpp"
+#include "http/codec/nghttp2_helpers.hpp"
 
 namespace troupe::http {
 
-/// Checks the result of an nghttp2 function that queues a frame. Such a function fails if memory has run out,
-/// or if the frame has become unnecessary, which is harmless.
-inline void check_queued(int status) { TROUPE_INVARIANT(status != NGHTTP2_ERR_NOMEM); }
-
 class http2_stream : public buffered_exchange {
  public:
-  http2_stream(nghttp2_session& protocol, std::int32_t stream_id, duration write_timeout);
+  http2_stream(session_handler& application, nghttp2_session& protocol, std::int32_t stream_id,
+               duration write_timeout);
 
   std::int32_t id() const { return id_; }
 
   void add_header(std::string_view name, std::string_view value);
   /// Completes the request's head, and accepts or rejects the request.
-  void end_headers(bool has_body, session_handler& application);
+  void end_headers(bool has_body);
   void end_request();
   /// Frees the headers of a request that no handler will see.
   void discard_headers();
 
   void widen_window(std::size_t size) final;
   void allow_stalls(bool is_allowed) final;
+  void evict() final;
 
   /// Queues the frames that have become due: window updates and the next parts of the response.
   void queue_frames(time_point now);
   /// Must be called after nghttp2 has sent a HEADERS or DATA frame of this stream.
   void on_frame_sent(const nghttp2_frame_hd& frame, time_point now);
   /// Destroys the handler, and queues RST_STREAM.
-  void reset(std::uint32_t error_code);
+  void reset(std::uint32_t error_code, end_reason reason);
+  /// Like `end`, but also frees the buffers. A stream whose response has been sent counts as completed.
+  void cancel(end_reason reason) {
+    end(is_response_sent_ ? end_reason::completed : reason);
+    discard_buffers();
+  }
 
   /// Returns the time at which `expire` must be called, unless the stream has closed by then.
-  time_point deadline() const {
-    return std::min(handler_deadline(), allows_stalls_ && stage_ != stage::done ? never : deadline_);
-  }
+  time_point deadline() const { return allows_stalls_ && stage_ != stage::done ? never : deadline_; }
   /// Resets a stream whose client does not accept the response, or keeps sending after its end.
-  void expire() { reset(stage_ == stage::done ? NGHTTP2_NO_ERROR : NGHTTP2_CANCEL); }
+  void expire() { reset(stage_ == stage::done ? NGHTTP2_NO_ERROR : NGHTTP2_CANCEL, end_reason::slow_client); }
   /// Returns true if the whole response has been sent.
   bool is_response_sent() const { return is_response_sent_; }
   /// Returns true if a part of the response has not been sent, and is not merely waiting in nghttp2's queue.

@@ -1,4 +1,4 @@
-// The limits that an HTTP session enforces. Each has a gateway option of the same name.
+// The limits that an HTTP session enforces.
 #pragma once
 
 #include <cstddef>

@@ -28,6 +28,12 @@ std::size_t header_list::count(std::string_view name) const {
       std::count_if(begin(), end(), [name](const header& entry) { return entry.name == name; }));
 }
 
+std::size_t request_head::memory() const {
+  auto bytes = method.size() + target.size() + authority.size();
+  for (const auto& [name, value] : headers) bytes += sizeof(header) + name.size() + value.size();
+  return bytes;
+}
+
 std::string to_lower(std::string_view text) {
   std::string lowered(text);
   for (char& character : lowered)

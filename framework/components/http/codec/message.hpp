@@ -25,7 +25,10 @@ struct header {
 class header_list {
  public:
   /// REQUIRES: `name` is a lowercase token.
-  void add(std::string name, std::string value) { entries_.push_back({std::move(name), std::move(value)}); }
+  void add(std::string name, std::string value) {
+    if (entries_.empty()) entries_.reserve(8);
+    entries_.push_back({std::move(name), std::move(value)});
+  }
   /// Like `add`, but does nothing if the list already has a header with this name.
   void add_default(std::string name, std::string value) {
     if (count(name) == 0) add(std::move(name), std::move(value));
@@ -57,6 +60,9 @@ struct request_head {
   header_list headers;
   /// The size of the body, if it is known in advance. It is 0 for a request without a body.
   std::optional<std::uint64_t> content_length;
+
+  /// Returns about how many bytes the members have allocated.
+  std::size_t memory() const;
 };
 
 /// Returns `text` with its ASCII letters in lowercase.

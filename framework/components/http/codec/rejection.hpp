@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "http/codec/end_reason.hpp"
 #include "http/codec/message.hpp"
 
 namespace troupe::http {
@@ -13,6 +14,8 @@ namespace troupe::http {
 struct rejection {
   unsigned status = 400;
   std::string reason;  // names the cause and the remedy
+
+  end_reason kind() const { return status == 431 ? end_reason::too_large : end_reason::malformed; }
 };
 
 /// Each header counts toward `limits::max_header_bytes` as its length plus this (RFC 9113, section 6.5.2).

@@ -31,6 +31,12 @@ struct session_context {
   bool is_draining = false;
 };
 
+/// An estimate of the memory of a connection, in bytes, without the exchanges that have a handler.
+struct connection_memory {
+  std::size_t fixed = 0;     // for as long as the connection is open
+  std::size_t buffered = 0;  // until the client sends or reads more
+};
+
 class session {
  public:
   /// Destroys the remaining exchange handlers.
@@ -50,6 +56,8 @@ class session {
 
   /// Returns false while the owner should stop reading, to apply backpressure.
   virtual bool wants_input() const = 0;
+  /// `is_stalled` is true if the socket accepts no more output.
+  virtual connection_memory memory(bool is_stalled) const = 0;
   virtual bool needs_dispatch() const = 0;
   /// Returns the time by which `dispatch` must be called even if `needs_dispatch` is false.
   virtual time_point deadline() const = 0;

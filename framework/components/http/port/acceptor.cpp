@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include <sys/socket.h>
+
 #include "admission/overload_state.hpp"
 #include "net/clock.hpp"
 #include "net/tcp_options.hpp"
@@ -37,6 +39,13 @@ acceptor::acceptor(net::event_loop& loop, port_state& port, net::owned_fd socket
   listener_->start();
 }
 
+void acceptor::drain() {
+  if (!listener_) return;
+  listener_->handle_event(net::readiness::readable);
+  (void)::shutdown(listener_->fd(), SHUT_RD);  // The loop closes the socket only after its current batch.
+  close();
+}
+
 void acceptor::close() {
   if (!listener_) return;
   listener_->stop();
@@ -44,11 +53,12 @@ void acceptor::close() {
 }
 
 void acceptor::admit(net::owned_fd socket, const endpoint& peer) {
+  port_.metrics.count_accepted();
   if (const auto until = port_.throttled_until.exchange({});
       net::now() < until + admission::overload_hold_time)
     listener_->throttle(until);
   if (listener_->is_throttled() && net::time_since_last_input(socket.get()) > max_backlog_wait)
-    return void(++*port_.shed_requests);
+    return port_.metrics.count_closed(end_reason::overloaded);
   // Connections should wait for their handshakes in the backlog, where shedding is cheap.
   if (port_.certificate &&
       (port_.do_handshakes_wait.exchange(false) || ++handshakes_ % max_handshakes_per_batch == 0))
@@ -56,17 +66,20 @@ void acceptor::admit(net::owned_fd socket, const endpoint& peer) {
   // Setting an option fails only if the client has already reset the connection.
   if (!net::set_no_delay(socket.get()) || !net::set_write_timeout(socket.get(), write_timeout_) ||
       !net::set_tcp_keepalive(socket.get(), tcp_keepalive_interval))
-    return;
+    return port_.metrics.count_closed(end_reason::client_left);
   const auto [accepted, evicted] = table_.add(client_address_of(peer), net::now());
   if (evicted || !accepted)
     log_error_("reached the limit of " + std::to_string(table_.capacity()) +
                " connections (gateway.max_connections, or a share of ulimit -n): " +
                (accepted ? "evicted a connection to admit " : "rejected ") + to_string(peer));
   if (evicted) close_connection_(*evicted);
-  if (accepted) serve_({*accepted, std::move(socket), peer});
+  if (!accepted) return port_.metrics.count_closed(end_reason::connection_limit);
+  serve_({*accepted, std::move(socket), peer});
 }
 
 void acceptor::on_accept_failed() {
+  port_.metrics.count_accepted();
+  port_.metrics.count_closed(end_reason::connection_limit);
   log_error_(
       "cannot accept connections: too many open files, or too little memory; raise the limit on file "
       "descriptors (ulimit -n)");

@@ -33,6 +33,8 @@ class acceptor {
 
   /// Closes the port. Later calls do nothing.
   void close();
+  /// Like `close`, but first accepts a batch of the waiting connections, which the kernel would reset.
+  void drain();
 
  private:
   void admit(net::owned_fd socket, const endpoint& peer);

@@ -3,16 +3,16 @@
 // A client is an authenticated principal, from whichever address it connects. Without a principal, it is an
 // IP address. Each client has an account, which may use a share of what the other accounts leave:
 //
-//   clients                       gateway.max_calls, gateway.max_streams, gateway.max_buffer_bytes
+//   clients
 //     a principal
-//     anonymous clients           if the gateway serves them; one share in all if it also has principals
+//     anonymous clients     if the gateway serves them; one share in all if it also has principals
 //       an address
-//   unauthenticated requests      a small pool of its own, so they cannot take anything from the clients
-//   above
+//   unauthenticated peers   They lack the required credentials, and get only a small part.
 //     an address
+//
+// Accounts pay only for work that the port has admitted. For the rest, see eviction_pool.hpp.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -32,29 +32,20 @@ namespace troupe::http {
 
 using runtime::permit;
 
-/// The kinds of requests in flight. Each has its own limit, so that one kind cannot block another.
-enum class slot : std::uint8_t {
-  arrival,         // A new request waits for the event loop.
-  authentication,  // A request waits for the authenticator, or for an anonymous method's schema.
-  key_load,        // A request waits for JWT keys.
-  call,
-  stream,
-  watch,       // a stream of the health service or the admin API
-  other,       // any other request until its response has been sent, such as a rejection or a dashboard file
-  connection,  // Behind a proxy, the connection limit for addresses sees all clients as one.
+/// The measured memory of a unary call and of a stream, in bytes, without headers and messages.
+inline constexpr std::size_t call_overhead = 8u << 10, stream_overhead = 12u << 10;
+
+/// The budgets for one kind of request.
+struct quota {
+  runtime::budget_ptr requests;
+  runtime::budget_ptr memory;       // in bytes, for the requests and the connections that they keep busy
+  runtime::budget_ptr connections;  // null for unauthenticated peers, whose connections count as idle
 };
-inline constexpr std::size_t slot_kinds = 8;
 
 /// The budgets of one client, or of a group of clients. Thread-safe.
 struct client_account {
-  /// Returns `resource_exhausted` if the client has its share of the requests of this kind.
-  result<permit> admit(slot kind) const;
-
-  std::array<runtime::budget_ptr, slot_kinds> slots;
-  runtime::budget_ptr memory;  // in bytes
-  /// The part of `memory` that has no time limit: the parameters of open streams, which the serving node
-  /// keeps too. Its limit is fixed, and applies to each client separately.
-  runtime::budget_ptr retained_memory;
+  quota calls, streams;        // separate, so that streams cannot block calls
+  runtime::budget_ptr memory;  // in bytes, for large messages and for waiting for an authenticator
   /// Limits the client's jobs on the worker pool, so that they cannot queue up ahead of other clients' jobs.
   async_semaphore pool_jobs;
   bool is_unauthenticated = false;
@@ -64,9 +55,10 @@ using account_ptr = std::shared_ptr<client_account>;
 /// Thread-safe.
 class client_limits {
  public:
-  /// `pool_threads` is the size of the node's worker pool, and `max_connections` the effective connection
-  /// limit.
-  client_limits(const gateway::options& config, std::size_t pool_threads, std::size_t max_connections);
+  /// `memory` is the node's budget, `pool_threads` the size of its worker pool, and `max_connections` the
+  /// effective connection limit.
+  client_limits(const gateway::options& config, const runtime::budget_ptr& memory, std::size_t pool_threads,
+                std::size_t max_connections);
 
   /// Returns the account of a client that the port serves. `address` matters only if `principal` is
   /// "anonymous".
@@ -74,16 +66,28 @@ class client_limits {
   /// Returns the account for requests whose sender is not known yet, or lacks the required credentials.
   account_ptr unauthenticated_account(const client_address& address);
 
-  /// Returns true if no call or stream is in flight.
-  bool is_idle() const;
+  /// Limits the jobs of all clients on the worker pool, so that they do not compete for working memory.
+  async_semaphore& pool_jobs() { return pool_jobs_; }
+  const runtime::budget_ptr& node_memory() const { return node_memory_; }
+
+  /// `is_idle` returns false for as long as the result exists.
+  permit track_call() const { return permit(tracked_calls_, 1); }
+  bool is_idle() const { return tracked_calls_->used() == 0; }
+  std::size_t open_streams() const { return clients_.streams.requests->used(); }
+  /// Returns how many streams of the current average size would fit.
+  std::size_t max_streams() const;
   /// Returns the number of accounts, including those that are no longer used but have not been removed yet.
   std::size_t account_count() const;
 
  private:
   account_ptr find_or_add(std::string key, const client_account& group);
 
+  const runtime::budget_ptr node_memory_;
   const std::size_t max_pool_jobs_;
+  const std::size_t max_anonymous_bytes_;  // for the large messages of one address
   const client_account clients_, anonymous_, unauthenticated_;
+  async_semaphore pool_jobs_;
+  const runtime::budget_ptr tracked_calls_ = std::make_shared<runtime::budget>(SIZE_MAX);
   mutable std::mutex mutex_;  // guards the following members
   std::unordered_map<std::string, account_ptr> accounts_;
   std::size_t prune_at_size_ = 0;

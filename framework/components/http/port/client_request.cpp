@@ -1,6 +1,9 @@
 #include "http/port/client_request.hpp"
 
+#include <algorithm>
 #include <chrono>
+
+#include <troupe/principal.hpp>
 
 #include "actors/clock.hpp"
 #include "http/codec/gzip.hpp"
@@ -11,34 +14,34 @@ namespace {
 
 /// A stream may queue this much, so that small messages leave in batches.
 constexpr std::size_t max_queued_output_bytes = 16u << 10;
-/// An unauthenticated call that times out gets this much longer to receive its error.
-constexpr duration timeout_error_grace = 1s;
+/// A larger HTTP/2 window is reserved in the account of its client.
+constexpr std::size_t max_unread_bytes = 128u << 10;
 
 }  // namespace
 
-connection_claim::~connection_claim() { table_.end_request(id_, runtime::now()); }
-
 client_request::client_request(http::exchange& exchange, connection_info& connection, const endpoint& client,
-                               client_limits& limits, const gateway::options& config, executor& tasks)
+                               client_limits& limits, executor& tasks)
     : exchange_(exchange),
       tasks_(tasks),
       connection_(connection),
       client_(client),
       arrived_at_(connection.input_arrived_at),
       limits_(limits),
-      config_(config) {
-  if (connection_.claim.expired()) connection_.table.touch(connection_.id, runtime::now());
+      waiting_(*connection.charge.pools().unauthenticated, [&exchange] { exchange.evict(); }),
+      // The gateway copies some of the headers, such as the path and the credentials.
+      head_bytes_(2 * head().memory()) {
+  connection_.charge.on_request(connection.waiting_since);
 }
 
 result<void> client_request::charge_to(std::string_view principal) {
   account_ = limits_.account_of(principal, client_address_of(client_));
-  claim_ = connection_.claim.lock();
-  if (claim_) return {};
-  auto share = account_->admit(slot::connection);
-  if (!share) return share.error();
-  connection_.claim = claim_ =
-      std::make_shared<connection_claim>(connection_.table, connection_.id, *std::move(share));
-  return {};
+  remember_sender();
+  return principal == principal_kind::anonymous ? result<void>() : claim_connection(request_kind::call);
+}
+
+void client_request::remember_sender() {
+  if (client_ == connection_.peer)
+    connection_.sender = is_unauthenticated() ? unauthenticated_sender : authenticated_sender;
 }
 
 client_account& client_request::account() {
@@ -46,48 +49,61 @@ client_account& client_request::account() {
   return *account_;
 }
 
-result<permit> client_request::acquire(slot kind) {
-  if (kind == slot::other)
-    if (permit own(connection_.own_slot); own.try_resize(1)) return own;
-  return account().admit(kind);
+executor::yield_awaiter client_request::yield_if_busy() {
+  return tasks_.yield_if_busy(is_unauthenticated() ? executor::lane::unauthenticated
+                                                   : executor::lane::authenticated);
 }
 
-executor::yield_awaiter client_request::yield_as(const client_account& payer) {
-  return tasks_.yield_if_busy(payer.is_unauthenticated ? executor::lane::unauthenticated
-                                                       : executor::lane::authenticated);
-}
-
-task<bool> client_request::wait_for_turn() {
-  const auto previous = connection_.last_account;
-  const auto& payer = previous ? *previous : account();
-  // A sender that has lacked credentials gets the small limit, so that new connections still get slots.
-  const auto kind = previous && previous->is_unauthenticated ? slot::other : slot::arrival;
-  permit own(connection_.own_slot);
-  const auto waiting = own.try_resize(1) ? std::move(own) : payer.admit(kind);
-  if (!waiting) co_return false;
-  co_await yield_as(payer);
-  co_return true;
-}
-
-result<void> client_request::admit(slot kind) {
-  auto acquired = acquire(kind);
-  if (!acquired) return acquired.error();
-  if (kind == slot::stream || kind == slot::watch)
-    clear_deadline();
-  else
-    start_deadline();
-  slot_ = *std::move(acquired);
-  if (client_ == connection_.peer) connection_.last_account = account_;
+result<void> client_request::admit(request_kind kind, std::size_t bytes) {
+  const bool is_call = kind == request_kind::call;
+  const auto& allowed = is_call ? account().calls : account().streams;
+  permit slot(allowed.requests), reserved(allowed.memory);
+  if (!slot.try_resize(1)) return reject(is_call ? end_reason::request_limit : end_reason::stream_limit);
+  if (!reserved.try_resize((is_call ? call_overhead : stream_overhead) + head_bytes_ + bytes))
+    return reject(end_reason::memory_limit);
+  if (auto claimed = claim_connection(kind); !claimed) return claimed;
+  is_admitted_call_ = is_call;
+  slot_ = std::move(slot);
+  admitted_memory_ = std::move(reserved);
+  release_input();
   return {};
 }
 
-void client_request::start_deadline() {
-  if (account().is_unauthenticated && !std::exchange(has_deadline_, true))
-    exchange_.set_deadline(runtime::now() + config_.unauthenticated_timeout + timeout_error_grace);
+result<void> client_request::claim_connection(request_kind kind) {
+  if (const auto exhausted = connection_.charge.claim(*account_, kind)) return reject(*exhausted);
+  if (std::exchange(has_claim_, true)) connection_.charge.release(connection_.waiting_since);
+  if (!is_unauthenticated()) waiting_.move_to(*connection_.charge.pools().clients);
+  return {};
 }
 
-void client_request::clear_deadline() {
-  if (std::exchange(has_deadline_, false)) exchange_.set_deadline(never);
+void client_request::release_quota() {
+  slot_.resize(0);
+  admitted_memory_.resize(0);
+  if (std::exchange(has_claim_, false)) connection_.charge.release(connection_.waiting_since);
+}
+
+error client_request::reject(end_reason reason) {
+  blame(reason);
+  const auto [resource, option] =
+      reason == end_reason::request_limit  ? std::pair("calls", "gateway.max_calls")
+      : reason == end_reason::stream_limit ? std::pair("streams", "gateway.max_streams")
+      : reason == end_reason::memory_limit
+          ? std::pair("memory", "max_memory_bytes")
+          : std::pair("connections", "ulimit -n and gateway.max_connections");
+  return {code::resource_exhausted, std::string("this client has used up its share of the gateway's ") +
+                                        resource + "; the request was not executed. " +
+                                        (is_unauthenticated() ? "Send credentials" : "Send fewer at once") +
+                                        ", retry later, or raise " + option};
+}
+
+void client_request::count_buffers() {
+  auto bytes = is_output_reserved_ ? 0 : unsent_bytes();
+  bytes += std::min(bytes, max_small_message_bytes);  // the spare capacity of its strings
+  if (slot_.size() == 0) bytes += call_overhead + head_bytes_;
+  if (!outcome_.has_ended)
+    bytes += std::min(exchange_.unread_memory(), max_unread_bytes) +
+             (is_unauthenticated() ? input_bytes_ : std::min(input_bytes_, max_small_message_bytes));
+  waiting_.resize(bytes / 1024 * 1024);  // Small messages are part of the overhead.
 }
 
 const memory_ptr& client_request::memory() {
@@ -111,8 +127,11 @@ void client_request::add_cors_headers(header_list& headers) const {
 }
 
 void client_request::send(reply content, header_list headers) {
-  if (const auto reserved = reserve(*memory(), content.body.size(), response_dropped); !reserved) {
+  if (const auto reserved =
+          reserve(*memory(), is_unauthenticated() ? 0 : content.body.size(), response_dropped);
+      !reserved) {
     content = error_reply(reserved.error());
+    outcome_.reason = end_reason::memory_limit;
     headers = {};
     memory_->resize(0);
   }
@@ -130,16 +149,11 @@ void client_request::send(reply content, header_list headers) {
   if (content.retry_after > duration::zero())
     headers.add("retry-after",
                 std::to_string(std::chrono::ceil<std::chrono::seconds>(content.retry_after).count()));
+  if (content.error_code != code::ok) outcome_.error_code = content.error_code;
   outcome_.status = content.status;
   outcome_.body_bytes = content.body.size();
-  outcome_.has_ended = true;
-  start_deadline();
   exchange_.respond(content.status, std::move(headers), std::move(content.body));
-}
-
-void client_request::fail(const error& failure) {
-  if (!is_admitted() && !admit(slot::other)) return refuse();
-  send(error_reply(failure));
+  on_response_ended();
 }
 
 task<> client_request::compress_and_send(reply content) {
@@ -167,10 +181,8 @@ void client_request::write(std::string data) {
 }
 
 task<> client_request::wait_for_output() {
-  if (unsent_bytes() <= max_queued_output_bytes) co_return;
-  start_deadline();
+  count_buffers();
   while (unsent_bytes() > max_queued_output_bytes) co_await output_sent.wait();
-  clear_deadline();
 }
 
 void client_request::finish(header_list trailers) {
@@ -179,14 +191,22 @@ void client_request::finish(header_list trailers) {
 }
 
 void client_request::abort() {
+  if (outcome_.error_code == code::ok) outcome_.error_code = code::internal;
   on_response_ended();
   exchange_.abort();
 }
 
 void client_request::on_response_ended() {
   outcome_.has_ended = true;
-  start_deadline();
-  memory()->resize(counted_bytes(unsent_bytes()));  // the client may never read it
+  // The client may never read the response, which must not let an unauthenticated peer hold a part of the
+  // shared quota.
+  if (is_unauthenticated()) {
+    remember_sender();
+    release_quota();
+  }
+  const auto large_bytes = is_unauthenticated() ? 0 : counted_bytes(unsent_bytes());
+  if (memory_ || large_bytes > 0) is_output_reserved_ = memory()->try_resize(large_bytes) && large_bytes > 0;
+  count_buffers();
 }
 
 }  // namespace troupe::http

@@ -19,10 +19,11 @@
 
 #include "http/codec/exchange.hpp"
 #include "http/port/client_limits.hpp"
-#include "http/port/connection_table.hpp"
+#include "http/port/connection_charge.hpp"
 #include "http/port/executor.hpp"
 #include "http/port/message_memory.hpp"
 #include "http/port/reply.hpp"
+#include "http/port/request_outcome.hpp"
 
 namespace troupe::http {
 
@@ -57,22 +58,6 @@ class notification {
   std::coroutine_handle<> waiter_;
 };
 
-/// Marks a connection as busy, and counts it against the share of one client, until it is destroyed.
-class connection_claim {
- public:
-  connection_claim(connection_table& table, connection_id id, permit share)
-      : table_(table), id_(id), share_(std::move(share)) {
-    table_.begin_request(id_);
-  }
-  connection_claim(const connection_claim&) = delete;
-  ~connection_claim();
-
- private:
-  connection_table& table_;
-  const connection_id id_;
-  const permit share_;
-};
-
 /// What a connection's previous request has shown about its client.
 enum sender_kind : std::uint8_t {
   unknown_sender,
@@ -81,24 +66,23 @@ enum sender_kind : std::uint8_t {
   sender_kinds
 };
 
+struct client_certificate {
+  std::string trust_anchor;  // see `net::certified_peer`
+  time_point expires_at;
+};
+
 /// What the server knows about a connection.
 struct connection_info {
-  connection_table& table;
+  connection_charge& charge;
   connection_id id;
   endpoint peer;
   std::string
       certificate_principal;  // the principal in a verified client certificate; empty if there is none
-  /// Set for a connection that was opened during a drain, and for all connections once the port closes.
-  /// Until then, older connections are served, because their clients may not have received GOAWAY yet.
+  /// Set at the end of a drain. Until then, calls are served, because the client may not have seen GOAWAY
+  /// yet.
   bool rejects_calls = false;
   bool uses_http2 = false;
-  /// Admits one request at a time that is not a call, so that a full pool cannot block health probes or hide
-  /// why a request was rejected.
-  runtime::budget_ptr own_slot = std::make_shared<runtime::budget>(1);
-  /// The requests in flight that are charged to a client share this claim.
-  std::weak_ptr<connection_claim> claim = {};
-  /// The account of the latest admitted request. It stays null if a trusted proxy forwards the requests.
-  account_ptr last_account = nullptr;
+  sender_kind sender = unknown_sender;  // It stays unknown if a trusted proxy forwards the requests.
   /// When the most recently read bytes reached this machine. A busy event loop reads them much later.
   time_point input_arrived_at{};
   /// Since when the connection has been ready for its next input. It bounds the next `input_arrived_at`.
@@ -107,20 +91,8 @@ struct connection_info {
   std::optional<duration> last_timeout{};                    // as stated in the latest call
   time_point accepted_at{};
   bool has_made_call = false;
-
-  sender_kind sender() const {
-    if (!last_account) return unknown_sender;
-    return last_account->is_unauthenticated ? unauthenticated_sender : authenticated_sender;
-  }
-};
-
-/// What the access log records about a request, apart from its head.
-struct request_outcome {
-  unsigned status = 0;  // 0 until the response has started
-  code error_code = code::ok;
-  bool has_ended = false;
-  std::size_t body_bytes = 0;
-  std::string principal;
+  std::size_t handlers = 0;  // the requests in flight
+  std::optional<client_certificate> certificate{};
 };
 
 /// Must be used on an `executor`.
@@ -129,7 +101,9 @@ class client_request {
   /// `client` is the request's origin, which differs from the connection's peer behind a trusted proxy. The
   /// references must outlive this object.
   client_request(http::exchange& exchange, connection_info& connection, const endpoint& client,
-                 client_limits& limits, const gateway::options& config, executor& tasks);
+                 client_limits& limits, executor& tasks);
+  client_request(const client_request&) = delete;
+  ~client_request() { release_quota(); }
 
   const request_head& head() const { return exchange_.request(); }
   std::string_view header(std::string_view name) const { return head().headers.get(name); }
@@ -139,27 +113,43 @@ class client_request {
   const endpoint& client() const { return client_; }
   time_point arrived_at() const { return arrived_at_; }
   request_outcome& outcome() { return outcome_; }
+  /// Records why the request is about to fail, unless a reason has been recorded. Without this call, the
+  /// reason follows from the error code.
+  void blame(end_reason reason) {
+    if (outcome_.reason == end_reason::completed) outcome_.reason = reason;
+  }
   /// See `executor::yield_if_busy`.
-  executor::yield_awaiter yield_if_busy() { return yield_as(account()); }
-  /// Waits until the event loop has time for this new request. Its sender is not known yet, so the wait is
-  /// charged like the connection's previous request. Returns false if too many requests are waiting.
-  task<bool> wait_for_turn();
+  executor::yield_awaiter yield_if_busy();
 
-  /// Charges the request to `principal` instead of the pool for unauthenticated requests. Call it before
-  /// `admit` and `memory`. Errors: `resource_exhausted` if the client keeps its share of the connections
-  /// busy.
+  /// Charges the request to `principal` instead of the account for unauthenticated peers. Call it before
+  /// anything that uses `account`. Errors: `resource_exhausted` if the client keeps its share of the
+  /// connections busy.
   result<void> charge_to(std::string_view principal);
   client_account& account();
-  /// Takes a slot in the request's account. Errors: `resource_exhausted`.
-  result<permit> acquire(slot kind);
-  /// Like `acquire`, but holds the slot until the response has been sent, in place of the previous one. From
-  /// now on, an unauthenticated request has `tuning::unauthenticated_timeout`. A stream or watch instead has
-  /// that time for each `wait_for_output`, and for the end of its response.
-  result<void> admit(slot kind);
-  bool is_admitted() const { return slot_.size() > 0; }
+  /// Moves a complete request from its eviction pool to its client's quota for calls or streams. `bytes` is
+  /// the memory that it needs besides its headers. Call it at most once. Errors: `resource_exhausted`.
+  result<void> admit(request_kind kind, std::size_t bytes = 0);
+  bool is_admitted_call() const { return is_admitted_call_; }
+  /// Makes a graceful shutdown wait for this request.
+  void delay_shutdown() { tracked_ = limits_.track_call(); }
+
+  /// Counts `bytes` more of a message that the handler is assembling, until `release_input`. Above
+  /// `max_small_message_bytes`, an authenticated client must also reserve the message in `memory`.
+  void hold_input(std::size_t bytes) {
+    input_bytes_ += bytes;
+    count_buffers();
+  }
+  void release_input() {
+    input_bytes_ = 0;
+    count_buffers();
+  }
+  /// Must be called when the exchange's buffers have changed.
+  void count_buffers();
+  eviction_pool::member& waiting_memory() { return waiting_; }
 
   /// The request's memory. It covers first the body, then the decoded parameters, and finally the response.
   const memory_ptr& memory();
+  const runtime::budget_ptr& node_memory() const { return limits_.node_memory(); }
   memory_ptr new_memory() { return std::make_shared<permit>(account().memory); }
   /// Lets go of `memory()`, which the router or a job on the worker pool may still be using.
   void renew_memory() { memory_ = nullptr; }
@@ -169,8 +159,10 @@ class client_request {
   template <class Work>
   task<std::invoke_result_t<Work&>> run_on_pool(Work work) {
     auto granted = co_await account().pool_jobs.acquire();
-    co_return co_await on_pool([](Work& job, async_semaphore::permit&) { return job(); }, std::move(work),
-                               std::move(granted));
+    auto granted_by_port = co_await limits_.pool_jobs().acquire();
+    co_return co_await on_pool(
+        [](Work& job, async_semaphore::permit&, async_semaphore::permit&) { return job(); }, std::move(work),
+        std::move(granted), std::move(granted_by_port));
   }
   /// Returns the result of `work`, which processes `bytes` of data. Large inputs go to `run_on_pool`.
   template <class Work>
@@ -190,11 +182,7 @@ class client_request {
   void allow_origin(std::string_view origin, bool allows_cookies);
   /// Sends a complete response, or status 429 if its body does not fit in the client's memory budget.
   void send(reply content, header_list headers = {});
-  /// Sends status 429 for a request that has no slot. It has no body, which would stay in memory for as long
-  /// as the client withholds flow-control credit.
-  void refuse() { send({.status = 429, .body = ""}); }
-  /// Sends `failure` as JSON, or refuses the request if it has no slot and cannot get one.
-  void fail(const error& failure);
+  void fail(const error& failure) { send(error_reply(failure)); }
   /// Like `send`, but compresses the body if the client accepts that.
   task<> compress_and_send(reply content);
 
@@ -210,12 +198,13 @@ class client_request {
   void abort();
 
  private:
-  executor::yield_awaiter yield_as(const client_account& payer);
+  bool is_unauthenticated() const { return !account_ || account_->is_unauthenticated; }
+  void remember_sender();
+  result<void> claim_connection(request_kind kind);
+  void release_quota();
+  error reject(end_reason reason);
   void add_cors_headers(header_list& headers) const;
   void on_response_ended();
-  /// Does nothing if the request is authenticated, or already has a deadline.
-  void start_deadline();
-  void clear_deadline();
 
   http::exchange& exchange_;
   executor& tasks_;
@@ -223,13 +212,16 @@ class client_request {
   const endpoint client_;
   const time_point arrived_at_;
   client_limits& limits_;
-  const gateway::options& config_;
   account_ptr account_;  // null until it is needed
   memory_ptr memory_;    // likewise
-  permit slot_;
-  std::shared_ptr<connection_claim> claim_;
-  bool has_deadline_ = false;
-  std::string allowed_origin_;  // empty if no other site's page may read the response
+  permit slot_, admitted_memory_, tracked_;
+  bool is_admitted_call_ = false;
+  eviction_pool::member waiting_;
+  const std::size_t head_bytes_;
+  std::size_t input_bytes_ = 0;
+  bool has_claim_ = false;
+  bool is_output_reserved_ = false;  // in `memory_`
+  std::string allowed_origin_;       // empty if no other site's page may read the response
   bool allows_cookies_ = false;
   request_outcome outcome_;
 };

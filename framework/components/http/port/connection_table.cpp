@@ -33,9 +33,14 @@ std::optional<connection_id> connection_table::choose_victim(std::size_t source_
     return std::tuple(is_unused, is_unused ? 0 : candidate.owner->second, candidate.requests_in_flight == 0,
                       now - candidate.last_used);
   };
-  const auto& [id, victim] =
-      *std::max_element(connections_.begin(), connections_.end(),
-                        [&](const auto& a, const auto& b) { return rank(a.second) < rank(b.second); });
+  // The oldest connections are the likeliest victims, so the search need not cover a large table.
+  auto best = connections_.begin();
+  std::size_t idle = 0;
+  for (auto next = best; next != connections_.end() && idle < 1000; ++next) {
+    idle += next->second.requests_in_flight == 0;
+    if (rank(best->second) < rank(next->second)) best = next;
+  }
+  const auto& [id, victim] = *best;
   if (victim.requests_in_flight > 0 && victim.owner->second <= source_count) return std::nullopt;
   return id;
 }

@@ -1,5 +1,6 @@
 #include "http/port/executor.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <troupe/detail/api/exception_message.hpp>
@@ -69,8 +70,9 @@ void executor::run_when_time_is_left(lane waiting_lane, std::function<void()> co
 
 void executor::end_time_slice() {
   slice_end_ = never;
-  while (!(yielded_[0].empty() && yielded_[1].empty()) && has_time_left()) {
-    if (!yielded_[1 - last_lane_].empty()) last_lane_ = 1 - last_lane_;
+  while (!std::ranges::all_of(yielded_, std::ranges::empty) && has_time_left()) {
+    do last_lane_ = (last_lane_ + 1) % yielded_.size();
+    while (yielded_[last_lane_].empty());
     const auto continuation = std::move(yielded_[last_lane_].front());
     yielded_[last_lane_].pop_front();
     continuation();

@@ -37,8 +37,8 @@ class executor final : private runtime::run_queue::observer {
   /// Lets code that the executor did not call, such as a socket's handler, start or resume coroutines until
   /// the returned object is destroyed.
   [[nodiscard]] runtime::run_queue::scope enter() const { return runtime::run_queue::scope(queue_); }
-  /// The lanes take turns, so that a long queue in one does not delay the other.
-  enum class lane : std::uint8_t { authenticated, unauthenticated };
+  /// The lanes take turns, so that a long queue in one does not delay the others.
+  enum class lane : std::uint8_t { authenticated, unauthenticated, flood };
   class yield_awaiter : private detail::lazy_resumable {
    public:
     yield_awaiter(executor& owner, lane waiting_lane) : owner_(owner), lane_(waiting_lane) {}
@@ -79,7 +79,7 @@ class executor final : private runtime::run_queue::observer {
   const std::shared_ptr<executor*> self_ = std::make_shared<executor*>(this);
   std::list<task<>> tasks_;
   time_point slice_end_ = never;  // `never` until a coroutine has run in this loop iteration
-  std::array<std::deque<std::function<void()>>, 2> yielded_;  // indexed by `lane`
+  std::array<std::deque<std::function<void()>>, 3> yielded_;  // indexed by `lane`
   std::size_t last_lane_ = 0;
 };
 

@@ -53,10 +53,6 @@ void loop_queue::on_miss(stated_timeout timeout, time_point now) {
   max_retest_length_ = 1;
 }
 
-void loop_queue::on_full(stated_timeout timeout, time_point now) {
-  if (!state_.is_patient() || is_saturated(now)) on_miss(timeout, now);
-}
-
 bool loop_queue::on_timeout(duration waited, duration age, stated_timeout timeout, time_point now) {
   if (waited <= age / waits_per_call) return false;
   // If all calls fail after a short wait, they have used up their time in the queue of an HTTP/2 client.

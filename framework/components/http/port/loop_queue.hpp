@@ -26,7 +26,7 @@ class loop_queue {
   /// Empty unless the client has stated a timeout.
   using stated_timeout = std::optional<duration>;
   struct limits {
-    std::size_t max_calls, max_concurrent_streams;  // the gateway's options
+    std::size_t max_calls, max_concurrent_streams;
   };
 
   /// `busy_time` behaves as `net::event_loop::busy_time`. See `overload_state` for `clock_offset`.
@@ -37,8 +37,6 @@ class loop_queue {
   void pop(waiting_count& connection) { --size_, waiting_connections_ -= --connection == 0; }
   /// Records that a request gets its turn.
   void on_start(duration waited, stated_timeout timeout, time_point now);
-  /// Records that a request was rejected because the queue is full.
-  void on_full(stated_timeout timeout, time_point now);
   /// Records that a request has timed out, or that its client has given up, at this `age`. Returns true if
   /// its wait was to blame, in which case the queue is now strict.
   bool on_timeout(duration waited, duration age, stated_timeout timeout, time_point now);

@@ -1,7 +1,6 @@
 // Reserves memory for a client's messages. If a message does not fit, its request fails.
 //
-// Messages of up to 32 KiB are not counted, so health probes and small calls never fail for lack of memory.
-// The limits on connections and requests bound their number.
+// Small messages are counted with their request instead, so that large ones cannot block them.
 #pragma once
 
 #include <cstddef>
@@ -14,8 +13,8 @@ namespace troupe::http {
 /// It is shared because a job on the worker pool may use the memory after its request has been cancelled.
 using memory_ptr = std::shared_ptr<permit>;
 
-inline constexpr std::size_t max_uncounted_bytes = 32u << 10;
-constexpr std::size_t counted_bytes(std::size_t bytes) { return bytes > max_uncounted_bytes ? bytes : 0; }
+inline constexpr std::size_t max_small_message_bytes = 32u << 10;
+constexpr std::size_t counted_bytes(std::size_t bytes) { return bytes > max_small_message_bytes ? bytes : 0; }
 
 /// Returns the error for data that does not fit. `consequence` describes what happened to the call.
 error buffers_full_error(std::size_t bytes, const char* consequence);

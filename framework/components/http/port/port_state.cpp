@@ -20,7 +20,7 @@ port_state::port_state(std::string port_name, managed_node& host, gateway::optio
       node(host),
       config(std::move(port_config)),
       connections(max_connections),
-      limits(config, node.options.pool_threads, max_connections) {
+      limits(config, node.shared->memory, node.options.pool_threads, max_connections) {
   if (!config.certificate.empty()) certificate.emplace(config, node);
 }
 

@@ -10,6 +10,7 @@
 
 #include "http/port/client_limits.hpp"
 #include "http/port/connection_table.hpp"
+#include "http/port/port_metrics.hpp"
 #include "http/port/server_certificate.hpp"
 #include "http/port/throttled_log.hpp"
 #include "node/admin/managed_node.hpp"
@@ -37,15 +38,17 @@ struct port_state {
   const gateway::options config;
   connection_table connections;
   client_limits limits;
+  /// The memory of the event loops' eviction pools; see `waiting_pools`.
+  const runtime::budget_ptr waiting_for_unauthenticated =
+                                std::make_shared<runtime::budget>(node.shared->memory, 33u),
+                            waiting_for_clients = std::make_shared<runtime::budget>(node.shared->memory, 33u);
   std::optional<server_certificate> certificate;
   /// An overloaded event loop sets this, and the acceptor passes it to `net::listener::throttle` and clears
   /// it.
   std::atomic<time_point> throttled_until{};
   /// An event loop sets this when it defers a TLS handshake. The acceptor then slows down, and clears it.
   std::atomic<bool> do_handshakes_wait{false};
-  /// The requests that were rejected because an event loop was overloaded. Metrics may outlive the port.
-  const std::shared_ptr<std::atomic<std::uint64_t>> shed_requests =
-      std::make_shared<std::atomic<std::uint64_t>>();
+  port_metrics metrics;
   const log_function log_internal_error = make_log(), log_call_error = make_log();
 };
 

@@ -38,6 +38,9 @@ unsigned http_status_of(code error_code) {
   return 500;
 }
 
-reply error_reply(const error& reason) { return {http_status_of(reason.code), error_body(reason).text()}; }
+reply error_reply(const error& reason) {
+  return {
+      .status = http_status_of(reason.code), .body = error_body(reason).text(), .error_code = reason.code};
+}
 
 }  // namespace troupe::http

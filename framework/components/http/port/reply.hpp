@@ -15,6 +15,7 @@ struct reply {
   std::string body;
   const char* content_type = "application/json";  // must have static storage duration
   duration retry_after{0};                        // if positive, it is sent in the Retry-After header
+  code error_code = code::ok;                     // for the metrics
 };
 
 /// Returns the HTTP status for an error code, between 400 and 599.

@@ -33,17 +33,17 @@ class request_server {
   request_server(port_state& port, executor& tasks, routes serve_request);
   ~request_server();
 
+  request_counters& counters() { return counters_; }
   /// Takes over a connection. Thread-safe; see `executor::dispatch`.
   void serve(accepted_connection accepted);
-  /// Ignores an unknown `id`. Thread-safe; see `executor::dispatch`.
+  /// Evicts a connection. Ignores an unknown `id`. Thread-safe; see `executor::dispatch`.
   void close_connection(connection_id id);
   /// Includes the connections that are still on their way to this loop. Thread-safe.
   std::size_t connection_count() const { return connection_count_; }
   /// Returns `resource_exhausted` if a call must be shed, because it has waited too long for an overloaded
   /// event loop. Its connection then closes. `timeout` is empty unless the client has stated one.
   result<void> check_wait(client_request& request, std::optional<duration> timeout);
-  /// Asks clients to reconnect elsewhere, and sets `connection_info::rejects_calls` for new connections.
-  /// Calls `on_drained` when no call is in flight on any event loop.
+  /// Asks clients to reconnect elsewhere. Calls `on_drained` when no call is in flight on any event loop.
   void drain(std::function<void()> on_drained);
   /// Like `drain`, but sets `connection_info::rejects_calls` for all connections, and also waits until the
   /// responses have been sent.
@@ -53,7 +53,10 @@ class request_server {
   class connection;
   class request_handler;
 
-  void count_shed_request(time_point now);
+  /// Counts and logs a request that has ended. Every request of this server passes through here once.
+  void record(const request_outcome& outcome, const endpoint& client, std::string_view request_line,
+              time_point arrived_at);
+  std::shared_ptr<eviction_pool> make_pool(runtime::budget_ptr memory, std::size_t max_bytes);
   void log_overload(time_point now);
   /// See `loop_queue::on_timeout`.
   void on_timeout(sender_kind sender, duration waited, time_point arrived_at,
@@ -62,11 +65,14 @@ class request_server {
   task<> wait_for_clients(std::function<bool()> is_busy, std::function<void()> on_done);
 
   port_state& port_;
+  request_counters& counters_ = port_.metrics.add_loop();
   executor& tasks_;
   const routes serve_request_;
   std::vector<ip_range> trusted_proxies_;
   /// Indexed by `sender_kind`, so that clients without credentials cannot get authenticated connections shed.
   std::vector<loop_queue> queues_;
+  waiting_pools pools_;
+  const log_function log_eviction_ = port_.make_log();
   time_point next_overload_log_{};
   bool is_draining_ = false;
   std::atomic<std::size_t> connection_count_{0};

@@ -20,17 +20,22 @@ server_certificate::server_certificate(const gateway::options& config, managed_n
 }
 
 void server_certificate::install(net::tls_server_config loaded) {
+  client_authorities_.assign(loaded.trust_anchors());
+  const std::lock_guard lock(mutex_);
   tls_ = std::make_shared<const net::tls_server_config>(std::move(loaded));
   node_.certificates.set("gateway.certificate", tls_->validity());
 }
 
 std::shared_ptr<const net::tls_server_config> server_certificate::current() {
   const std::lock_guard lock(mutex_);
-  if (const auto now = runtime::now(); now >= next_check_) {
-    next_check_ = now + 1s;
+  return tls_;
+}
+
+task<> server_certificate::run() {
+  while (true) {
+    co_await sleep(credential_reload_interval);
     reload_if_changed();
   }
-  return tls_;
 }
 
 void server_certificate::reload_if_changed() {

@@ -7,6 +7,7 @@
 
 #include <troupe/time.hpp>
 
+#include "http/port/credential_set.hpp"
 #include "net/tls_server.hpp"
 #include "node/admin/managed_node.hpp"
 #include "node/config/gateway_options.hpp"
@@ -20,8 +21,11 @@ class server_certificate {
   /// `std::runtime_error` if that fails. `node` must outlive this object.
   server_certificate(const gateway::options& config, managed_node& node);
 
-  /// Returns the TLS configuration. Checks the files for changes at most once per second. If the new files
-  /// cannot be loaded, logs one warning and keeps the previous certificates.
+  /// Reloads the files until the task is destroyed. If they cannot be loaded, logs one warning and keeps the
+  /// previous certificates. Call it once.
+  task<> run();
+  /// Holds the valid values of `net::certified_peer::trust_anchor`.
+  const credential_set& client_authorities() const { return client_authorities_; }
   std::shared_ptr<const net::tls_server_config> current();
   /// Logs a warning about a rejected client certificate, at most once every ten seconds.
   void log_rejection(const error& reason);
@@ -32,11 +36,11 @@ class server_certificate {
 
   const security::certificate_files files_;
   managed_node& node_;
+  std::string loaded_version_, reload_error_;
+  credential_set client_authorities_;
   std::mutex mutex_;  // guards the following members
-  std::string loaded_version_;
   std::shared_ptr<const net::tls_server_config> tls_;
-  std::string reload_error_;
-  time_point next_check_{}, next_warning_{};
+  time_point next_warning_{};
 };
 
 }  // namespace troupe::http

@@ -9,7 +9,6 @@
 #include "actors/clock.hpp"
 #include "actors/rate_limited_logger.hpp"
 #include "base/admin_services.hpp"
-#include "base/os/resource_limits.hpp"
 #include "virtual_actors/activation_stats.hpp"
 #include "virtual_actors/hosting/actor_admin_service.hpp"
 #include "wire/annotations.hpp"
@@ -108,8 +107,8 @@ result<void> actor_registry::host(const interface_descriptor& interface, const s
     excuse_replicas_ = excuse_replica(actor_context, excuse_replicas_);
   }
   actor_context.options = config.actors;
-  if (actor_context.options.max_memory_bytes == 0)
-    actor_context.options.max_memory_bytes = os::usable_memory() / 2;
+  // A full service leaves a tenth, and shrinks as the others grow, until all have equal shares.
+  actor_context.memory = std::make_shared<runtime::budget>(memory_, 90u);
   const auto group = actor_context.group = std::make_shared<instance_group>(config.instances);
   const auto make_instance = [&interface, actor_context = std::move(actor_context)](std::size_t instance) {
     auto instance_context = actor_context;

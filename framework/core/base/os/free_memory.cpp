@@ -2,13 +2,15 @@
 
 #include <malloc.h>
 
+#include "base/os/resource_limits.hpp"
+#include "base/os/resource_usage.hpp"
+
 namespace troupe::os {
 
 void release_free_memory_before_copying(std::size_t bytes) {
-  // glibc always maps new pages for blocks of 32 MiB or more, instead of reusing its free memory. The
-  // threshold is half of that size, because the encoded copy may be larger than the message.
-  constexpr std::size_t large_bytes = 16u << 20;
-  if (bytes >= large_bytes) (void)::malloc_trim(0);
+  if (bytes < (1u << 20)) return;
+  static const auto threshold = usable_memory() / 4 * 3;
+  if (resident_bytes() + 2 * bytes > threshold) (void)::malloc_trim(0);
 }
 
 }  // namespace troupe::os

@@ -114,6 +114,16 @@ result<credentials> make_credentials(key_pair pair, std::vector<certificate> aut
   return loaded;
 }
 
+/// Rejects a file that ends within a PEM block, so that reloading a half-written file removes no CA.
+result<std::string> read_pem_file(const std::string& description, const std::string& path) {
+  auto text = read_trusted_file(description, path);
+  if (!text) return text;
+  const auto last_block = text->rfind("-----BEGIN");
+  if (last_block == std::string::npos || text->find("-----END", last_block) != std::string::npos) return text;
+  wipe(*text);
+  return error{code::invalid_argument, description + " " + path + " is truncated; write the whole file"};
+}
+
 error with_file_names(const certificate_files& files, const error& problem) {
   return {problem.code, "the certificate " + files.certificate +
                             (files.key.empty() ? "" : " with the key " + files.key) + ": " + problem.message};
@@ -215,7 +225,7 @@ std::string version_of(const certificate_files& files) {
 }
 
 result<key_pair> read_key_pair(const certificate_files& files) {
-  auto text = read_trusted_file("the certificate", files.certificate);
+  auto text = read_pem_file("the certificate", files.certificate);
   if (!text) return text.error();
   auto certificates = parse_certificates(*text);
   if (!files.key.empty()) {
@@ -230,7 +240,7 @@ result<key_pair> read_key_pair(const certificate_files& files) {
 }
 
 result<std::vector<certificate>> read_authorities(const std::string& path) {
-  auto text = read_trusted_file("the CA file", path);
+  auto text = read_pem_file("the CA file", path);
   if (!text) return text.error();
   auto authorities = parse_certificates(*text);
   wipe(*text);

@@ -151,6 +151,8 @@ void add_node(metric_set& metrics, const node_snapshot& snapshot, const managed_
   add_metrics(
       metrics, {},
       {{gauge, "uptime_seconds", runtime::now() - node.started(), "Time since the node started"},
+       {gauge, "memory_budget_used_bytes", node.shared->memory->used(), "Memory reserved from the budget"},
+       {gauge, "memory_budget_limit_bytes", node.shared->memory->limit(), "The effective max_memory_bytes"},
        {gauge, "event_loop_delay_seconds", snapshot.loop_delay, "Time that this query waited for the loops"},
        {gauge, "disagreements", node.disagreements.list().size(),
         "Differing access rules, schemas or traffic policies"},

@@ -57,12 +57,15 @@ struct metric_sample {
     for (capnp::uint i = 0; i < buckets.size() && i < counts.by_latency.size(); ++i)
       counts.by_latency[i] = static_cast<double>(buckets[i]);
     if (buckets.size() > 0) return counts;
-    auto status = code::unknown;
-    const auto status_name = label("code");
-    for (std::size_t i = 0; i < counts.by_code.size(); ++i)
-      if (to_string(static_cast<code>(i)) == status_name) status = static_cast<code>(i);
-    counts.by_code[static_cast<std::size_t>(status)] = value;
+    counts.by_code[static_cast<std::size_t>(status_code())] = value;
     return counts;
+  }
+
+  code status_code() const {
+    const auto status_name = label("code");
+    for (std::size_t i = 0; i < cluster_view::call_counts().by_code.size(); ++i)
+      if (to_string(static_cast<code>(i)) == status_name) return static_cast<code>(i);
+    return code::unknown;
   }
 };
 
@@ -118,11 +121,29 @@ void read_called(const metric_sample& sample, cluster_view::called_service& call
     called.ejections[sample.label("replica")] = read_message(sample.series.getDetail());
 }
 
+void read_gateway(const metric_sample& sample, node_status& status) {
+  const cluster_view::gateway_outcome outcome{sample.label("port"),   sample.label("service"),
+                                              sample.label("method"), sample.label("status"),
+                                              sample.status_code(),   sample.label("reason")};
+  if (sample.name == "gateway_connections_closed") {
+    status.gateway.closed_connections[outcome.reason] += sample.value;
+  } else if (sample.name != "gateway_requests") {
+    if (outcome.is_external()) status.gateway_metrics[sample.name] = sample.value;
+  } else if (outcome.service != gateway_endpoints_name) {
+    status.gateway.requests[outcome] = sample.value;
+    // Without a schema, the gateway cannot pass a call to the router, which counts all other failed calls.
+    if (outcome.reason == "no_replica" && outcome.service != "unknown" && status.called.size() < max_services)
+      add(status.called[outcome.service].counters.calls, sample.calls());
+  }
+}
+
 void read_sample(const metric_sample& sample, node_status& status) {
   const auto service = sample.label("service");
   if (sample.name == "connections") {
     (sample.label("direction") == "in" ? status.inbound_connections : status.outbound_connections) =
         sample.value;
+  } else if (sample.name.starts_with("gateway_")) {
+    read_gateway(sample, status);
   } else if (sample.name.starts_with("client_")) {
     if (!is_admin_service(service) &&
         (status.called.size() < max_services || status.called.contains(service)))

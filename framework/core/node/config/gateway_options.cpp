@@ -101,21 +101,18 @@ constexpr std::array all_options = {
         "gateways, enable it on only a few. It needs troupe::dashboard, and by default is served if the "
         "program links that library."),
     option_of<&gateway_options::max_connections>(
-        "max_connections", between(1, 100'000),
-        "The limit on open connections to gateway.listen, capped at 3/4 of ulimit -n. At the limit, a new "
-        "connection evicts one that never sent a request, or one from the address that has the most "
-        "connections."),
+        "max_connections", between(1, 1'000'000),
+        "The limit on open connections to gateway.listen. They are also limited by max_memory_bytes, and to "
+        "3/4 of ulimit -n. Streams always leave an eighth of the connections for other requests."),
     option_of<&gateway_options::max_calls>(
         "max_calls", between(1, 1'000'000),
-        "The limit on unary calls in flight. One client (a principal, or an anonymous address) may use 90% "
-        "of what the others leave. Requests that lack required credentials share a further eighth."),
+        "The limit on unary calls in flight, if max_memory_bytes allows that many. One client (a principal, "
+        "or an anonymous address) may use 90% of what the others leave. Calls that lack required credentials "
+        "share a further eighth."),
     option_of<&gateway_options::max_streams>(
         "max_streams", between(1, 1'000'000),
-        "The limit on open streaming calls. It is shared in the same way as gateway.max_calls."),
-    option_of<&gateway_options::max_concurrent_streams>(
-        "max_concurrent_streams", between(1, 10'000),
-        "The limit on requests in flight on one HTTP/2 connection. Clients queue further requests, or open "
-        "another connection."),
+        "The limit on open streaming calls, if max_memory_bytes allows that many. It is shared in the same "
+        "way as gateway.max_calls."),
     option_of<&gateway_options::idle_timeout>(
         "idle_timeout", between(10ms, 24h),
         "A connection is closed after it has had no request in flight for this long. Keep it above the idle "
@@ -129,11 +126,6 @@ constexpr std::array all_options = {
         "max_body_bytes", between(1 << 10, 512 << 20).with_unit("bytes"),
         "The maximum size of a request body, or of one message of a stream, before and after decompression. "
         "Larger requests are rejected."),
-    option_of<&gateway_options::max_buffer_bytes>(
-        "max_buffer_bytes", between(0, 64.0 * (1 << 30)).with_unit("bytes"),
-        "The memory budget for requests and responses. One client may use half of what the others leave, and "
-        "a message that does not fit fails its call. Requests that lack required credentials share a further "
-        "eighth. 0 means a quarter of the container's memory, and at most 512 MiB."),
 };
 // Four members are not listed: `metrics_listen` and `otlp_endpoint` are top-level node options, `jwt` has its
 // own table, and `authenticator` can be set only in code.
@@ -203,9 +195,7 @@ options outbound_options(const gateway_options& gateway, std::size_t max_message
            .max_connections = gateway.max_connections,
            .max_calls = gateway.max_calls,
            .max_streams = gateway.max_streams,
-           .max_concurrent_streams = gateway.max_concurrent_streams,
-           .max_body_bytes = max_message_bytes,
-           .max_buffer_bytes = gateway.max_buffer_bytes},
+           .max_body_bytes = max_message_bytes},
           {},
           /*is_outbound=*/true};
 }
@@ -217,8 +207,7 @@ result<void> options::validate() const {
     if (!is_method_pattern(pattern))
       return option_error("gateway.expose", "'" + pattern + "'",
                           "a list of SERVICE.METHOD or SERVICE.*, such as shop.Cart.*");
-  if (auto status = listen.empty() ? jwt_option_list().check(jwt) : validate_jwt_options(jwt); !status)
-    return status;
+  if (const auto issuers = parse_jwt_issuers(jwt); !issuers && !listen.empty()) return issuers.error();
   if (!listen.empty() && certificate.empty() && !client_ca.empty())
     return option_error("gateway.certificate", "empty", "a PEM file, because gateway.client_ca is set");
   if (!listen.empty() && certificate.empty() && !certificate_key.empty())

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <string>
+#include <vector>
 
 #include <troupe/options/gateway.hpp>
 #include <troupe/result.hpp>
@@ -23,7 +25,7 @@ struct tuning {
   duration body_timeout = std::chrono::seconds(30);
   /// A connection is closed if output is pending and the client reads none of it for this long.
   duration write_timeout = std::chrono::seconds(30);
-  /// The total time for a request that has no valid credentials, including reading its response.
+  /// The longest time for a unary call that has no valid credentials.
   duration unauthenticated_timeout = std::chrono::seconds(30);
   /// The longest timeout that a client can request with the header grpc-timeout or Connect-Timeout-Ms.
   duration max_timeout = std::chrono::hours(24);
@@ -47,8 +49,14 @@ struct options : gateway_options, tuning {
 /// limits of the node's own `gateway`, but none of its credentials or routes.
 options outbound_options(const gateway_options& gateway, std::size_t max_message_bytes);
 
-/// Returns `invalid_argument` if an option is missing, malformed or out of bounds.
-result<void> validate_jwt_options(const jwt_options& config);
+/// The options that apply to the tokens of one issuer.
+struct jwt_issuer : jwt_options {
+  std::string name = {};  // empty for `gateway.jwt.issuer`
+};
+
+/// Returns `gateway.jwt.issuer` and then `gateway.jwt.other_issuers`, or no issuer if JWTs are disabled.
+/// Errors: `invalid_argument` if an option is missing or malformed.
+result<std::vector<jwt_issuer>> parse_jwt_issuers(const jwt_options& config);
 
 option_list<gateway_options> gateway_option_list();
 option_list<jwt_options> jwt_option_list();

@@ -10,10 +10,6 @@ constexpr std::array connection_option_table = {
     option_of<&connection_options::max_message_size>("max_message_size",
                                                      between(1 << 10, 4.0 * (1 << 30)).with_unit("bytes"),
                                                      "The maximum size of a message."),
-    option_of<&connection_options::max_connection_age>(
-        "max_connection_age", between(100ms, 24h),
-        "The age at which a connection is replaced by a new one, on which both sides authenticate again. "
-        "Calls in flight finish on the old connection."),
     option_of<&connection_options::unix_sockets>(
         "unix_sockets", any_value(),
         "Whether nodes on the same machine connect through Unix sockets, which are faster than TCP."),

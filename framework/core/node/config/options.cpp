@@ -155,6 +155,11 @@ constexpr std::array node_option_table = {
         "The number of threads shared by the services whose hosting.runs_on is 'pool'. 0 means one for each "
         "usable core, but at least 2. The CPU affinity and the cgroup's CPU limit determine the usable "
         "cores."),
+    option_of<&node_options::max_memory_bytes>(
+        "max_memory_bytes", between(0, 1024.0 * (1 << 30)).with_unit("bytes"),
+        "The memory budget that messages, streams, the gateway's connections and virtual actors share. Near "
+        "it, the node applies backpressure, rejects requests and deactivates idle actors. 0 means 75% of the "
+        "container's or the machine's memory."),
     option_of<&node_options::drain_timeout>(
         "drain_timeout", between(0s, 24h),
         "The graceful shutdown timeout. Under troupe::run, the process exits within this time or 2 s, "
@@ -302,7 +307,6 @@ membership::options effective_membership_options(const node_options& options) {
 net::connection_limits effective_connection_limits(const node_options& options) {
   return {tuning_of(options).connections,
           {.max_message_size = options.connections.max_message_size},
-          options.connections.max_connection_age,
           options.connections.unix_sockets};
 }
 

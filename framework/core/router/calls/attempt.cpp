@@ -124,7 +124,7 @@ void record_overload(const call_state& call, std::size_t attempt, const attempt_
   // A request that is shed inside its handler does not count. It may have waited for one contended lock,
   // which the other calls to the method do not need.
   const bool overloaded = response.outcome == rpc::attempt_outcome::rejected &&
-                          response.code == code::resource_exhausted &&
+                          response.code == code::resource_exhausted && !response.is_final &&
                           response.retry_after == duration::zero();
   if (overloaded && !call.is_pinned() && service.retry_options.throttle)
     service.record_rejection(call, call.records[attempt].started, now);

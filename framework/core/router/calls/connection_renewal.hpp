@@ -1,4 +1,4 @@
-// Decides when to replace a connection: at its maximum age, and before its certificates expire.
+// Decides when to replace a connection: when its credentials are outdated, and before they expire.
 //
 // Only a new handshake reveals whether the peer has renewed its certificate. The client therefore dials each
 // time half of the remaining validity has elapsed, and keeps the new connection only if it is valid for
@@ -11,32 +11,30 @@
 
 namespace troupe::router {
 
-/// The schedule for replacing one connection. In all methods, `validity` is the time left until the first of
-/// the two peers' certificates expires.
+/// The schedule for replacing one connection. In all methods, `validity` is the time left until the
+/// connection's credentials expire.
 class link_renewal {
  public:
   /// Creates a schedule that is never due.
   link_renewal() = default;
-  /// Creates the replacement schedule for a connection that was established at `now`. `jitter`, in (0, 1],
-  /// scales every wait.
-  link_renewal(duration max_connection_age, duration validity, time_point now, double jitter)
-      : jitter_(jitter),
-        too_old_at_(now + jittered(max_connection_age)),
-        retry_at_(too_old_at_),
-        threshold_(threshold_after(validity)) {}
+  /// Creates the schedule for a new connection. `jitter`, in (0, 1], scales every wait.
+  link_renewal(duration validity, double jitter)
+      : jitter_(jitter), retry_at_(time_point::min()), threshold_(threshold_after(validity)) {}
 
-  bool is_too_old(time_point now) const { return now >= too_old_at_; }
-  /// Returns true if a replacement connection should be dialed now.
-  bool is_due(duration validity, time_point now) const { return now >= retry_at_ || validity <= threshold_; }
+  /// Returns true if a replacement connection should be dialed now. `is_outdated` means that this node has
+  /// replaced or revoked the connection's credentials.
+  bool is_due(duration validity, bool is_outdated, time_point now) const {
+    return (is_outdated && now >= retry_at_) || validity <= threshold_;
+  }
   /// Records an attempt to open a replacement connection, and schedules the next attempt in case this one
   /// does not replace the connection.
   void on_dial(duration validity, time_point now) {
     threshold_ = threshold_after(validity);
-    if (is_too_old(now)) retry_at_ = now + jittered(retry_interval);
+    retry_at_ = now + jittered(retry_interval);
   }
 
  private:
-  static constexpr duration retry_interval = std::chrono::minutes(1);
+  static constexpr duration retry_interval = std::chrono::seconds(5);
   static constexpr duration min_threshold = std::chrono::milliseconds(250);
 
   duration jittered(duration wait) const { return std::chrono::duration_cast<duration>(wait * jitter_); }
@@ -45,7 +43,6 @@ class link_renewal {
   }
 
   double jitter_ = 1;
-  time_point too_old_at_ = never;
   time_point retry_at_ = never;
   /// Dial a replacement connection once the time left until a certificate expires has dropped to this value.
   duration threshold_ = duration::min();

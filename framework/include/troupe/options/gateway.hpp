@@ -34,13 +34,17 @@ struct jwt_options {
   std::vector<std::string> audiences;
   /// The accepted signature algorithms. The default lists all that are supported.
   std::vector<std::string> algorithms = {"RS256", "RS384", "RS512", "PS256", "PS384",
-                                         "PS512", "ES256", "ES384", "ES512"};
+                                         "PS512", "ES256", "ES384", "ES512", "EdDSA"};
   /// The cookie that holds the token if a request has no Authorization header. If empty, cookies are ignored.
   std::string cookie;
   /// The names of the claims that handlers and authorization rules see. `*` matches any characters.
   std::vector<std::string> claims = {"*"};
   /// Entries of the form KEY=CLAIM. Each copies a claim into the call's metadata. Clients cannot set KEY.
   std::vector<std::string> metadata;
+  /// Further issuers, each as "NAME: issuer=ISS jwks=URL audiences=AUD". An entry may also set `algorithms`,
+  /// `claims` and `metadata`, of which it inherits only `algorithms`. To give a list, repeat its key. The
+  /// users of such an issuer have the subject "NAME(SUB)".
+  std::vector<std::string> other_issuers;
 
   bool is_enabled() const { return !jwks.empty(); }
 };
@@ -105,17 +109,14 @@ struct gateway_options {
   /// If it is not set, the dashboard is served if the program links `troupe::dashboard`. If it is true, the
   /// node does not start without that library.
   std::optional<bool> dashboard;
-  /// The limit on open connections to `listen`. It is capped at 3/4 of the file
-  /// descriptor limit.
-  std::size_t max_connections = 1'000;
-  /// The limit on unary calls in flight. One client may use 90% of what the others leave. A client is a
-  /// principal, or an IP address if it is anonymous.
-  std::size_t max_calls = 1'200;
-  /// The limit on open streams. One client may use 90% of what the others leave.
-  std::size_t max_streams = 1'200;
-  /// The limit on requests in flight on one HTTP/2 connection. If it is below `max_streams`, long-lived
-  /// streams can make a client's other calls wait.
-  std::uint32_t max_concurrent_streams = 1'200;
+  /// The limit on open connections to `listen`. They are also limited by the node's memory, and to 3/4 of the
+  /// file descriptor limit.
+  std::size_t max_connections = 100'000;
+  /// The limit on unary calls in flight, if the node's memory allows that many. One client may use 90% of
+  /// what the others leave. A client is a principal, or an IP address if it is anonymous.
+  std::size_t max_calls = 10'000;
+  /// The limit on open streams, if the node's memory allows that many. It is shared like `max_calls`.
+  std::size_t max_streams = 100'000;
   /// A connection is closed after it has had no request in flight for this long. Keep it above the idle
   /// timeout of any load balancer in front of the gateway.
   duration idle_timeout = std::chrono::seconds(75);
@@ -123,9 +124,6 @@ struct gateway_options {
   duration max_connection_age = std::chrono::minutes(30);
   /// The maximum size of a request body, or of one message of a stream, before and after decompression.
   std::size_t max_body_bytes = 4u << 20;
-  /// The memory budget for requests and responses. One client may use half of what the others leave.
-  /// 0 means a quarter of the container's memory, and at most 512 MiB.
-  std::size_t max_buffer_bytes = 0;
 };
 
 }  // namespace troupe

@@ -48,9 +48,6 @@ enum class tls_mode : std::uint8_t {
 struct connection_options {
   /// The maximum size of a message in bytes, from 1 KiB to 4 GiB.
   std::size_t max_message_size = 64u << 20;
-  /// The age at which a connection is replaced by a new one, from 100 ms to 24 h. Both sides authenticate
-  /// again, which limits how long a retired key or a replaced certificate remains usable.
-  duration max_connection_age = std::chrono::hours(12);
   /// Whether nodes on the same machine connect through Unix sockets instead of TCP.
   bool unix_sockets = true;
 };
@@ -68,9 +65,6 @@ struct server_options {
   /// The maximum number of inbound connections. Further connections are rejected. One IP address may use
   /// half.
   std::size_t max_connections = 10'000;
-  /// The memory limit for calls from all peers, in bytes. Admitted requests, partially received messages and
-  /// unsent responses may each use a third. 0 means a quarter of the container's memory, and at most 768 MiB.
-  std::size_t max_memory_bytes = 0;
   /// The maximum number of open streams across all services. Further streaming calls fail with
   /// `RESOURCE_EXHAUSTED`.
   std::size_t max_streams = 100'000;

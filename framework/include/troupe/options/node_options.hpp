@@ -137,6 +137,10 @@ struct node_options {
   /// The number of threads in the worker pool, which runs services and `on_pool` jobs. 0 means one for each
   /// core that the process may use under its CPU affinity and its cgroup's CPU limit, but at least 2.
   std::size_t pool_threads = 0;
+  /// The memory budget that messages, streams, the gateway's connections and virtual actors share, from 1 MiB
+  /// to the container's memory limit. 0 means 75% of that limit, or of the machine's memory. The budget does
+  /// not count what handlers allocate. See framework/docs/guides/configuration.md.
+  std::size_t max_memory_bytes = 0;
   /// The time limit for graceful shutdown; see `node::stop`.
   duration drain_timeout = std::chrono::seconds(10);
   log_options log;

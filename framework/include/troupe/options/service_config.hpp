@@ -49,10 +49,6 @@ struct actor_options {
   /// The limit on active actors per replica; at least 1. Above it, the least recently used actors are
   /// deactivated.
   std::uint32_t max_activations = 2'000'000;
-  /// The limit on the memory of a replica's actor objects, keys and states. Above it, the least recently used
-  /// actors are deactivated. Memory that the objects allocate themselves is not counted. 0 means half of the
-  /// machine's memory or of the cgroup's limit, whichever is less.
-  std::uint64_t max_memory_bytes = 0;
   /// The limit on calls queued for one actor, from 1 to 1,000,000. Further calls fail with
   /// `resource_exhausted`, so that a hot key cannot use up the capacity of the whole service.
   std::uint32_t max_queued_calls = 256;

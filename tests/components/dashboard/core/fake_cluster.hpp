@@ -88,10 +88,8 @@ class fake_cluster {
       const auto interval = history.poll_interval();
       if (traffic) traffic();
       now += interval;
-      poll_result poll{.time = now,
-                       .events = std::exchange(events_, {}),
-                       .unavailable_calls = std::exchange(unavailable_calls, {}),
-                       .connectivity_problem = connectivity_problem};
+      poll_result poll{
+          .time = now, .events = std::exchange(events_, {}), .connectivity_problem = connectivity_problem};
       for (auto& [name, node] : nodes) {
         node.status.uptime += interval;
         poll.members.push_back(node.member);
@@ -121,7 +119,6 @@ class fake_cluster {
   std::map<std::string, fake_node> nodes;
   std::function<void()> traffic;
   std::string connectivity_problem;
-  std::map<std::string, double> unavailable_calls;
   cluster_history history;
   problem_log problems;
 
@@ -139,6 +136,14 @@ struct cart_cluster : fake_cluster {
   }
   void serve_evenly() {
     for (const auto* const node : {"cart-1", "cart-2", "cart-3"}) serve(node, 100);
+  }
+  /// Makes calls from `node` to shop.Cart fail without reaching a replica.
+  void fail_calls(const std::string& node, double count) {
+    nodes.at(node).status.called["shop.Cart"].counters.calls.by_code[static_cast<std::size_t>(
+        code::unavailable)] += count;
+  }
+  void count_at_gateway(double count, code status, const char* reason, const char* service = "shop.Cart") {
+    nodes.at("cart-1").status.gateway.requests[{"listen", service, "get", "200", status, reason}] += count;
   }
   json cart_view(const char* name) const { return view(name, {{"service", "shop.Cart"}}); }
 };

@@ -72,7 +72,7 @@ TEST_CASE_FIXTURE(cart_cluster,
 }
 
 TEST_CASE_FIXTURE(cart_cluster, "the totals count the calls that fail without reaching a replica") {
-  traffic = [this] { unavailable_calls["shop.Cart"] = 100; };
+  traffic = [this] { fail_calls("cart-1", 100); };
   run(12s);
   CHECK(view("summary")["totals"]["errorShare"] == 0);
   CHECK(view("summary")["totals"]["failedCallShare"] == 1);

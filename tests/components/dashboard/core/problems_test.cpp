@@ -35,6 +35,11 @@ TEST_CASE_FIXTURE(cart_cluster, "normal operation causes no problem, not even br
       serve("cart-2", 100, 900us);
     };
   }
+  SUBCASE("a scanner at a gateway") {
+    count_at_gateway(100, code::unauthenticated, "unauthenticated", "unknown");
+  }
+  SUBCASE("a gateway that drains") { count_at_gateway(100, code::unavailable, "draining"); }
+  SUBCASE("subscribers that leave") { count_at_gateway(100, code::cancelled, "client_left"); }
   SUBCASE("a single rejection") { hosted("cart-1").counters.totals.shed["queue_timeout"] = 1; }
   SUBCASE("a replica that cannot serve its actors for a moment") {
     hosted("cart-1").store_problem = "a replica is missing";
@@ -159,13 +164,6 @@ TEST_CASE_FIXTURE(cart_cluster, "a crash loop is reported even while the node is
     run(10s);
   }
   CHECK(problem_titles() == strings{"cart-3 has restarted 3 times in 15 minutes"});
-}
-
-TEST_CASE_FIXTURE(cart_cluster, "calls that fail in the gateway show that a service has no replica") {
-  for (const auto* const node : {"cart-1", "cart-2", "cart-3"}) leave(node);
-  unavailable_calls["shop.Cart"] = 30;
-  run(2s);
-  CHECK(problem_titles() == strings{"shop.Cart has no running replica"});
 }
 
 TEST_CASE_FIXTURE(cart_cluster, "a service whose few requests all fail is reported") {

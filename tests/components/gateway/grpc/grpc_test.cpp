@@ -100,6 +100,13 @@ TEST_CASE_FIXTURE(grpc_fixture, "an invalid gRPC request gets the status that th
   };
   for (const char* path : {"/lab.Bench/Ecko", "/lab.Bench/echo", "/lab.Nothing/Echo", "/Echo"})
     CHECK_MESSAGE(status_of(path, frame("")) == "12", path);
+  CHECK(status_of("/grpc.channelz.v1.Channelz/GetServers", frame("")) == "12");
+  CHECK(status_of("/late.Starter/Echo", frame("")) == "14");
+  CHECK(status_of("/lab.Bench/Echo", frame(""), {{"content-type", "application/grpc+xml"}}) == "12");
+  for (const char* method : {"GET", "DELETE"})
+    CHECK(status_of("/lab.Bench/Echo", frame(""),
+                    {{":method", method}, {"content-type", "application/grpc"}}) == "12");
+  CHECK(contains(post("/lab.Bench/Echo", "grpc-web+xml", frame("")).body, "grpc-status: 12"));
   CHECK(status_of("/lab.Bench/Echo", "") == "12");
   CHECK(status_of("/lab.Bench/Echo", frame(hello) + frame(hello)) == "12");
   CHECK(status_of("/lab.Bench/Echo", frame(hello), {{"grpc-encoding", "snappy"}}) == "12");
@@ -173,21 +180,6 @@ TEST_CASE("open streams do not block unary calls") {
   grpc_fixture fixture(config);
   fixture.start_talk();
   CHECK(fixture.client.call("/store.Store/Talk", frame("")).headers["grpc-status"] == "8");
-  CHECK(fixture.client.call("/lab.Bench/Echo", frame("")).headers["grpc-status"] == "0");
-}
-
-TEST_CASE("a client that withholds flow-control credit cannot pile up rejected requests or block others") {
-  auto config = grpc_fixture::defaults();
-  config.gateway.max_calls = 3;
-  grpc_fixture fixture(config);
-  http2_client hoarder(fixture.address(), 0);
-  std::vector<std::string> statuses;
-  for (int i = 0; i < 6; ++i) {
-    auto& rejected = hoarder.start("/nothing", {{"content-type", "application/json"}});
-    REQUIRE(hoarder.run_until([&] { return rejected.headers.contains(":status"); }));
-    statuses.push_back(rejected.headers[":status"]);
-  }
-  CHECK(statuses == std::vector<std::string>{"404", "404", "404", "404", "429", "429"});
   CHECK(fixture.client.call("/lab.Bench/Echo", frame("")).headers["grpc-status"] == "0");
 }
 
@@ -268,10 +260,8 @@ TEST_CASE_FIXTURE(grpc_fixture,
   const std::jthread stopping([&] { server.stop(); });
   CHECK(client.wait(talk).headers["grpc-status"] == "14");
   CHECK(client.wait(watch).body == frame("\x08\x01") + frame("\x08\x02"));
-  CHECK(raw_http::get(gateway_address, "/ready").status == 503);
-  CHECK(raw_http::get(gateway_address, "/lab.Bench/echo").status == 503);
-  // A gRPC client moves on to its next address only if it cannot connect.
-  CHECK(http2_client(gateway_address).call("/lab.Bench/Echo", frame("")).headers.empty());
+  // gRPC clients and nginx move on to their next address only if they cannot connect.
+  CHECK(lab::eventually([&] { return raw_http::refuses_connections(gateway_address); }));
   handler_state->release = true;
   CHECK(client.wait(held).headers["grpc-status"] == "0");
 }

@@ -74,8 +74,9 @@ class http2_client {
   http2_client(const http2_client&) = delete;
   ~http2_client() { nghttp2_session_del(session_); }
 
-  /// Starts a POST. It is a gRPC call unless `headers` has a content type.
+  /// Starts a POST. It is a gRPC call unless `headers` has a content type or a method.
   stream& start(const std::string& path, header_map headers = {}) {
+    if (headers.contains(":method")) headers.insert({"content-type", "application/json"});
     headers.insert({{":method", "POST"},
                     {":scheme", "http"},
                     {":authority", "localhost"},

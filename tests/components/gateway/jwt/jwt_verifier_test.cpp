@@ -12,7 +12,7 @@ namespace troupe::jwt_verifier_test {
 
 struct verifier_fixture {
   /// Signs valid claims, of which `overrides` replaces some, and verifies the token at the time 1000 s.
-  result<authentication> verify(const std::string& overrides) const {
+  result<gateway::verified_jwt> verify(const std::string& overrides) const {
     const auto token =
         issuer.sign(R"({"iss": "idp", "aud": "api", "sub": "ann", "exp": 1100, )" + overrides + "}");
     return gateway::verify_jwt(token, keys, config, 1000s);
@@ -24,7 +24,7 @@ struct verifier_fixture {
 
   test::test_issuer issuer;
   gateway::key_set keys = gateway::key_set::parse(issuer.jwks()).value();
-  jwt_options config = test::test_issuer::options();
+  gateway::jwt_issuer config = test::test_issuer::options();
 };
 
 TEST_CASE_FIXTURE(verifier_fixture, "a JWT is valid from nbf until exp, widened by the clock skew") {
@@ -91,7 +91,7 @@ TEST_CASE_FIXTURE(verifier_fixture, "a key set skips the keys that are not meant
 TEST_CASE_FIXTURE(verifier_fixture, "JWT options that would be unsafe are rejected") {
   const auto accepts_location = [&](const char* location) {
     config.jwks = location;
-    return static_cast<bool>(gateway::validate_jwt_options(config));
+    return static_cast<bool>(gateway::parse_jwt_issuers(config));
   };
   for (const auto* const location : {"", "http://idp.example/k", "http://localhost.example/k", "ftp://idp/k",
                                      "http://127.0.0.1@idp.example/k", "http://localhost:1@idp.example/k"})
@@ -102,13 +102,33 @@ TEST_CASE_FIXTURE(verifier_fixture, "JWT options that would be unsafe are reject
   const auto is_valid_after = [&](void (*change)(jwt_options&)) {
     auto changed = config;
     change(changed);
-    return static_cast<bool>(gateway::validate_jwt_options(changed));
+    return static_cast<bool>(gateway::parse_jwt_issuers(changed));
   };
   CHECK(!is_valid_after([](auto& changed) { changed.issuer.clear(); }));
   CHECK(!is_valid_after([](auto& changed) { changed.audiences.clear(); }));
   CHECK(!is_valid_after([](auto& changed) { changed.algorithms = {"HS256"}; }));
   CHECK(!is_valid_after([](auto& changed) { changed.algorithms = {"none"}; }));
   CHECK(!is_valid_after([](auto& changed) { changed.metadata = {"tenant"}; }));
+}
+
+TEST_CASE_FIXTURE(verifier_fixture, "a mistake in an entry of other_issuers is named") {
+  const std::string valid = "b: issuer=b jwks=k audiences=x";
+  for (const auto& [entry, problem] :
+       end_user::claim_list{{"issuer=b jwks=k audiences=x", "malformed"},
+                            {"b: issuer=b jwks=k", "audiences of 'b'"},
+                            {"b: issuer=b audiences=x", "jwks of 'b'"},
+                            {"b: issuer=b jwks=http://b.example/k audiences=x", "unsupported URL"},
+                            {"b: issuer=idp jwks=k audiences=x", "ambiguous"},
+                            {"a: issuer=b jwks=k audiences=x", "ambiguous"},
+                            {valid + " issuer=c", "repeated"},
+                            {valid + " audience=y", "unknown"},
+                            {valid + " cookie=c", "unknown"},
+                            {valid + " metadata=tenant=org", "gateway.jwt.metadata"}}) {
+    config.other_issuers = {"a: issuer=a jwks=k audiences=x", entry};
+    const auto parsed = gateway::parse_jwt_issuers(config);
+    const auto message = parsed ? entry + " is accepted" : parsed.error().message;
+    CHECK_MESSAGE(message.find(problem) != std::string::npos, message);
+  }
 }
 
 }  // namespace troupe::jwt_verifier_test

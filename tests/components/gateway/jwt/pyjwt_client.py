@@ -17,12 +17,13 @@ import unittest
 
 import jwt
 from cryptography.hazmat.primitives import serialization
-from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.hazmat.primitives.asymmetric import ec, ed448, ed25519, rsa
 
 GATEWAY, JWKS_FD = sys.argv[1], int(sys.argv[2])
 KEYS = {"rsa": rsa.generate_private_key(65537, 2048), "short": rsa.generate_private_key(65537, 1024),
         "p256": ec.generate_private_key(ec.SECP256R1()), "p384": ec.generate_private_key(ec.SECP384R1()),
-        "p521": ec.generate_private_key(ec.SECP521R1())}
+        "p521": ec.generate_private_key(ec.SECP521R1()), "ed25519": ed25519.Ed25519PrivateKey.generate(),
+        "ed448": ed448.Ed448PrivateKey.generate()}
 
 
 def encode(data):
@@ -33,6 +34,8 @@ def public_jwk(kid):
     key = KEYS[kid].public_key()
     if isinstance(key, rsa.RSAPublicKey):
         return dict(json.loads(jwt.algorithms.RSAAlgorithm.to_jwk(key)), kid=kid)
+    if not isinstance(key, ec.EllipticCurvePublicKey):
+        return dict(json.loads(jwt.algorithms.OKPAlgorithm.to_jwk(key)), kid=kid)
     # PyJWT 2.6 drops the leading zeros of a coordinate, which RFC 7518 forbids.
     size, point = (key.key_size + 7) // 8, key.public_numbers()
     return {"kid": kid, "kty": "EC", "crv": f"P-{key.key_size}", "x": encode(point.x.to_bytes(size, "big")),
@@ -41,11 +44,12 @@ def public_jwk(kid):
 
 class Provider(http.server.BaseHTTPRequestHandler):
     published = None  # the ids of the published keys, or None during an outage
+    others = {}  # the same for the other issuers, by path
     fetches = 0
 
     def do_GET(self):
-        Provider.fetches += 1
-        kids = Provider.published
+        Provider.fetches += self.path == "/keys"
+        kids = Provider.published if self.path == "/keys" else Provider.others.get(self.path)
         body = json.dumps({"keys": [public_jwk(kid) for kid in kids or []]}).encode()
         self.send_response(500 if kids is None else 200)
         self.send_header("Content-Length", str(len(body)))
@@ -89,6 +93,7 @@ class JwtTest(unittest.TestCase):
 
     def test_2_the_third_hop_sees_the_user_for_every_algorithm(self):
         cases = [("rsa", family + bits) for family in ("RS", "PS") for bits in ("256", "384", "512")]
+        cases += [("ed25519", "EdDSA"), ("ed448", "EdDSA")]
         tokens = [mint(*case) for case in cases + [("p256", "ES256"), ("p384", "ES384"), ("p521", "ES512")]]
         for token in tokens + [mint(None, key=KEYS["rsa"])]:
             status, text = inspect(token)
@@ -113,6 +118,7 @@ class JwtTest(unittest.TestCase):
             "short key": mint("short"), "no signature": f"{header}.{payload}.",
             "changed claims": f"{header}.{mint(sub='root').split('.')[1]}.{signature}",
             "zero signature": mint("p256", "ES256").rsplit(".", 1)[0] + "." + encode(bytes(64)),
+            "wrong EdDSA key": mint("ed25519", "EdDSA", ed25519.Ed25519PrivateKey.generate()),
             "HMAC": confused + "." + encode(hmac.digest(secret, confused.encode(), hashlib.sha256))}
         for name, token in tokens.items():
             with self.subTest(name):
@@ -164,6 +170,22 @@ class JwtTest(unittest.TestCase):
         kid, Provider.published = Provider.published[-1], None
         self.assertEqual(inspect(mint("unknown", "ES256", KEYS["p256"]))[0], 503)
         self.assertEqual(inspect(mint(kid, "ES256"))[0], 200)
+
+    def test_9_issuers_share_neither_keys_nor_audiences_nor_users_nor_outages(self):
+        def partner(**overrides):
+            return mint(**{"kid": "ed25519", "algorithm": "EdDSA", "iss": "https://partner/", "aud": "b", **overrides})
+
+        Provider.others["/partner"] = ["ed25519"]
+        self.assertEqual(inspect(mint(iss="down"))[0], 503)
+        seen = json.loads(inspect(partner())[1])
+        self.assertEqual([seen.get(name, "") for name in ("subject", "claim", "metadata")],
+                         ["partner(auth0|ann)", "acme", ""])
+        self.assertEqual(send("/relay.First/audit", partner(roles=["auditor"]))[0], 403, "the claim is not listed")
+        Provider.published = ["rsa"]
+        self.assertEqual(inspect(mint())[0], 200)
+        for token in (partner(kid="rsa", algorithm="RS256"), partner(iss="idp", aud="api"), partner(aud="api"),
+                      partner(sub=""), mint(aud="b"), mint(sub="partner(auth0|ann)")):
+            self.assertEqual(send("/bank.Trap/inspect", token)[0], 401)
 
 
 server = http.server.HTTPServer(None, Provider, bind_and_activate=False)

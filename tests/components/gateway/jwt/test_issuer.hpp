@@ -1,14 +1,15 @@
-// Signs JWTs with a new P-256 key. For tokens from an independent library, see pyjwt_client.py.
+// Signs JWTs with a new Ed25519 key. For tokens from an independent library, see pyjwt_client.py.
 #pragma once
 
-#include <cstdint>
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <string_view>
 
-#include <cjose/cjose.h>
+#include <openssl/evp.h>
 
-#include <troupe/options/gateway.hpp>
+#include "gateway/http/base64.hpp"
+#include "node/config/gateway_options.hpp"
 
 namespace troupe::test {
 
@@ -16,34 +17,40 @@ class test_issuer {
  public:
   /// Returns the public key as a JWK with the id "k1". `members` is extra JSON, such as `"use": "enc",`.
   std::string jwk(const std::string& members = "") const {
-    const std::unique_ptr<char, cjose_dealloc_fn_t> text(::cjose_jwk_to_json(key_.get(), false, nullptr),
-                                                         ::cjose_get_dealloc());
-    return R"({"kid": "k1",)" + members + (text.get() + 1);
+    std::string point(32, '\0');
+    auto size = point.size();
+    ::EVP_PKEY_get_raw_public_key(key_.get(), octets(point), &size);
+    return R"({"kid": "k1",)" + members + R"("kty": "OKP", "crv": "Ed25519", "x": ")" + encode(point) + "\"}";
   }
   std::string jwks() const { return R"({"keys": [)" + jwk() + "]}"; }
 
-  /// Signs `payload`. If `extra_header` is set, the header has a member with that name.
-  std::string sign(std::string_view payload, const char* extra_header = nullptr) const {
-    const std::unique_ptr<cjose_header_t, void (*)(cjose_header_t*)> header(::cjose_header_new(nullptr),
-                                                                            ::cjose_header_release);
-    ::cjose_header_set(header.get(), "alg", "ES256", nullptr);
-    ::cjose_header_set(header.get(), "kid", "k1", nullptr);
-    if (extra_header != nullptr) ::cjose_header_set(header.get(), extra_header, "x", nullptr);
-    const std::unique_ptr<cjose_jws_t, void (*)(cjose_jws_t*)> signed_token(
-        ::cjose_jws_sign(key_.get(), header.get(), reinterpret_cast<const std::uint8_t*>(payload.data()),
-                         payload.size(), nullptr),
-        ::cjose_jws_release);
-    const char* text = "";
-    if (signed_token) ::cjose_jws_export(signed_token.get(), &text, nullptr);
-    return text;
+  /// Signs `payload`. The header has a further member with the name `extra_header`.
+  std::string sign(std::string_view payload, const std::string& extra_header = "typ") const {
+    auto content =
+        encode(R"({"alg": "EdDSA", "kid": "k1", ")" + extra_header + R"(": "JWT"})") + "." + encode(payload);
+    const std::shared_ptr<EVP_MD_CTX> context(::EVP_MD_CTX_new(), ::EVP_MD_CTX_free);
+    std::string signature(64, '\0');
+    auto size = signature.size();
+    ::EVP_DigestSignInit(context.get(), nullptr, nullptr, nullptr, key_.get());
+    ::EVP_DigestSign(context.get(), octets(signature), &size, octets(content), content.size());
+    return content + "." + encode(signature);
   }
 
   /// Returns options that accept the issuer "idp" and the audience "api".
-  static jwt_options options() { return {.jwks = "keys.json", .issuer = "idp", .audiences = {"api"}}; }
+  static gateway::jwt_issuer options() {
+    return {{.jwks = "keys.json", .issuer = "idp", .audiences = {"api"}}};
+  }
 
  private:
-  std::shared_ptr<cjose_jwk_t> key_{::cjose_jwk_create_EC_random(CJOSE_JWK_EC_P_256, nullptr),
-                                    ::cjose_jwk_release};
+  static unsigned char* octets(std::string& bytes) { return reinterpret_cast<unsigned char*>(bytes.data()); }
+  static std::string encode(std::string_view bytes) {
+    auto text = gateway::encode_unpadded_base64(bytes);
+    std::ranges::replace(text, '+', '-');
+    std::ranges::replace(text, '/', '_');
+    return text;
+  }
+
+  std::shared_ptr<EVP_PKEY> key_{::EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"), ::EVP_PKEY_free};
 };
 
 }  // namespace troupe::test

@@ -1,6 +1,7 @@
-// Tests for a port's connection table and its clients' accounts, in virtual time.
+// Tests for a port's connection table, its clients' accounts and its eviction pools, in virtual time.
 #include <chrono>
 #include <coroutine>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "actors/run_queue.hpp"
 #include "http/port/client_limits.hpp"
 #include "http/port/connection_table.hpp"
+#include "http/port/eviction_pool.hpp"
 #include "http/port/message_memory.hpp"
 #include "node/config/gateway_options.hpp"
 
@@ -41,18 +43,19 @@ struct connection_table_fixture {
 };
 
 struct accounts_fixture {
-  static gateway::options small_options() { return {{.max_calls = 80, .max_buffer_bytes = 32 * mebibyte}}; }
+  static gateway::options small_options() { return {{.max_calls = 80}}; }
   /// Admits requests until the account is full, and returns their number.
-  std::size_t fill(const account_ptr& account, slot kind = slot::call) {
+  std::size_t fill(const account_ptr& account) {
     const auto before = held.size();
-    while (auto admitted = account->admit(kind)) held.push_back(*std::move(admitted));
+    while (account->calls.requests->has_room(1)) held.emplace_back(account->calls.requests, 1);
     return held.size() - before;
   }
   account_ptr user(const std::string& name, int host = 1) {
     return limits.account_of("user:" + name, address_of_host(host));
   }
 
-  client_limits limits{small_options(), 4, 1000};
+  runtime::budget_ptr memory = std::make_shared<runtime::budget>(64 * mebibyte);
+  client_limits limits{small_options(), memory, 4, 1000};
   std::vector<permit> held;
 };
 
@@ -120,10 +123,8 @@ TEST_CASE_FIXTURE(accounts_fixture,
   CHECK(fill(user("eve")) == 72);
   CHECK(fill(user("eve", 2)) == 0);
   CHECK(fill(user("ann")) == 8);
-  CHECK(user("eve")->admit(slot::call).error().message.find("gateway.max_calls") != std::string::npos);
-  CHECK(user("eve")->admit(slot::stream));
+  CHECK(user("eve")->streams.requests->has_room(1));
   held.clear();
-  CHECK(limits.is_idle());
   CHECK(fill(user("eve")) == 72);
 }
 
@@ -137,27 +138,23 @@ TEST_CASE_FIXTURE(accounts_fixture,
   auto config = small_options();
   config.tokens = "file";
   config.allow_anonymous = true;
-  client_limits mixed(config, 4, 1000);
+  client_limits mixed(config, memory, 4, 1000);
   for (int host = 1; host < 100; ++host) fill(mixed.account_of("anonymous", address_of_host(host)));
   CHECK(held.size() == 72);
-  CHECK(mixed.account_of("user:ann", address_of_host(1))->admit(slot::call));
+  CHECK(mixed.account_of("user:ann", address_of_host(1))->calls.requests->has_room(1));
 }
 
-TEST_CASE_FIXTURE(accounts_fixture,
-                  "unauthenticated requests share a small pool that takes nothing from principals") {
+TEST_CASE_FIXTURE(accounts_fixture, "unauthenticated requests share small limits") {
   std::size_t calls = 0, bytes = 0;
   for (int host = 1; host < 100; ++host) {
     const auto stranger = limits.unauthenticated_account(address_of_host(host));
     calls += fill(stranger);
-    fill(stranger, slot::other);
     bytes += held.emplace_back(stranger->memory, stranger->memory->limit()).size();
   }
   CHECK(calls == 10);
-  CHECK(bytes == 4 * mebibyte);
-  CHECK_FALSE(limits.is_idle());
-  CHECK(limits.unauthenticated_account(address_of_host(1))->admit(slot::authentication));
+  CHECK(bytes <= 16 * mebibyte);
   CHECK(fill(user("ann")) == 72);
-  CHECK(user("ann")->memory->has_room(16 * mebibyte));
+  CHECK(user("ann")->memory->has_room(12 * mebibyte));
 }
 
 TEST_CASE_FIXTURE(accounts_fixture, "unused accounts are removed, and those in use are kept") {
@@ -189,8 +186,29 @@ TEST_CASE_FIXTURE(accounts_fixture,
   permit full(user("eve")->memory), further(user("eve")->memory), other(user("ann")->memory);
   CHECK(reserve(full, 16 * mebibyte, response_dropped));
   CHECK_FALSE(reserve(further, mebibyte, response_dropped));
-  CHECK(reserve(further, max_uncounted_bytes, response_dropped));
+  CHECK(reserve(further, max_small_message_bytes, response_dropped));
   CHECK(reserve(other, 8 * mebibyte, response_dropped));
   full.resize(0);
   CHECK(reserve(further, mebibyte, response_dropped));
+}
+
+TEST_CASE("a full eviction pool evicts the large and old members, and nothing else") {
+  const auto memory = std::make_shared<runtime::budget>(8 * mebibyte);
+  int alarms = 0;
+  eviction_pool pool(memory, SIZE_MAX, 1, [&] { ++alarms; });
+  std::map<std::string, eviction_pool::member> members;
+  const auto add = [&](const std::string& name, std::size_t bytes) {
+    members.try_emplace(name, pool, [&members, name] { members.erase(name); }).first->second.resize(bytes);
+  };
+  add("small", 1024);
+  add("progressing", 4 * mebibyte);
+  add("stalled", 3 * mebibyte);
+  CHECK((alarms == 0 && pool.evict() == 0));
+  members.at("progressing").resize(3 * mebibyte);
+  add("new", 3 * mebibyte);
+  CHECK((alarms == 1 && !pool.would_overflow(mebibyte) && pool.would_overflow(4 * mebibyte)));
+  CHECK((pool.evict() == 1 && !members.contains("stalled")));
+  CHECK(pool.evict() == 0);
+  members.clear();
+  CHECK(memory->used() == 0);
 }

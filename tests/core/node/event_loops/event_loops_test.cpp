@@ -99,7 +99,7 @@ TEST_CASE("one connection can use all of max_in_flight, and other loops cannot e
 
 TEST_CASE("the limit on the memory of requests applies to the whole node") {
   auto options = make_options();
-  options.server.max_memory_bytes = 12u << 20;
+  options.max_memory_bytes = 15u << 20;
   tune(options).server.max_peer_bytes = 224u << 20;
   two_nodes nodes({.runs_on = placement::per_loop}, options);
   auto first = nodes.hold(0, 3u << 20);

@@ -124,32 +124,28 @@ TEST_CASE("a change in the services of a node causes its replicas to be added, u
   CHECK(parts.peers.find_replica(node_number(1), other_service) != nullptr);
 }
 
-TEST_CASE("a connection is due for replacement at its maximum age and then once per minute") {
+TEST_CASE("a connection is due for replacement only once its credentials are outdated, and then every 5 s") {
   const duration validity = 24h * 365;
   const time_point start{1000s};
-  link_renewal renewal(12h, validity, start, 1);
-  CHECK_FALSE(renewal.is_due(validity - 12h + 1s, start + 12h - 1s));
-  REQUIRE(renewal.is_due(validity - 12h, start + 12h));
-  CHECK(renewal.is_too_old(start + 12h));
-  renewal.on_dial(validity - 12h, start + 12h);
-  CHECK_FALSE(renewal.is_due(validity - 12h - 59s, start + 12h + 59s));
-  CHECK(renewal.is_due(validity - 12h - 60s, start + 12h + 60s));
+  link_renewal renewal(validity, 1);
+  CHECK_FALSE(renewal.is_due(validity - 1000h, false, start + 1000h));
+  REQUIRE(renewal.is_due(validity, true, start));
+  renewal.on_dial(validity, start);
+  CHECK_FALSE(renewal.is_due(validity - 4s, true, start + 4s));
+  CHECK(renewal.is_due(validity - 5s, true, start + 5s));
 }
 
-TEST_CASE("connections that were opened together are replaced at different times") {
-  const time_point start{1000s};
-  for (const double jitter : {.9, 1.}) {
-    CHECK(link_renewal(12h, 100h, start, jitter).is_due(89h, start + 11h) == (jitter < 1));
-    CHECK(link_renewal(12h, 1h, start, jitter).is_due(32min, start + 28min) == (jitter < 1));
-  }
+TEST_CASE("connections that were opened together are renewed at different times") {
+  for (const double jitter : {.9, 1.})
+    CHECK(link_renewal(1h, jitter).is_due(32min, false, {}) == (jitter < 1));
 }
 
 TEST_CASE("a certificate that is not renewed causes one dial each time its remaining validity halves") {
   const time_point start{1000s};
-  link_renewal renewal(12h, 1h, start, 1);
+  link_renewal renewal(1h, 1);
   std::vector<duration> validity_at_dial;
   for (duration age = 0s; age < 1h; age += 50ms) {
-    if (!renewal.is_due(1h - age, start + age)) continue;
+    if (!renewal.is_due(1h - age, false, start + age)) continue;
     validity_at_dial.push_back(1h - age);
     renewal.on_dial(1h - age, start + age);
   }

@@ -140,7 +140,7 @@ TEST_CASE("decoded parameters count against the caller's memory budget until the
           doctest::test_suite("slow")) {
   CHECK(troupe::testing::simulate(1, [](troupe::testing::simulation& cluster) {
     constexpr std::size_t budget_bytes = 32u << 20;
-    cluster.options.server.max_memory_bytes = budget_bytes;
+    cluster.options.max_memory_bytes = budget_bytes;
     cluster.host<bulk_service>();
     const auto bulk = cluster.client<depot::zero_copy::Bulk>();
     const auto large = elements_for(budget_bytes);
@@ -160,7 +160,7 @@ TEST_CASE("decoded parameters count against the caller's memory budget until the
 TEST_CASE("the decoded item of an upload counts against the caller's memory budget") {
   CHECK(troupe::testing::simulate(1, [](troupe::testing::simulation& cluster) {
     constexpr std::size_t budget_bytes = 32u << 20;
-    cluster.options.server.max_memory_bytes = budget_bytes;
+    cluster.options.max_memory_bytes = budget_bytes;
     cluster.host<bulk_service>();
     const auto bulk = cluster.client<depot::zero_copy::Bulk>();
     const auto batch = troupe::opaque_value::of(std::vector<std::uint8_t>(elements_for(budget_bytes)));
@@ -171,6 +171,36 @@ TEST_CASE("the decoded item of an upload counts against the caller's memory budg
                    "the node already holds"));
     CHECK(upload.finish().result().wait());
     CHECK(hold_call(bulk, 1).result().wait());
+  }));
+}
+
+TEST_CASE("an item that exceeds the node's memory budget fails only its own upload") {
+  CHECK(troupe::testing::simulate(1, [](troupe::testing::simulation& cluster) {
+    cluster.options.max_memory_bytes = 1u << 20;
+    cluster.host<bulk_service>();
+    const auto bulk = cluster.client<depot::zero_copy::Bulk>();
+    const auto batch = troupe::opaque_value::of(std::vector<std::uint8_t>(1u << 20));
+    auto upload = bulk.upload().result().wait();
+    (void)upload.send(batch.reader().getAs<capnp::List<sample::zero_copy::Everything>>()).result().wait();
+    CHECK(contains(upload.finish().result().wait().error().explain(), "no memory for an item"));
+    CHECK(hold_call(bulk, 1).result().wait());
+  }));
+}
+
+TEST_CASE("streams that reach the memory budget leave memory for unary calls") {
+  CHECK(troupe::testing::simulate(1, [](troupe::testing::simulation& cluster) {
+    cluster.options.max_memory_bytes = 1u << 20;
+    cluster.host<bulk_service>();
+    const auto bulk = cluster.client<depot::zero_copy::Bulk>();
+    const auto open = [&] { return bulk.upload().result().wait(); };
+    std::vector<decltype(open())> streams;
+    for (int i = 0; i < 300; ++i) streams.push_back(open());
+    const auto rejection = streams.back().finish().result().wait().error();
+    CHECK(contains(rejection.explain(), "no memory for another stream"));
+    CHECK_FALSE(rejection.may_have_executed);
+    for (int i = 0; i < 20; ++i) CHECK(bulk.fetch(1).result().wait());
+    CHECK(streams[100].finish().result().wait());
+    CHECK(open().finish().result().wait());
   }));
 }
 

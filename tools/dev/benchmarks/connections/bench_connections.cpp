@@ -119,11 +119,7 @@ struct settings {
 result<void> run_round(const settings& config, const std::filesystem::path& directory) {
   auto file = local::read_cluster_file(TROUPE_HELLO_EXAMPLE);
   if (!file) return file.error();
-  for (auto& group : file->groups) {
-    group.replicas = 1;
-    // All connections present one certificate, so they must fit into one peer's share of this memory.
-    if (config.certificates) group.arguments.emplace_back("--server.max-memory-bytes=16GiB");
-  }
+  for (auto& group : file->groups) group.replicas = 1;
   file->certificates = config.certificates;
   auto cluster = local::start_ready(*file, directory);
   if (!cluster) return cluster.error();

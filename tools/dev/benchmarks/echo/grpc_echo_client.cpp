@@ -6,7 +6,7 @@
 
 #include <grpcpp/grpcpp.h>
 
-#include "../../../attach/grpc_locks.hpp"
+#include "../grpc_locks.hpp"
 #include "echo.grpc.pb.h"
 #include "grpc_credentials.hpp"
 #include "measurement.hpp"

@@ -16,7 +16,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "../../../attach/grpc_locks.hpp"
+#include "../grpc_locks.hpp"
 #include "graph.grpc.pb.h"
 #include "graph_load.hpp"
 #include "work.hpp"

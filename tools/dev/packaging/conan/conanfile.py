@@ -15,7 +15,7 @@ from conan.tools.system.package_manager import Apt
 # Boost is not listed, because apt would remove any other version of it. The build fails if it is missing.
 DEBIAN_PACKAGES = """
     pkgconf python3 libcaf-dev capnproto libcapnp-dev libspdlog-dev libcli11-dev libtomlplusplus-dev nlohmann-json3-dev
-    robin-map-dev libxxhash-dev libssl-dev prometheus-cpp-dev libcjose-dev libsqlite3-dev libpq-dev libnghttp2-dev
+    robin-map-dev libxxhash-dev libssl-dev prometheus-cpp-dev libsqlite3-dev libpq-dev libnghttp2-dev
     libprotobuf-dev libprotoc-dev zlib1g-dev libjs-chart.js""".split()
 
 
@@ -55,7 +55,7 @@ class TroupeRecipe(ConanFile):
         toolchain.cache_variables.update(TROUPE_TESTS=False, TROUPE_EXAMPLES=False, TROUPE_TOOLS=False,
                                          TROUPE_HIDE_SYMBOLS=True)
         # Without this, CMake would omit a component whose dependency is missing, under the same package ID.
-        for package in "Boost prometheus-cpp cjose nghttp2 Protobuf ZLIB SQLite3 PostgreSQL tsl-robin-map".split():
+        for package in "Boost prometheus-cpp nghttp2 Protobuf ZLIB SQLite3 PostgreSQL tsl-robin-map".split():
             toolchain.cache_variables[f"CMAKE_REQUIRE_FIND_PACKAGE_{package}"] = True
         toolchain.generate()
 

@@ -13,9 +13,7 @@ admission::options admission_options_for(const server_model& model, server_index
   return options;
 }
 
-// The simulator does not model request sizes or random fault injection, so the admission controller needs no
-// memory limit and no real seed.
-constexpr std::size_t no_memory_limit = ~std::size_t{0};
+// The simulator does not model random fault injection, so the admission controller needs no real seed.
 constexpr std::uint64_t unused_seed = 0;
 
 void swap_remove(std::vector<std::uint32_t>& slots, std::uint32_t slot) {
@@ -32,7 +30,7 @@ server::server(const server_model& model, server_index index, std::uint32_t rout
       requests_(&requests),
       events_(&events),
       workers_(model.workers_of(index)),
-      controller_(no_memory_limit, unused_seed),
+      controller_(unused_seed),
       service_(admission_options_for(model, index)),
       in_flight_by_router_(routers),
       queue_(admission_options_for(model, index)) {
@@ -40,7 +38,7 @@ server::server(const server_model& model, server_index index, std::uint32_t rout
 }
 
 void server::reset_admission() {
-  controller_ = admission::admission_controller(no_memory_limit, unused_seed);
+  controller_ = admission::admission_controller(unused_seed);
   service_ = admission::service_admission(admission_options_for(*model_, index_));
   service_.lifecycle().on_launch({});
   service_.lifecycle().on_ready();

@@ -73,4 +73,13 @@ double replica_counters::total_shed() const {
   return total;
 }
 
+bool gateway_outcome::is_rejection() const { return is_error(error_code) && reason != "upstream"; }
+
+call_counts gateway_counters::calls(const std::function<bool(const gateway_outcome&)>& is_selected) const {
+  call_counts counts;
+  for (const auto& [outcome, count] : requests)
+    if (is_selected(outcome)) counts.by_code[static_cast<std::size_t>(outcome.error_code)] += count;
+  return counts;
+}
+
 }  // namespace troupe::cluster_view

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <compare>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -104,6 +105,34 @@ struct client_counters {
   double retried = 0, throttled = 0;
 
   static auto fields_of(auto& self) { return std::tie(self.calls, self.retried, self.throttled); }
+};
+
+/// How a gateway has ended a request. The members are the labels of `troupe_gateway_requests_total`.
+struct gateway_outcome {
+  std::string port, service, method, status;
+  code error_code = code::ok;
+  std::string reason;
+
+  /// Returns false for the calls of an attached server.
+  bool is_external() const { return port != "outbound"; }
+  /// Returns true for an error that the gateway has produced, and not only forwarded.
+  bool is_rejection() const;
+  /// Returns "SERVICE.METHOD", or "unknown".
+  std::string target() const { return service == "unknown" ? service : service + "." + method; }
+
+  auto operator<=>(const gateway_outcome&) const = default;
+};
+
+/// The counters of a node's gateway ports, or their sum over several nodes.
+struct gateway_counters {
+  /// Omits the gateway's own endpoints, such as health probes and the dashboard.
+  std::map<gateway_outcome, double> requests;
+  std::map<std::string, double> closed_connections;  // by reason
+
+  /// Returns the status codes of the requests for which `is_selected` is true.
+  call_counts calls(const std::function<bool(const gateway_outcome&)>& is_selected) const;
+
+  static auto fields_of(auto& self) { return std::tie(self.requests, self.closed_connections); }
 };
 
 /// Replaces each number in `target` with `operation(number, the corresponding number in other)`. A map entry

@@ -71,6 +71,8 @@ struct node_status {
   std::map<std::string, called_service> called;  // without the admin service
   std::vector<action> actions;
   std::vector<disagreement> disagreements{};
+  gateway_counters gateway{};
+  std::map<std::string, double> gateway_metrics{};  // the other metrics of `gateway.listen`, by name
 };
 
 /// Returns the status with which to compare `current`, for the increase of its counters in the last

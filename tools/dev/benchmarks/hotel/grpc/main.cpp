@@ -5,8 +5,8 @@
 // The environment has a gRPC target for each service that the process calls, such as geo=ipv4:10.0.0.1:7000.
 #include <iostream>
 
-#include "../../../../attach/grpc_locks.hpp"
 #include "../../echo/grpc_credentials.hpp"
+#include "../../grpc_locks.hpp"
 #include "async_calls.hpp"
 #include "database_pool.hpp"
 #include "hotel.grpc.pb.h"

@@ -9,7 +9,7 @@
 #include <troupe/offload.hpp>
 #include <troupe/task.hpp>
 
-namespace troupe::gateway {
+namespace troupe::http {
 
 /// Thread-safe, unlike `async_event`. Copies refer to the same event.
 class shared_event {
@@ -60,4 +60,4 @@ class shared_event {
   std::shared_ptr<state> state_ = std::make_shared<state>();
 };
 
-}  // namespace troupe::gateway
+}  // namespace troupe::http

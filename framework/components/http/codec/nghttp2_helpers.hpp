@@ -1,0 +1,42 @@
+// Adapters for nghttp2's C interface, which the server's and the client's sessions share.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include <nghttp2/nghttp2.h>
+
+#include <troupe/result.hpp>
+
+namespace troupe::http {
+
+/// Checks the result of an nghttp2 function that queues a frame. Such a function fails if memory has run out,
+/// or if the frame has become unnecessary, which is harmless.
+inline void check_queued(int status) { TROUPE_INVARIANT(status != NGHTTP2_ERR_NOMEM); }
+
+/// The result refers to `name` and `value`. nghttp2 copies them when it queues the frame.
+inline nghttp2_nv to_field(std::string_view name, std::string_view value) {
+  const auto bytes_of = [](std::string_view text) {
+    return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
+  };
+  return {bytes_of(name), bytes_of(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
+}
+
+template <auto Member, class Signature = decltype(Member)>
+struct callback_adapter;
+template <auto Member, class Object, class... Arguments>
+struct callback_adapter<Member, int (Object::*)(Arguments...)> {
+  static int call(nghttp2_session*, Arguments... arguments, void* object) {
+    return (static_cast<Object*>(object)->*Member)(arguments...);
+  }
+};
+/// Turns a member function into a callback for nghttp2, which passes the object as the last argument.
+template <auto Member>
+constexpr auto callback = &callback_adapter<Member>::call;
+
+inline std::string_view to_text(const std::uint8_t* data, std::size_t size) {
+  return {reinterpret_cast<const char*>(data), size};
+}
+
+}  // namespace troupe::http
