@@ -16,9 +16,9 @@ spec:
       image: prices:1  # listens on 127.0.0.1:50051, and makes its own calls to 127.0.0.1:50052
       lifecycle:
         preStop:
-          exec: {command: [sleep, "12"]}  # exceeds the sidecar's drain_timeout
+          exec: {command: [sleep, "12"]}  # lets the sidecar finish its calls first
     - name: troupe
-      image: troupe-attach:1  # an image with the package troupe-attach
+      image: troupe:1  # an image with the package troupe
       command: [troupe-attach, 127.0.0.1:50051]
       args:
         - --outbound=127.0.0.1:50052

@@ -1,16 +1,19 @@
 #include "attached_service.hpp"
 
 #include <utility>
-#include <variant>
 
 #include <troupe/combinators.hpp>
 
+#include "base/glob.hpp"
 #include "core/request_metadata.hpp"
 #include "server/incoming_request.hpp"
 
 namespace troupe::attach {
 
 namespace {
+
+/// The server may fill a call's receive window at any time, and a small message may be on its way through.
+constexpr std::size_t bytes_per_call = 2 * http::client_stream::initial_window_bytes;
 
 void set_load_metrics(const context& ctx, const load_metrics& load) {
   try {
@@ -25,23 +28,37 @@ void set_load_metrics(const context& ctx, const load_metrics& load) {
 task<> attached_service::on_start(context& ctx) {
   log_dropped_metadata_.emplace(ctx.log().clone(ctx.log().name()), std::string(interface().service),
                                 spdlog::level::warn);
+  // A healthy server passes its first check at once, and should not be reported as not ready before that.
+  for (const auto deadline = runtime::now() + 1s;;) {
+    problem_ = server_.status.problem_of(std::string(interface().service));
+    if (problem_.empty() || runtime::now() >= deadline) break;
+    co_await server_.changed.wait();
+  }
+  ctx.set_ready(problem_.empty(), problem_);
   ctx.spawn([this](context& own) { return follow_status(own); });
-  co_await is_checked_.wait();
 }
 
 task<> attached_service::follow_status(context& ctx) {
   for (time_point load_reported_at{};;) {
-    const oneshot<std::monostate> changed;
-    const auto status = status_.watch([changed] { changed.set({}); });
-    problem_ = status.problem_of(std::string(interface().service));
-    ctx.set_ready(problem_.empty(), problem_);
-    if (status.liveness != liveness::unknown) is_checked_.set();
-    status.liveness >= liveness::unresponsive ? is_unresponsive_.set() : is_unresponsive_.reset();
-    status.liveness == liveness::lost ? is_lost_.set() : is_lost_.reset();
-    if (std::exchange(load_reported_at, status.load_reported_at) != status.load_reported_at)
-      set_load_metrics(ctx, status.load);
-    (void)co_await changed;
+    if (auto problem = server_.status.problem_of(std::string(interface().service)); problem != problem_) {
+      problem_ = std::move(problem);
+      ctx.set_ready(problem_.empty(), problem_);
+    }
+    if (server_.ends_watches) ends_watches_.set();
+    if (std::exchange(load_reported_at, server_.load_reported_at) != server_.load_reported_at)
+      set_load_metrics(ctx, server_.load);
+    co_await server_.changed.wait();
   }
+}
+
+task<> attached_service::wait_for_end_of_watch(context& ctx, std::string_view path) {
+  co_await ends_watches_.wait();
+  const auto name = path.substr(path.rfind('/') + 1);
+  for (const auto& pattern : server_.config().watches)
+    if (glob_matches(pattern, name)) co_return;
+  if (awaited_methods_.insert(path).second)
+    ctx.log().info("the shutdown waits for streams of {0}; if they never finish, pass --watches {0}", name);
+  co_await std::suspend_always();
 }
 
 task<> attached_service::dispatch(context& ctx, std::uint64_t /*interface_id*/, std::uint16_t ordinal,
@@ -56,16 +73,21 @@ task<> attached_service::dispatch(context& ctx, std::uint64_t /*interface_id*/, 
   if (!problem_.empty()) co_return ctx.reject(code::unavailable, problem_);
   if (request.head.method->layout != view.info.layout)
     co_return ctx.reject(code::unavailable, "the gRPC server's schema has just changed");
-  const auto metadata =
+  auto metadata =
       metadata_for_server(ctx.all_metadata(), {ctx.call_id(), ctx.peer_identity(), ctx.user(), ctx.trace()});
   if (!metadata) co_return ctx.fail(metadata.error().code, metadata.error().message);
 
-  forwarded_call call(ctx, *method, *metadata, channel_, status_, *log_dropped_metadata_);
-  // A call that cannot be retried loses nothing by waiting, so it gives a paused server more time.
-  const auto& give_up = view.info.traits.idempotency == rpc::idempotency::none ? is_lost_ : is_unresponsive_;
-  const auto first = co_await when_any(call.run(), give_up.wait());
+  const bool is_unary = !view.result_item_type && !view.param_item_type;
+  runtime::permit memory(is_unary ? server_.unary_memory : server_.stream_memory);
+  if (!memory.try_resize(bytes_per_call))
+    co_return ctx.reject(
+        code::resource_exhausted,
+        "the gRPC server's sidecar has no memory for another call; add replicas, or raise max_memory_bytes");
+  forwarded_call call(ctx, *method, *std::move(metadata), server_, *log_dropped_metadata_);
+  if (is_unary) co_return co_await call.run();
+  const auto first = co_await when_any(call.run(), wait_for_end_of_watch(ctx, method->path));
   if (first.index() == 1)
-    request.response.fail(server::failure::abandoned("the gRPC server has stopped responding"));
+    request.response.fail(server::failure::abandoned("the replica is shutting down; open the stream again"));
 }
 
 }  // namespace troupe::attach

@@ -1,7 +1,6 @@
 #include "forwarded_call.hpp"
 
 #include <algorithm>
-#include <functional>
 #include <limits>
 #include <memory>
 #include <stdexcept>
@@ -11,7 +10,6 @@
 
 #include <troupe/combinators.hpp>
 
-#include "actors/clock.hpp"
 #include "server/incoming_request.hpp"
 #include "wire/message.hpp"
 
@@ -19,23 +17,25 @@ namespace troupe::attach {
 
 namespace {
 
-/// A larger message is converted on the worker pool, so that the service's other calls do not wait for it.
+/// A larger message is converted on the worker pool, so that the event loop does not wait for it.
 constexpr std::size_t max_inline_bytes = 64u << 10;
 constexpr duration max_silence_before_opening = 1s;
 constexpr std::size_t max_protobuf_bytes = std::numeric_limits<int>::max();
+constexpr const char* no_memory_for_upload =
+    "the gRPC server's sidecar has no memory for more uploaded messages; add replicas, or raise "
+    "max_memory_bytes";
 
-/// Returns the value of `conversion`, or throws its error. It must own its input, because it may outlive the
-/// request.
 template <class T>
-task<T> convert(std::size_t bytes, std::function<result<T>()> conversion) {
-  std::optional<result<T>> converted;
-  if (bytes <= max_inline_bytes) {
-    converted.emplace(conversion());
-  } else {
-    converted.emplace(co_await on_pool(conversion));
-  }
-  if (!*converted) throw application_error(converted->error().code, converted->error().message);
-  co_return **std::move(converted);
+T checked(T converted) {
+  if (!converted) throw application_error(converted.error().code, converted.error().message);
+  return converted;
+}
+
+/// Work on the pool may outlive the request, so `conversion` must own its input. Throws if it fails.
+template <class Conversion>
+task<std::invoke_result_t<Conversion>> convert(std::size_t bytes, Conversion conversion) {
+  if (bytes <= max_inline_bytes) co_return checked(conversion());
+  co_return checked(co_await on_pool(std::move(conversion)));
 }
 
 bool is_streaming(const reflection::method_view& method) {
@@ -50,50 +50,36 @@ time_point deadline_for_server(const context& ctx, const reflection::method_view
 
 }  // namespace
 
-forwarded_call::forwarded_call(context& ctx, const service_schema::method& method,
-                               const metadata_list& metadata, upstream_channel& channel,
-                               shared_status& status, runtime::rate_limited_logger& log_dropped_metadata)
+forwarded_call::forwarded_call(context& ctx, const service_schema::method& method, metadata_list metadata,
+                               upstream& server, runtime::rate_limited_logger& log_dropped_metadata)
     : ctx_(ctx),
+      request_(detail::context_access::request(ctx)),
       mapping_(*method.mapping),
       method_(mapping_.method()),
-      status_(status),
+      server_(server),
       log_dropped_metadata_(log_dropped_metadata),
-      call_(channel, method.path, deadline_for_server(ctx, method_), metadata) {}
+      call_(server, method.path, deadline_for_server(ctx, method_), std::move(metadata),
+            method_.info.traits.idempotency != rpc::idempotency::none) {}
 
 task<> forwarded_call::run() {
-  auto forwarding = is_streaming(method_) ? run_stream() : run_unary();
+  if (!method_.param_item_type) {
+    auto encode = [&mapping = mapping_, frame = request_.params_message().source_frame()] {
+      return mapping.encode_params(wire::message(frame, {}).payload(), max_protobuf_bytes);
+    };
+    auto encoded = co_await convert(request_.params_message().bytes(), std::move(encode));
+    call_.write(*std::move(encoded), /*is_last=*/true);
+  }
+  auto forwarding = is_streaming(method_) ? run_stream() : receive_responses();
   co_await std::move(forwarding);
   report_status();
 }
 
-task<std::string> forwarded_call::encode_params() {
-  const auto& request = detail::context_access::request(ctx_);
-  // The frame shares ownership of the request's bytes.
-  return convert<std::string>(request.params_message().bytes(),
-                              [&mapping = mapping_, frame = request.params_message().source_frame()] {
-                                const wire::message message(frame, {});
-                                return mapping.encode_params(message.payload(), max_protobuf_bytes);
-                              });
-}
-
-task<> forwarded_call::run_unary() {
-  auto request = co_await encode_params();
-  const bool has_response = co_await call_.exchange(std::move(request));
-  copy_metadata(call_.headers(), &context::add_header);
-  if (has_response && call_.status().code == code::ok) co_await forward_message();
-}
-
 task<> forwarded_call::run_stream() {
-  std::string request;
-  if (!method_.param_item_type) request = co_await encode_params();
-  co_await call_.start();
-  if (!call_.was_sent()) co_return;
-  if (method_.param_item_type)
-    requests_.emplace(ctx_);
-  else
-    (void)call_.write(std::exchange(request, {}), /*is_last=*/true);
+  const bool has_started = co_await call_.start();
+  if (!has_started) co_return;
+  if (method_.param_item_type) requests_.emplace(ctx_);
   if (method_.result_item_type) {
-    detail::context_access::request(ctx_).response.results().initAs<capnp::DynamicStruct>(method_.results);
+    request_.response.results().initAs<capnp::DynamicStruct>(method_.results);
     responses_.emplace(ctx_);
   }
   (void)co_await when_any(receive_responses(), send_requests(), open_silent_stream());
@@ -108,77 +94,79 @@ task<> forwarded_call::open_silent_stream() {
 }
 
 task<> forwarded_call::send_requests() {
-  for (bool is_open = requests_.has_value(); is_open;) {
+  while (requests_) {
+    const bool is_writable = co_await call_.wait_until_writable();
+    if (!is_writable) throw application_error(code::resource_exhausted, no_memory_for_upload);
     auto received = co_await requests_->next();
     if (!received) {
-      (void)call_.close_send();
+      call_.close_send();
       break;
     }
     const auto bytes = received.message_bytes();
-    auto item = std::make_shared<const stream_item<capnp::AnyPointer>>(std::move(received));
-    auto message = co_await convert<std::string>(bytes, [&mapping = mapping_, item = std::move(item)] {
+    if (bytes > max_inline_bytes && server_.is_short_of_memory())
+      throw application_error(code::resource_exhausted, no_memory_for_upload);
+    const runtime::permit item_and_encoding(server_.memory, 2 * bytes);
+    auto encode = [&mapping = mapping_,
+                   item = std::make_shared<const stream_item<capnp::AnyPointer>>(std::move(received))] {
       return mapping.encode_request_item(**item, max_protobuf_bytes);
-    });
-    is_open = co_await call_.write(std::exchange(message, {}));
+    };
+    auto encoded = co_await convert(bytes, std::move(encode));
+    call_.write(*std::move(encoded), /*is_last=*/false);
   }
   co_await std::suspend_always();  // The server ends the call.
 }
 
 task<> forwarded_call::receive_responses() {
-  (void)co_await call_.read_headers();
-  const auto headers = call_.headers();
-  copy_metadata(headers, &context::add_header);
-  if (!headers.empty()) ctx_.send_headers();
-  (void)co_await when_any(receive_messages(), send_headers_soon());
-}
-
-// gRPC also reports empty headers if the call has ended without any. The end then follows at once, and must
-// not be preceded by headers, after which a client would not retry.
-task<> forwarded_call::send_headers_soon() {
-  co_await sleep(5ms);
-  ctx_.send_headers();
-  co_await std::suspend_always();
-}
-
-task<> forwarded_call::receive_messages() {
+  const bool has_headers = co_await call_.read_headers();
+  if (!has_headers) co_return;
+  copy_metadata(call_.stream().headers, &context::add_header);
+  if (call_.stream().is_open()) ctx_.send_headers();
   for (;;) {
-    const bool has_message = co_await call_.read();
-    if (!has_message) break;
-    co_await forward_message();
+    const bool has_next = co_await call_.has_next();
+    if (!has_next) co_return;
+    if (has_results_)
+      throw application_error(code::internal,
+                              "the server sent several responses, but the method has only one");
+    // Wait for a slow reader first, so that it does not hold memory that other calls are waiting for.
+    if (responses_) co_await responses_->open();
+    const bool has_message = co_await call_.read(request_.head.caller->budget.get());
+    if (!has_message) co_return;
+    has_results_ = !responses_;
+    if (has_results_ && call_.message.size() <= http::client_stream::initial_window_bytes)
+      (void)checked(mapping_.decode_results(call_.message, request_.response.results()));
+    else
+      co_await forward_message();
   }
-  co_await call_.finish();
 }
 
 task<> forwarded_call::forward_message() {
-  using message_ptr = std::shared_ptr<capnp::MallocMessageBuilder>;
-  if (has_results_)
-    throw application_error(code::internal, "the server sent several responses, but the method has only one");
-  const auto decode = responses_ ? &protobuf::method_mapping::decode_response_item
-                                 : &protobuf::method_mapping::decode_results;
-  const auto message = co_await convert<message_ptr>(
-      call_.message().size(),
-      [&mapping = mapping_, decode, bytes = call_.message()]() -> result<message_ptr> {
-        auto message = std::make_shared<capnp::MallocMessageBuilder>(
-            static_cast<capnp::uint>(bytes.size() / sizeof(capnp::word) + 64));
-        if (auto decoded =
-                (mapping.*decode)(upstream_call::text_of(bytes), message->getRoot<capnp::AnyPointer>());
-            !decoded)
-          return decoded.error();
-        return message;
-      });
-  const auto root = message->getRoot<capnp::AnyPointer>().asReader();
-  has_results_ = !responses_;
-  if (has_results_) co_return detail::context_access::request(ctx_).response.results().set(root);
+  const auto size = call_.message.size();
+  const auto converted = std::make_shared<capnp::MallocMessageBuilder>(
+      static_cast<capnp::uint>(size / sizeof(capnp::word) + 64));
+  auto decode = [&mapping = mapping_, is_item = responses_.has_value(), bytes = std::move(call_.message),
+                 converted] {
+    const auto root = converted->getRoot<capnp::AnyPointer>();
+    return is_item ? mapping.decode_response_item(bytes, root) : mapping.decode_results(bytes, root);
+  };
+  (void)co_await convert(size, std::move(decode));
+  const auto root = converted->getRoot<capnp::AnyPointer>().asReader();
+  // Other responses need not wait for an item whose caller has just fallen behind.
+  converted_memory_ = runtime::permit(responses_ ? server_.memory : server_.response_memory,
+                                      converted->sizeInWords() * sizeof(capnp::word));
+  call_.message_memory.resize(0);
+  if (!responses_) co_return request_.response.results().set(root);
   co_await responses_->send(root);
+  converted_memory_.resize(0);
 }
 
-void forwarded_call::copy_metadata(const metadata_list& entries,
+void forwarded_call::copy_metadata(const http::header_list& fields,
                                    void (context::*add)(std::string_view, std::string_view)) {
-  for (const auto& [key, value] : entries) try {
+  for (const auto& [key, value] : metadata_of(fields)) try {
       if (key == orca_header)
-        status_.report_load(parse_orca_header(value), runtime::now());
-      else if (key != orca_binary_header &&
-               !key.starts_with("troupe-"))  // A server may echo what it has received.
+        server_.report_load(parse_orca_header(value));
+      else if (key == orca_binary_header)
+        server_.report_load(parse_orca_report(value));
+      else
         (ctx_.*add)(key, value);
     } catch (const std::invalid_argument& refused) {
       log_dropped_metadata_(std::string("dropped metadata of the gRPC server: ") + refused.what(),
@@ -187,16 +175,12 @@ void forwarded_call::copy_metadata(const metadata_list& entries,
 }
 
 void forwarded_call::report_status() {
-  const auto status = call_.status();
-  // Unlike `fail`, `reject` and `abandon` do not make the message public. gRPC's own messages name addresses.
-  if (!call_.was_sent())
-    return ctx_.reject(status.code == code::deadline_exceeded ? status.code : code::unavailable,
-                       "cannot reach the gRPC server: " + status.message);
-  if (call_.is_broken())
-    return detail::context_access::request(ctx_).response.fail(
-        server::failure::abandoned("the connection to the gRPC server was lost: " + status.message));
-  copy_metadata(call_.trailers(), &context::add_trailer);
-  if (status.code != code::ok) return ctx_.fail(status.code, status.message);
+  const auto ended = call_.outcome();
+  if (ended.is_from_server) copy_metadata(trailers_of(call_.stream()), &context::add_trailer);
+  if (ended.is_message_public) return ctx_.fail(ended.status.code, ended.status.message);
+  if (ended.status.code != code::ok)
+    return request_.response.fail(server::failure(
+        {.code = ended.status.code, .outcome = ended.outcome, .message = ended.status.message}));
   if (!responses_ && !has_results_) ctx_.fail(code::internal, "the server ended the call without a response");
 }
 

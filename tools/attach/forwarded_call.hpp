@@ -1,6 +1,5 @@
 // Forwards one request of any call type to the gRPC server, and the server's messages, metadata and status
-// back. It reads a message only after it has passed on the previous one, so backpressure works in both
-// directions.
+// back. It reads a message only when it can pass it on, so backpressure works in both directions.
 #pragma once
 
 #include <optional>
@@ -9,44 +8,41 @@
 #include <troupe/streams.hpp>
 
 #include "actors/rate_limited_logger.hpp"
-#include "core/server_status.hpp"
-#include "grpc_client.hpp"
+#include "grpc_call.hpp"
 #include "service_schema.hpp"
 
 namespace troupe::attach {
 
 class forwarded_call {
  public:
-  /// Forwards the request of `ctx`. The arguments other than `metadata` must outlive this object.
-  forwarded_call(context& ctx, const service_schema::method& method, const metadata_list& metadata,
-                 upstream_channel& channel, shared_status& status,
+  /// Forwards the request of `ctx`. The references must outlive this object.
+  forwarded_call(context& ctx, const service_schema::method& method, metadata_list metadata, upstream& server,
                  runtime::rate_limited_logger& log_dropped_metadata);
 
   /// Sets the request's results or error. The task may be abandoned at any time.
   task<> run();
 
  private:
-  task<std::string> encode_params();
-  task<> run_unary();
   task<> run_stream();
   task<> open_silent_stream();
   task<> send_requests();
   task<> receive_responses();
-  task<> receive_messages();
   /// Passes on the message that the call has read last, as an item or as the results.
   task<> forward_message();
-  task<> send_headers_soon();
-  void copy_metadata(const metadata_list& entries, void (context::*add)(std::string_view, std::string_view));
+  void copy_metadata(const http::header_list& fields,
+                     void (context::*add)(std::string_view, std::string_view));
   void report_status();
 
   context& ctx_;
+  server::incoming_request& request_;
   const protobuf::method_mapping& mapping_;
   const reflection::method_view& method_;
-  shared_status& status_;
+  upstream& server_;
   runtime::rate_limited_logger& log_dropped_metadata_;
-  upstream_call call_;
+  grpc_call call_;
   std::optional<source<capnp::AnyPointer>> requests_;
   std::optional<sink<capnp::AnyPointer>> responses_;
+  runtime::permit converted_memory_;
   bool has_results_ = false;
 };
 

@@ -1,12 +1,12 @@
 // troupe-attach: a node that makes a gRPC server a replica of the server's services. See
 // framework/docs/guides/attach.md.
 //
-//   server_monitor     connects to the server, and follows its schema, health and load
+//   sidecar            starts the other parts, and stops them in the right order
+//   upstream           holds the connections to the server, and its state
+//   server_monitor     follows the server's schema, health and load
 //   service_host       imports the schema, and hosts an `attached_service` for each service
-//   forwarded_call     passes one request to the server
+//   forwarded_call     passes one request to the server, as a `grpc_call`
 #include <algorithm>
-#include <cstdio>
-#include <optional>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -14,11 +14,9 @@
 #include <troupe/node.hpp>
 
 #include "actors/blocking.hpp"
-#include "attach/grpc_locks.hpp"
 #include "local_cluster/free_ports.hpp"
-#include "node/admin/managed_node.hpp"
-#include "server_monitor.hpp"
-#include "trailer_relay.hpp"
+#include "node/node_impl.hpp"
+#include "sidecar.hpp"
 
 namespace troupe::attach {
 
@@ -28,7 +26,7 @@ class attach_program {
  public:
   int run(std::vector<std::string> arguments) {
     if (const auto separator = std::ranges::find(arguments, "--"); separator != arguments.end()) {
-      command_.assign(separator + 1, arguments.end());
+      config_.command.assign(separator + 1, arguments.end());
       arguments.erase(separator, arguments.end());
     }
     std::vector<char*> argv;
@@ -38,9 +36,11 @@ class attach_program {
       argv.push_back(argument.data());
     }
     auto declared = declare_options();
-    const int status = troupe::run(static_cast<int>(argv.size()), argv.data(), declared,
+    node_options defaults;
+    defaults.drain_timeout = 25s;  // It includes the server's shutdown, and Kubernetes allows 30 s.
+    const int status = troupe::run(static_cast<int>(argv.size()), argv.data(), declared, defaults,
                                    [this](const node& own_node) { attach(own_node); });
-    const auto exit_reason = process_ ? process_->exit_reason() : "";
+    const auto exit_reason = state_.process ? state_.process->exit_reason() : "";
     return status == 0 && !exit_reason.empty() && exit_reason != "exited with code 0" ? 1 : status;
   }
 
@@ -71,8 +71,11 @@ class attach_program {
                  "0, a limit applies only while calls queue in the server.");
     declared.add("unresponsive_after", config_.unresponsive_after, between(100ms, 1h),
                  "How long the server may stop all network I/O before its idempotent calls fail over.");
-    declared.add("orca_trailers", config_.orca_trailers,
-                 "Read load metrics from the trailer endpoint-load-metrics-bin. Excludes TLS.");
+    declared.add(
+        "watches", config_.watches,
+        "Patterns for the names of methods whose streams never finish. A shutdown ends them at once.");
+    declared.add("ignore_health", config_.ignore_health,
+                 "Count any response to a health check as healthy, for a server that demands credentials.");
     declared.add(
         "outbound", config_.outbound,
         "The loopback ADDRESS:PORT at which the server can call any service as this node, with plain gRPC.");
@@ -94,17 +97,15 @@ class attach_program {
     const auto require = [](bool condition, const std::string& problem) {
       if (!condition) throw std::runtime_error(problem);
     };
-    if (addresses_.empty() && !command_.empty())
+    if (addresses_.empty() && !config_.command.empty())
       addresses_ = {"127.0.0.1:" + std::to_string(local::find_free_ports(1).value().front())};
     require(addresses_.size() == 1,
             "expected one address, before the options, as in: troupe attach 127.0.0.1:50051");
     config_.address = addresses_.front();
-    require(config_.address.starts_with("unix:") || parse_endpoint("127.0.0.1:" + port()),
+    require(config_.address.starts_with(unix_prefix) || split_host_port(config_.address),
             "invalid address '" + config_.address + "'; write HOST:PORT or unix:PATH");
     if (timeout_ > 0s) config_.annotations.timeout = timeout_;
     config_.server_tls |= !config_.server_ca.empty() || !config_.client_certificate.empty();
-    require(!config_.server_tls || !config_.orca_trailers,
-            "--orca-trailers cannot read a TLS connection; let the server offer its ORCA service instead");
     require(config_.protos.empty() || config_.descriptor_set.empty(),
             "pass either --proto or --descriptor-set");
     const auto outbound = parse_endpoint(config_.outbound);
@@ -115,50 +116,28 @@ class attach_program {
     if (const auto protos = read_protos(config_); !protos) throw start_error(protos.error());
   }
 
-  std::string port() const {
-    return config_.address.starts_with("unix:") ? "" : config_.address.substr(config_.address.rfind(':') + 1);
-  }
-
   /// Returns when the node hosts the server's services.
   void attach(const node& own_node) {
     check_options();
     const node_access access(own_node);
-    const auto outbound =
-        config_.outbound.empty()
-            ? ""
-            : to_string(access.open_outbound_port(parse_endpoint(config_.outbound).value()));
-    std::printf("%s\n%s%s", to_string(own_node.address()).c_str(), outbound.c_str(),
-                outbound.empty() ? "" : "\n");
-    std::fflush(stdout);
-    if (!command_.empty()) process_.emplace(command_, port(), outbound);
-    if (config_.orca_trailers) relay_.emplace(config_.address, status_);
-    channel_.emplace(grpc_thread_.emplace(), config_, relay_ ? relay_->target() : "");
-    monitor_.emplace(own_node, config_, *channel_, status_, process_ ? &*process_ : nullptr);
-    access.managed().run_task(
-        "the monitor of the gRPC server", [this](context& ctx) { return monitor_->run(ctx); }, never);
-    while (!monitor_->has_attached()) {
+    access.extend([&](node_impl& extended) {
+      extended.add_extension(std::make_unique<sidecar>(own_node, state_));
+      return result<void>();
+    });
+    while (!state_.monitor->has_attached()) {
       if (const auto reason = access.shutdown_reason(); !reason.empty()) throw std::runtime_error(reason);
       runtime::sleep_for(20ms);
     }
   }
 
-  options config_;
-  std::vector<std::string> addresses_, command_;
+  sidecar_state state_;
+  options& config_ = state_.config;
+  std::vector<std::string> addresses_;
   duration timeout_{0};
-  // These outlive the node. The server stops last, when nothing is connected to it any more.
-  shared_status status_;
-  std::optional<server_process> process_;
-  std::optional<trailer_relay> relay_;
-  std::optional<grpc_thread> grpc_thread_;
-  std::optional<upstream_channel> channel_;
-  std::optional<server_monitor> monitor_;
 };
 
 }  // namespace
 
 }  // namespace troupe::attach
 
-int main(int argc, char** argv) {
-  troupe::disable_grpc_deadlock_detection();
-  return troupe::attach::attach_program().run({argv, argv + argc});
-}
+int main(int argc, char** argv) { return troupe::attach::attach_program().run({argv, argv + argc}); }

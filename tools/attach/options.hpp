@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <troupe/time.hpp>
@@ -11,8 +12,16 @@
 
 namespace troupe::attach {
 
+inline constexpr std::string_view unix_prefix = "unix:";
+
 struct options {
-  std::string address;  // "HOST:PORT" or "unix:PATH"
+  /// Returns an empty string for a Unix socket.
+  std::string port() const {
+    return address.starts_with(unix_prefix) ? "" : address.substr(address.rfind(':') + 1);
+  }
+
+  std::vector<std::string> command;  // starts the server, unless it is empty
+  std::string address;               // "HOST:PORT" or "unix:PATH"
   bool server_tls = false;
   std::string server_ca, server_name, client_certificate, client_key;
 
@@ -23,7 +32,8 @@ struct options {
 
   std::uint32_t concurrency = 0;
   duration unresponsive_after = 2s;
-  bool orca_trailers = false;
+  std::vector<std::string> watches = {"*Watch*", "*Subscribe*"};
+  bool ignore_health = false;
   std::string outbound;
 };
 

@@ -3,7 +3,8 @@
 #include <set>
 #include <utility>
 
-#include "actors/clock.hpp"
+#include <troupe/combinators.hpp>
+
 #include "gateway/protobuf/grpc_messages.hpp"
 #include "gateway/protobuf/wire_fields.hpp"
 
@@ -19,23 +20,25 @@ constexpr std::size_t max_files = 2000, max_mebibytes = 16;
 
 /// Sends one request, and returns the response. Each request gets a stream of its own, so that a server never
 /// omits a file because it has sent it before.
-task<result<std::string>> query_server(upstream_channel& channel, const char* version, query kind,
+task<result<std::string>> query_server(upstream& server, const char* version, query kind,
                                        std::string argument) {
-  upstream_call call(channel,
-                     std::string("/grpc.reflection.") + version + ".ServerReflection/ServerReflectionInfo",
-                     runtime::now() + 10s);
-  (void)co_await call.exchange(protobuf::message_with_string(static_cast<int>(kind), argument));
-  if (call.status().code != code::ok) co_return call.status();
-  co_return std::string(call.message_text());
+  const auto path = std::string("/grpc.reflection.") + version + ".ServerReflection/ServerReflectionInfo";
+  grpc_call call(server, path);
+  auto response = co_await with_timeout(
+                      10s, call.exchange(protobuf::message_with_string(static_cast<int>(kind), argument)))
+                      .result();
+  if (!response) co_return response.error();
+  if (auto ended = call.outcome(); ended.status.code != code::ok) co_return ended.status;
+  co_return *std::move(response);
 }
 
 }  // namespace
 
-task<result<reflected_files>> fetch_by_reflection(upstream_channel& channel, const options& config) {
+task<result<reflected_files>> fetch_by_reflection(upstream& server, const options& config) {
   result<std::string> listed = std::string();
   const char* version = "v1";
   for (;; version = "v1alpha") {
-    listed = co_await query_server(channel, version, query::services, "*");
+    listed = co_await query_server(server, version, query::services, "*");
     if (listed) break;
     if (listed.error().code != code::unimplemented || version != std::string_view("v1"))
       co_return listed.error();
@@ -49,7 +52,7 @@ task<result<reflected_files>> fetch_by_reflection(upstream_channel& channel, con
   std::set<std::string> received, requested;
   for (std::size_t i = 0, bytes = 0; i < pending.size(); ++i) {
     if (pending[i].first == query::file_by_name && received.contains(pending[i].second)) continue;
-    const auto response = co_await query_server(channel, version, pending[i].first, pending[i].second);
+    const auto response = co_await query_server(server, version, pending[i].first, pending[i].second);
     if (!response) co_return response.error();
     // A file that the server lacks may define only options. The importer reports it if it is needed.
     for (auto& descriptor :

@@ -20,8 +20,9 @@ namespace troupe::attach {
 namespace {
 
 constexpr duration check_interval = 1s;
-/// How long a server may be unresponsive before its non-idempotent calls fail too.
-constexpr duration lost_after = 30s;
+/// A server may never answer one check, for example one that arrived while it was starting.
+constexpr duration check_lost_after = 30s;
+constexpr duration reconnect_delay = 100ms;
 /// How long a new node waits for its seeds, to give its methods the ordinals that other replicas use.
 constexpr duration join_timeout = 3s;
 constexpr std::size_t max_replicas_asked = 8;
@@ -57,64 +58,77 @@ bool is_transient(code status) {
 
 // --- The connection ------------------------------------------------------------------------------------
 
-task<> server_monitor::run(context& ctx) {
+task<> server_monitor::run() {
   try {
-    for (;;) {
-      (void)co_await when_any(channel_.wait_until_connected(), report_outage());
-      (void)co_await when_any(channel_.wait_until_disconnected(), follow_connection(ctx));
-    }
+    (void)co_await when_any(follow_server(), tick(), poll_load());
   } catch (const std::exception& failure) {
     node_.request_shutdown(std::string("cannot monitor the gRPC server: ") + failure.what());
   }
 }
 
-task<> server_monitor::report_outage() {
-  // A server that only limits the age of its connections accepts a new one at once, and stays ready.
-  for (duration delay = 50ms;; delay = 250ms) {
-    co_await sleep(delay);
-    if (process_ != nullptr && !process_->exit_reason().empty())
+task<> server_monitor::tick() {
+  for (std::string logged_problem;;) {
+    co_await sleep(std::min(check_interval / 2, config_.unresponsive_after));
+    server_.check_connections(runtime::now());
+    // Once there are services, the node logs why they are not ready.
+    if (const auto problem = server_.status.problem_of("");
+        !has_attached_ && std::exchange(logged_problem, problem) != problem)
+      node_.shared->log->info("waiting: {}", escape_log_entry(problem));
+  }
+}
+
+task<> server_monitor::follow_server() {
+  for (;;) {
+    if (!server_.is_connected()) co_await server_.resolve();
+    const auto session = co_await server_.connect();
+    is_listening_ = server_.is_connected();
+    if (!session && !has_attached_) server_.status.on_gone(session.error().message);
+    if (!session && process_ != nullptr && !process_->exit_reason().empty())
       node_.request_shutdown("the gRPC server " + process_->exit_reason());
-    upstream_call call(channel_, health_check_path,
-                       runtime::now() + check_interval);  // Only a call reveals the cause.
-    co_await call.start();
-    if (!call.was_sent())
-      set_outage("cannot connect to the gRPC server at " + config_.address + ": " + call.status().message);
+    if (session && schema_generation_ != server_.generation() && !node_.stopped()) co_await update_schema();
+    if (session) (void)co_await when_any(wait_until_gone(), check_health(), sleep(check_lost_after));
+    co_await sleep(reconnect_delay);
+    (void)co_await when_any(wait_until_disconnected(), sleep(check_interval - reconnect_delay));
   }
 }
 
-void server_monitor::set_outage(const std::string& reason) {
-  status_.update([&](server_status& status) { status.on_outage(reason); });
-  // Once there are services, the node logs why they are not ready.
-  if (!has_attached_ && std::exchange(logged_outage_, reason) != reason)
-    node_.shared->log->info("waiting: {}", escape_log_entry(reason));
+task<> server_monitor::wait_until_disconnected() {
+  while (server_.is_connected()) co_await server_.changed.wait();
 }
 
-task<> server_monitor::follow_connection(context& ctx) {
-  for (duration delay{0};; delay = check_interval) {
-    co_await sleep(delay);
-    const auto services = co_await load_schema(ctx);
-    if (services) {
-      has_attached_ = true;
-      (void)co_await when_all(follow_health(*services), poll_load());
-    }
-    const auto reason =
-        "cannot use the schema of the gRPC server at " + config_.address + ": " + services.error().message;
-    set_outage(reason);
-    if (is_transient(services.error().code)) continue;
-    if (has_attached_)
-      node_.shared->log->error("{}; restart the server or this node after correcting it",
-                               escape_log_entry(reason));
-    if (!has_attached_) node_.request_shutdown(reason);
-    co_await std::suspend_always();
-  }
+task<> server_monitor::wait_until_gone() {
+  while (server_.status.current_phase() != server_status::phase::gone) co_await server_.changed.wait();
 }
 
 // --- The schema ----------------------------------------------------------------------------------------
 
-task<result<std::vector<std::string>>> server_monitor::load_schema(context& ctx) {
+// After a GOAWAY, the services stay ready meanwhile, because the server is most likely the same.
+task<> server_monitor::update_schema() {
+  const auto generation = server_.generation();
+  auto services = co_await load_schema();
+  const bool will_retry = !services && is_transient(services.error().code);
+  if (!will_retry) schema_generation_ = generation;
+  if (services) {
+    services_ = *std::move(services);
+    has_attached_ = true;
+    if (server_.is_connected()) server_.status.on_attached();
+    co_return;
+  }
+  const auto reason =
+      "cannot use the schema of the gRPC server at " + config_.address + ": " + services.error().message;
+  if (!will_retry || server_.status.current_phase() == server_status::phase::gone)
+    server_.status.on_gone(reason);
+  server_.changed.notify();
+  if (will_retry) co_return;
+  if (!has_attached_) co_return node_.request_shutdown(reason);
+  node_.shared->log->error("{}; restart the server or this node after correcting it",
+                           escape_log_entry(reason));
+}
+
+task<result<std::vector<std::string>>> server_monitor::load_schema() {
   std::optional<reflected_files> reflected;
   if (config_.protos.empty() && config_.descriptor_set.empty()) {
-    auto fetched = co_await fetch_by_reflection(channel_, config_);
+    auto fetched = co_await fetch_by_reflection(server_, config_);
     if (fetched)
       reflected = *std::move(fetched);
     else if (is_transient(fetched.error().code) || config_.schemas.empty())
@@ -124,7 +138,7 @@ task<result<std::vector<std::string>>> server_monitor::load_schema(context& ctx)
   }
   const auto schema = co_await on_thread(read_server_schema, std::cref(config_), reflected);
   if (!schema) co_return schema.error();
-  auto replicas = co_await fetch_replica_schemas(ctx, schema->services);
+  auto replicas = co_await fetch_replica_schemas(schema->services);
   const auto updated = co_await on_thread(&service_host::update, &host_, schema->protos, schema->services,
                                           std::move(replicas));
   if (!updated) co_return updated.error();
@@ -132,7 +146,7 @@ task<result<std::vector<std::string>>> server_monitor::load_schema(context& ctx)
 }
 
 task<std::vector<reflection::interface_view>> server_monitor::fetch_replica_schemas(
-    context& ctx, std::vector<std::string> services) {
+    std::vector<std::string> services) {
   membership::gossip_actor::report cluster;
   for (;;) {
     cluster = co_await http::await_callback<membership::gossip_actor::report>(
@@ -143,7 +157,7 @@ task<std::vector<reflection::interface_view>> server_monitor::fetch_replica_sche
   // The most recently started replicas are the most likely to have the longest history.
   std::ranges::sort(cluster.members, std::greater(),
                     [](const auto& member) { return member.id.epoch.value; });
-  const auto admin = ctx.client<admin::Admin>();
+  const client<admin::Admin> admin(node_.port);
   std::vector<std::string> asked;
   std::vector<outcome_call<admin::Admin::DescribeResults>> calls;
   for (const auto& member : cluster.members)
@@ -166,70 +180,38 @@ task<std::vector<reflection::interface_view>> server_monitor::fetch_replica_sche
 
 // --- Health and load -----------------------------------------------------------------------------------
 
-task<> server_monitor::follow_health(std::vector<std::string> services) {
-  for (;;) {
-    (void)co_await when_any(check_health(services), watch_for_silence());
-    co_await sleep(check_interval);
-  }
-}
-
-task<> server_monitor::check_health(const std::vector<std::string>& services) {
-  std::optional<health> whole_server;
-  for (const auto& service : services) {
-    auto verdict = health::unimplemented;
-    if (whole_server != health::unimplemented) verdict = co_await ask_for_health(service);
-    if (verdict == health::unimplemented) whole_server = verdict;
-    if (verdict == health::unknown_service && !whole_server)
-      whole_server = co_await ask_for_health(std::string());
-    if (verdict == health::unknown_service) verdict = *whole_server;
-    status_.update([&](server_status& status) { status.on_health(service, verdict); });
-  }
-  if (channel_.is_connected()) status_.update(&server_status::on_response);
-}
-
-// The call has no deadline, so that checks do not pile up in a busy server.
-task<health> server_monitor::ask_for_health(std::string service) {
-  upstream_call call(channel_, health_check_path, never);
-  (void)co_await call.exchange(protobuf::message_with_string(1, service));
-  co_return parse_health(call.status().code, call.message_text());
-}
-
-task<> server_monitor::watch_for_silence() {
-  for (duration delay = check_interval / 2;; delay = check_interval) {
-    co_await sleep(delay);
-    (void)co_await when_any(channel_.probe(), report_silence());
-    status_.update(&server_status::on_response);
-  }
-}
-
-/// Returns if the server sends a message.
-task<> server_monitor::report_silence() {
-  const auto message_count = channel_.message_count();
-  for (duration silence{0};; silence += config_.unresponsive_after) {
-    co_await sleep(config_.unresponsive_after);
-    if (channel_.message_count() != message_count) co_return;
-    status_.update([&](server_status& status) {
-      status.liveness = silence < lost_after ? liveness::unresponsive : liveness::lost;
-    });
+// The calls have no deadline, because a busy server that misses one is not unhealthy.
+task<> server_monitor::check_health() {
+  call_result check;
+  std::string response;
+  for (const auto& service : services_) {
+    for (std::string name = service; check.status.code != code::unimplemented; name.clear()) {
+      grpc_call call(server_, health_check_path);
+      response = co_await call.exchange(protobuf::message_with_string(1, name));
+      check = call.outcome();
+      if (config_.ignore_health && check.outcome == rpc::attempt_outcome::responded)
+        check.status.code = code::unimplemented;
+      if (name.empty() || !is_unknown_service(check, response)) break;
+    }
+    server_.status.on_health(service, check, response);
+    server_.changed.notify();
   }
 }
 
 // A stream would deliver a report only every 30 s, which is the servers' default minimum. The first one comes
 // at once.
 task<> server_monitor::poll_load() {
-  for (duration delay{0};; delay = 2 * check_interval) {
-    co_await sleep(delay);
-    upstream_call call(channel_, "/xds.service.orca.v3.OpenRcaService/StreamCoreMetrics", never);
-    co_await call.start();
-    if (!call.was_sent()) continue;
-    (void)call.write("", /*is_last=*/true);
-    const bool has_report = co_await call.read();
-    if (has_report) {
-      status_.report_load(parse_orca_report(call.message_text()), runtime::now());
-      continue;
+  for (std::uint64_t generation_without_orca = 0;;) {
+    while (!server_.is_connected() || server_.generation() == generation_without_orca)
+      co_await server_.changed.wait();
+    {
+      grpc_call call(server_, "/xds.service.orca.v3.OpenRcaService/StreamCoreMetrics");
+      const auto report = co_await call.exchange({}, /*waits_for_end=*/false);
+      server_.report_load(parse_orca_report(report));
+      if (report.empty() && !call.stream().is_open() && !is_transient(call.outcome().status.code))
+        generation_without_orca = server_.generation();
     }
-    co_await call.finish();
-    if (!is_transient(call.status().code)) co_return;
+    co_await sleep(2 * check_interval);
   }
 }
 

@@ -22,10 +22,12 @@ server_process::server_process(std::vector<std::string> command, const std::stri
   process_ = local::start_process(spec).value();
 }
 
-server_process::~server_process() {
-  for (const int signal : {SIGTERM, SIGKILL})
-    if (local::send_signal(process_, signal))
-      (void)runtime::poll_until([this] { return !exit_reason().empty(); }, 5s);
+void server_process::stop(duration timeout) {
+  if (!exit_reason().empty() || !local::send_signal(process_, SIGTERM)) return;
+  if (!runtime::poll_until([this] { return !exit_reason().empty(); }, timeout))
+    (void)local::send_signal(process_, SIGKILL);
+  const std::lock_guard lock(mutex_);
+  exit_reason_ = "exited with code 0";
 }
 
 std::string server_process::exit_reason() {

@@ -15,9 +15,9 @@ class server_process {
   /// Runs `command`, with `port` and `outbound` in its placeholders and in its environment. Throws
   /// `bad_result_access` if no process can be created.
   server_process(std::vector<std::string> command, const std::string& port, const std::string& outbound);
-  /// Sends SIGTERM, and SIGKILL after 5 s.
-  ~server_process();
 
+  /// Sends SIGTERM, and SIGKILL after `timeout`. Either counts as a successful exit. Blocks.
+  void stop(duration timeout);
   /// Returns a phrase such as "exited with code 1", or an empty string while the server runs.
   std::string exit_reason();
 

@@ -10,7 +10,6 @@ namespace troupe::attach {
 
 result<void> service_host::update(const idl::proto_set& protos, const std::vector<std::string>& services,
                                   const std::vector<reflection::interface_view>& replicas) {
-  const std::lock_guard lock(mutex_);
   auto imported = import_services(protos, replicas);
   if (!imported) return imported.error();
   for (auto& view : *imported)
@@ -39,6 +38,10 @@ result<std::vector<reflection::interface_view>> service_host::import_services(
 
 result<void> service_host::host(reflection::interface_view view) {
   const auto name = view.service();
+  const service_config hosting{.runs_on = placement::event_loop, .max_concurrency = config_.concurrency};
+  if (effective_service_config(node_.managed().options, name, hosting).runs_on != hosting.runs_on)
+    return {code::invalid_argument,
+            name + " always runs on the event loop; remove the option hosting.runs_on"};
   const auto mapping = protobuf::service_mapping::create(name, view.methods());
   if (!mapping) return mapping.error();
   auto schema = std::make_unique<const service_schema>(std::move(view), *mapping);
@@ -49,9 +52,8 @@ result<void> service_host::host(reflection::interface_view view) {
     node_.managed().shared->log->info("serving {} {}", is_new ? "the service" : "a new schema of", name);
   }
   if (!is_new) return node_.replace_interface(name, &current.load()->descriptor());
-  auto hosted =
-      node_.host(current.load()->descriptor(), {.max_concurrency = config_.concurrency},
-                 [this, &current] { return std::make_unique<attached_service>(current, channel_, status_); });
+  auto hosted = node_.host(current.load()->descriptor(), hosting,
+                           [this, &current] { return std::make_unique<attached_service>(current, server_); });
   if (!hosted) hosted_.erase(entry);
   return hosted;
 }

@@ -3,7 +3,6 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
@@ -13,12 +12,12 @@
 
 namespace troupe::attach {
 
-/// Thread-safe. It must outlive the node, which refers to its schemas.
+/// Not thread-safe. It must outlive the node, which refers to its schemas.
 class service_host {
  public:
   /// The arguments must outlive the node.
-  service_host(const node& target, const options& config, upstream_channel& channel, shared_status& status)
-      : node_(target), config_(config), channel_(channel), status_(status) {}
+  service_host(const node& target, const options& config, upstream& server)
+      : node_(target), config_(config), server_(server) {}
 
   /// Imports `protos`, and makes the node advertise exactly the `services`. Their layout follows the files of
   /// the options, and otherwise the schemas of `replicas` and this node's last ones. Blocks.
@@ -32,9 +31,7 @@ class service_host {
 
   const node_access node_;
   const options& config_;
-  upstream_channel& channel_;
-  shared_status& status_;
-  std::mutex mutex_;  // guards the following members
+  upstream& server_;
   /// Every version that was hosted. Requests and statistics may still refer to an old one.
   std::vector<std::unique_ptr<const service_schema>> versions_;
   std::map<std::string, current_schema> hosted_;

@@ -3,6 +3,7 @@
 usage: attach_test.py [CLASS]
 """
 
+import http.client
 import json
 import os
 import queue
@@ -65,9 +66,9 @@ class Fleet:
         self.wait_for_servers({server.name for server in servers})
         return servers
 
-    def start_gateway(self):
+    def start_gateway(self, *options):
         self.gateway = self.own(self.cluster.start_gateway(
-            "--gateway.allowed_metadata", "*", "--gateway.max_body_bytes", "16MiB", service="notes.Notes"))
+            "--gateway.allowed_metadata", "*", "--gateway.max_body_bytes", "16MiB", *options, service="notes.Notes"))
         self.channel = grpc.insecure_channel(self.gateway.address, [("grpc.max_receive_message_length", -1)])
         self.notes = notes_pb2_grpc.NotesStub(self.channel)
 
@@ -97,7 +98,8 @@ class Forwarding(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.fleet = Fleet(cls.addClassCleanup)
-        [cls.server] = cls.fleet.start_replicas(1, "--timeout", "2s", "--outbound", "127.0.0.1:0", "--orca-trailers")
+        [cls.server] = cls.fleet.start_replicas(1, "--timeout", "2s", "--outbound", "127.0.0.1:0",
+                                                "--max-memory-bytes", "64MiB")
         cls.outbound = cls.server.node.process.stdout.readline().strip()
         cls.notes = cls.fleet.notes
 
@@ -106,6 +108,17 @@ class Forwarding(unittest.TestCase):
             note = Note(text="é", draft="d", data=random.randbytes(size), server=self.server.name,
                         created={"seconds": 7})
             self.assertTrue(self.notes.Echo(note, **CALL) == note)
+
+    def test_compressed_responses(self):
+        for algorithm in ("Gzip", "Deflate"):
+            note = Note(text=algorithm, data=bytes(1 << 20), server=self.server.name)
+            self.assertTrue(self.notes.Echo(note, **CALL) == note)
+
+    def test_large_responses_wait_for_memory(self):
+        calls = [self.notes.Append.future(Note(text="large", count=3 << 20), **CALL) for _ in range(16)]
+        self.assertEqual({len(call.result().data) for call in calls}, {3 << 20})
+        error = error_of(lambda: self.notes.Append(Note(text="large", count=30 << 20), **CALL))
+        self.assertEqual(error.code(), grpc.StatusCode.RESOURCE_EXHAUSTED)
 
     def test_streams(self):
         for count in (0, 1, 500):
@@ -160,6 +173,10 @@ class Forwarding(unittest.TestCase):
                 self.assertEqual((error.code(), error.details()), (code, note.text))
                 self.assertEqual(dict(error.trailing_metadata())["grpc-status-details-bin"], note.data)
 
+    def test_the_text_of_an_exception_stays_private(self):
+        error = error_of(lambda: self.notes.Append(Note(text="bug"), **CALL))
+        self.assertEqual((error.code(), error.details()), (grpc.StatusCode.UNKNOWN, "the call failed"))
+
     def test_too_much_metadata_fails_only_its_own_call(self):
         other = self.notes.Append.future(Note(text="bystander", delay_millis=500), **CALL)
         self.fleet.wait_for_event("started bystander")
@@ -180,6 +197,13 @@ class Forwarding(unittest.TestCase):
                 self.assertEqual(list(call.trailing_metadata()), [])
                 return f"from_{form}" in self.fleet.troupe("explain", "notes.Notes", "-o", "json")
             wait_until(is_explained, f"the {form} report is a load metric")
+
+    def test_the_outbound_port_accepts_only_grpc(self):
+        for method, path in ("GET", "/notes.Notes/echo"), ("POST", "/notes.Notes/echo"), ("GET", "/openapi.json"):
+            connection = http.client.HTTPConnection(self.outbound)
+            self.addCleanup(connection.close)
+            connection.request(method, path, "{}", {"content-type": "application/json"})
+            self.assertEqual(connection.getresponse().status, 415)
 
     def test_the_outbound_port_calls_hidden_methods_as_the_node_with_all_metadata(self):
         channel = grpc.insecure_channel(self.outbound)
@@ -241,6 +265,18 @@ class Failures(unittest.TestCase):
         wait_until(lambda: len(self.fleet.events("started idle")) == len(streams), "all streams have started")
         self.assertEqual(self.fleet.notes.Append(Note(text="a"), **CALL).text, "a")
 
+    def test_streams_and_blocked_uploads_stay_within_the_memory_limit(self):
+        [server] = self.fleet.start_replicas(1, "--max-memory-bytes", "16MiB", "--unresponsive-after", "10m")
+        server.process.send_signal(signal.SIGSTOP)
+        notes = self.fleet.notes
+        for count, start in ((300, lambda: notes.List(Note(), **CALL)),
+                             (30, lambda: notes.Chat(iter([Note(data=bytes(1 << 20))] * 8), **CALL))):
+            calls = [start() for _ in range(count)]
+            wait_until(lambda: any(call.done() for call in calls), "a call fails")
+            self.assertEqual({call.code() for call in calls if not call.cancel()}, {grpc.StatusCode.RESOURCE_EXHAUSTED})
+        server.process.send_signal(signal.SIGCONT)
+        wait_until(lambda: notes.Append.future(Note(), **CALL).code() == grpc.StatusCode.OK, "the node has recovered")
+
     def test_no_call_fails_if_a_node_or_a_server_stops_gracefully(self):
         servers, append = self.fleet.start_replicas(3), self.fleet.notes.Append.future
         call, first = self.start_on_one_of(servers, append, Note(text="node", delay_millis=500))
@@ -252,6 +288,50 @@ class Failures(unittest.TestCase):
         second.process.terminate()
         self.assertEqual(call.result().server, second.name)
         self.assertEqual(self.fleet.servers_in_use(), {server.name for server in servers} - {first.name, second.name})
+
+
+class Lifecycle(unittest.TestCase):
+    def setUp(self):
+        self.fleet = Fleet(self.addCleanup)
+
+    def test_a_shutdown_ends_watches_first_and_the_outbound_port_last(self):
+        [server] = self.fleet.start_replicas(1, "--outbound", "127.0.0.1:0", "--drain-timeout", "10m",
+                                             "--watches", "Chat")
+        outbound = server.node.process.stdout.readline().strip()
+
+        def call_as_the_server():
+            with grpc.insecure_channel(outbound) as channel:
+                channel.unary_unary("/interop.Probe/Hidden")(b"", timeout=harness.TIMEOUT)
+        call_as_the_server()
+        requests = queue.Queue()
+        self.addCleanup(requests.put, None)
+        watch = self.fleet.notes.Chat(iter(requests.get, None), metadata=[AUTHORIZATION])
+        watch.initial_metadata()
+        finite = self.fleet.notes.List(Note(text="watched", delay_millis=600_000), metadata=[AUTHORIZATION])
+        wait_until(lambda: self.fleet.events("started watched"), "the other stream has started")
+        server.node.process.terminate()
+        wait_until(lambda: "waits for streams of List" in server.node.log(), "the node waits for the other stream")
+        self.assertTrue(finite.cancel())
+        wait_until(lambda: "keeping the outbound port open" in server.node.log(), "the node has drained")
+        self.assertEqual(error_of(lambda: next(watch)).code(), grpc.StatusCode.UNAVAILABLE)
+        call_as_the_server()
+        server.process.terminate()
+        self.assertEqual(server.node.process.wait(harness.TIMEOUT), 0)
+
+    def test_unprocessed_calls_are_sent_again_and_faulty_responses_are_explained(self):
+        server = self.fleet.own(harness.Node("faulty", [sys.executable, "-B", PROTOS / "faulty_server.py"],
+                                             self.fleet.cluster.directory / "faulty.log"))
+        self.fleet.attach(server.process.stdout.readline().strip(), "--proto", PROTOS / "v1/notes.proto",
+                          "-I", PROTOS / "v1")
+        self.fleet.start_gateway("--gateway.error_detail", "full")
+        notes = self.fleet.notes
+        for text in ("refused", "goaway"):
+            self.assertEqual(notes.Append(Note(text=text), **CALL).text, text)
+        for text in ("refused upload", "goaway upload"):
+            self.assertEqual(notes.Join(iter([Note(text=text)]), **CALL).text, text)
+        for text, explanation in {"huge": "4294967295 bytes", "cut": "incomplete", "twice": "several responses",
+                                  "none": "without a response", "proxy": "HTTP status 502"}.items():
+            self.assertIn(explanation, error_of(lambda: notes.Append(Note(text=text), **CALL)).details())
 
     def test_the_health_service_takes_a_server_out_of_rotation(self):
         sick, healthy = self.fleet.start_replicas(2)
@@ -316,12 +396,17 @@ class Schemas(unittest.TestCase):
             return call.code() == grpc.StatusCode.RESOURCE_EXHAUSTED
         wait_until(is_limited, "v1 has no tokens left")
 
-    def test_it_waits_for_a_server_on_a_unix_socket_with_tls(self):
+    def test_it_waits_for_a_server_on_a_unix_socket_with_mtls(self):
         directory, certificate = self.fleet.cluster.directory, self.fleet.cluster.certificate
         address = f"unix:{directory}/socket"
-        node = self.fleet.attach(address, "--server-ca", certificate, "--server-name", "127.0.0.1",
+        roots = directory / "roots.pem"  # They are wrong at first.
+        subprocess.run(["openssl", "req", "-x509", "-key", directory / "key.pem", "-subj", "/CN=old", "-out", roots],
+                       check=True)
+        node = self.fleet.attach(address, "--server-ca", roots, "--server-name", "127.0.0.1",
+                                 "--client-certificate", certificate, "--client-key", directory / "key.pem",
                                  "--proto", PROTOS / "v1/notes.proto", "-I", PROTOS / "v1")
         wait_until(lambda: "No such file or directory" in node.log(), "the node says why it waits")
+        roots.write_bytes(certificate.read_bytes())
         server = self.fleet.start_server("v1", address, certificate, directory / "key.pem")
         self.fleet.start_gateway()
         self.assertEqual(self.fleet.servers_in_use(), {server.name})

@@ -1,9 +1,7 @@
-// Tests the parsing of ORCA load reports, and their extraction from an HTTP/2 connection.
+// Tests the parsing of ORCA load reports.
 #include "attach/core/orca.hpp"
 
 #include <doctest/doctest.h>
-
-#include "attach/core/header_scanner.hpp"
 
 namespace troupe::attach::test::orca {
 
@@ -34,27 +32,6 @@ TEST_CASE("a malformed report has no metrics, and one with many has only as many
   const auto metrics = parse_orca_header(many);
   CHECK(metrics.size() == 8);
   CHECK(metrics.at(3).first == "m0");
-}
-
-std::string frame(char type, char flags, const std::string& payload) {
-  return std::string{0, 0, static_cast<char>(payload.size()), type, flags, 0, 0, 0, 1} + payload;
-}
-
-TEST_CASE("the scanner finds a header however the frames and the bytes are split") {
-  constexpr char data = 0, headers = 1, settings = 4, continuation = 9, end_headers = 4, padded = 8;
-  const auto literal = "\x40\x01k\x02v1"s, indexed = "\xbe"s, status = "\x88"s;
-  const auto bytes = frame(settings, 0, "") + frame(headers, end_headers, status) + frame(data, 0, literal) +
-                     frame(headers, padded, "\x02" + literal.substr(0, 3) + "xx") +
-                     frame(continuation, end_headers, literal.substr(3)) +
-                     frame(headers, end_headers, status + indexed);
-  for (std::size_t size = 1; size <= bytes.size(); ++size) {
-    header_scanner scanner("k");
-    std::string found;
-    for (std::size_t i = 0; i < bytes.size(); i += size)
-      for (const auto& value : scanner.scan(bytes.substr(i, size))) found += value;
-    CHECK(found == "v1v1");
-  }
-  CHECK(header_scanner("k").scan(frame(headers, end_headers, indexed) + bytes).empty());
 }
 
 }  // namespace troupe::attach::test::orca

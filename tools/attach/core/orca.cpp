@@ -50,12 +50,9 @@ load_metrics parse_orca_report(std::string_view message) {
   return metrics_of(std::move(report));
 }
 
-load_metrics parse_orca_base64(std::string_view text) {
-  return parse_orca_report(gateway::decode_base64(std::string(text)).value_or(""));
-}
-
 load_metrics parse_orca_header(std::string_view value) {
-  if (value.starts_with("BIN ")) return parse_orca_base64(value.substr(4));
+  if (value.starts_with("BIN "))
+    return parse_orca_report(gateway::decode_base64(std::string(value.substr(4))).value_or(""));
   const auto entries = parse_key_value_list(value.starts_with("TEXT ") ? value.substr(5) : "");
   if (!entries) return {};
   orca_report report;

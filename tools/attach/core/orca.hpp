@@ -21,8 +21,6 @@ using load_metrics = std::vector<std::pair<std::string, double>>;
 
 /// Parses a load report in protobuf's wire format.
 load_metrics parse_orca_report(std::string_view message);
-/// Parses the value of `orca_binary_header` as HTTP/2 carries it.
-load_metrics parse_orca_base64(std::string_view text);
 /// Parses the value of `orca_header`: "TEXT cpu_utilization=0.3, named_metrics.gpu=0.9", or "BIN " and
 /// base64.
 load_metrics parse_orca_header(std::string_view value);

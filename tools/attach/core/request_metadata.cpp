@@ -17,6 +17,7 @@ result<metadata_list> metadata_for_server(metadata_list metadata, const call_ori
   for (const auto& [key, value] : metadata)
     if (const auto checked = rpc::check_entry_syntax("request", key, value); !checked) return checked.error();
 
+  metadata.reserve(metadata.size() + 3);
   metadata.emplace_back("troupe-call-id", origin.call_id);
   if (auto trace = origin.trace) {
     trace.span = rpc::server_span_of(trace.span);

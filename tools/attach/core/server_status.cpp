@@ -1,83 +1,62 @@
 #include "server_status.hpp"
 
-#include <algorithm>
-#include <array>
-#include <cctype>
 #include <utility>
 
 #include "gateway/protobuf/wire_fields.hpp"
 
 namespace troupe::attach {
 
-health parse_health(code status, std::string_view response) {
-  constexpr std::uint64_t serving = 1, service_unknown = 3;
-  if (status == code::not_found) return health::unknown_service;
-  if (status == code::unimplemented) return health::unimplemented;
-  if (status != code::ok) return health::no_verdict;
-  const auto reported = protobuf::wire_fields(response).integer(1);
-  return reported == serving           ? health::serving
-         : reported == service_unknown ? health::unknown_service
-                                       : health::not_serving;
+namespace {
+
+// Values of `grpc.health.v1.HealthCheckResponse.status`.
+constexpr std::uint64_t health_serving = 1, health_service_unknown = 3;
+
+}  // namespace
+
+bool is_unknown_service(const call_result& check, std::string_view response) {
+  return check.status.code == code::not_found ||
+         protobuf::wire_fields(response).integer(1) == health_service_unknown;
 }
 
-bool is_transport_error(const error& status) {
-  constexpr std::array phrases = {"socket",    "connection", "broken pipe",
-                                  "goaway",    "rst_stream", "stream removed",
-                                  "transport", "end of tcp", "cancelling all calls"};
-  auto text = status.message;
-  for (auto& letter : text) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
-  return (status.code == code::unavailable || status.code == code::cancelled) &&
-         (text == "cancelled" || std::ranges::any_of(phrases, [&](const char* phrase) {
-            return text.find(phrase) != std::string::npos;
-          }));
+void server_status::on_gone(std::string reason) {
+  phase_ = phase::gone;
+  outage_ = std::move(reason);
+  problems_.clear();
 }
 
-void server_status::on_outage(std::string reason) {
-  outage = std::move(reason);
-  not_serving.clear();
+void server_status::on_attached() {
+  if (phase_ == phase::gone) phase_ = phase::running;
 }
 
-void server_status::on_response() {
-  liveness = liveness::alive;
-  outage.clear();
+void server_status::on_responsiveness(bool is_responsive) {
+  if (phase_ != phase::gone) phase_ = is_responsive ? phase::running : phase::unresponsive;
 }
 
-void server_status::on_health(const std::string& service, health verdict) {
-  if (verdict == health::not_serving)
-    not_serving.insert(service);
-  else if (verdict != health::no_verdict)
-    not_serving.erase(service);
+void server_status::on_health(const std::string& service, const call_result& check,
+                              std::string_view response) {
+  const auto status = check.status.code;
+  // A full server rejects health checks too, and an aging connection can take one with it.
+  const bool is_inconclusive =
+      status == code::resource_exhausted || check.outcome != rpc::attempt_outcome::responded;
+  if (phase_ == phase::gone || (is_inconclusive && problems_.contains(service))) return;
+  auto& problem = problems_[service];
+  if (status == code::unimplemented || is_unknown_service(check, response))
+    problem = "";  // The server handles calls, and does not report its health.
+  else if (status != code::ok)
+    problem = "the gRPC server's health check failed with " + check.status.describe();
+  else if (protobuf::wire_fields(response).integer(1) != health_serving)
+    problem = "the gRPC server's health service reports NOT_SERVING";
+  else
+    problem = "";
+  if (status == code::unauthenticated || status == code::permission_denied)
+    problem += "; allow health checks without credentials, or pass --ignore-health";
 }
 
 std::string server_status::problem_of(const std::string& service) const {
-  if (!outage.empty()) return outage;
-  if (liveness != liveness::alive) return "the gRPC server does not respond";
-  return not_serving.contains(service) ? "the gRPC server's health service reports NOT_SERVING" : "";
-}
-
-server_status shared_status::watch(std::function<void()> on_change) {
-  const std::lock_guard lock(mutex_);
-  watchers_.push_back(std::move(on_change));
-  return status_;
-}
-
-void shared_status::update(const std::function<void(server_status&)>& change) {
-  std::unique_lock lock(mutex_);
-  const auto previous = status_;
-  change(status_);
-  if (status_ == previous) return;
-  const auto watchers = std::exchange(watchers_, {});
-  lock.unlock();
-  for (const auto& notify : watchers) notify();
-}
-
-void shared_status::report_load(load_metrics load, time_point now) {
-  if (load.empty()) return;
-  update([&](server_status& status) {
-    if (now < status.load_reported_at + 100ms) return;
-    status.load = std::move(load);
-    status.load_reported_at = now;
-  });
+  if (phase_ == phase::gone) return outage_;
+  if (phase_ == phase::unresponsive) return "the gRPC server does not respond";
+  const auto found = problems_.find(service);
+  return found != problems_.end() ? found->second : "the gRPC server has not passed a health check yet";
 }
 
 }  // namespace troupe::attach

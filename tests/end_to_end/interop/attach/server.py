@@ -45,6 +45,12 @@ def answer(note, context):
         time.sleep(0.01)
     if note.text == "crash":
         os._exit(1)
+    if note.text == "bug":
+        raise RuntimeError("the password is hunter2")
+    if note.text in ("Gzip", "Deflate"):
+        context.set_compression(grpc.Compression[note.text])
+    if note.text == "large":
+        note.data = bytes(note.count)
     metadata = context.invocation_metadata()
     echoed = [entry for entry in metadata if entry.key.startswith("echo")]
     load = b"\x09" + struct.pack("<d", 0.75) + field(8, field(1, b"from_binary") + b"\x11" + struct.pack("<d", 0.5))
@@ -113,7 +119,7 @@ server.add_generic_rpc_handlers([
                                          {"ServerReflectionInfo": grpc.stream_stream_rpc_method_handler(reflect)})])
 if TLS:
     certificate, key = (Path(path).read_bytes() for path in TLS)
-    port = server.add_secure_port(ADDRESS, grpc.ssl_server_credentials([(key, certificate)]))
+    port = server.add_secure_port(ADDRESS, grpc.ssl_server_credentials([(key, certificate)], certificate, True))
 else:
     port = server.add_insecure_port(ADDRESS)
 signal.signal(signal.SIGUSR1, toggle_health)
