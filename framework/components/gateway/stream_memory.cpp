@@ -8,6 +8,9 @@ namespace troupe::gateway {
 
 namespace {
 
+/// This much is part of the stream's own reservation, so that a typical stream is never evicted.
+constexpr std::size_t prepaid_bytes = 1024;
+
 /// Includes the item's headers, its entry in the router's queue and the allocator's overhead.
 std::size_t memory_of_item(std::size_t bytes) { return bytes + bytes / 4 + sizeof(wire::message) + 256; }
 
@@ -29,13 +32,15 @@ router::partial_admission stream_memory::partial_admission() {
 
 result<void> stream_memory::reserve(std::size_t bytes, bool is_complete) {
   const std::lock_guard lock(mutex_);
-  // The pool must be able to hold the message together with its encoded copy.
-  if ((bytes > http::max_small_message_bytes && 3 * bytes > pool_->limit()) ||
-      pool_->would_overflow(bytes - std::min(bytes, partial_)))
+  // The pool must be able to hold the message together with its encoded copy. A short queue is left to
+  // eviction, which spares healthy streams.
+  if (queued_ + bytes > http::max_small_message_bytes &&
+      (3 * bytes > pool_->limit() || pool_->would_overflow(bytes - std::min(bytes, partial_)))) {
+    pool_->on_growth();  // The pool's limit may have shrunk.
     return http::buffers_full_error(bytes, stream_cancelled);
+  }
   partial_ = is_complete ? 0 : bytes;
   if (is_complete) queued_ += memory_of_item(bytes);
-  if (is_complete && is_resumable_) latest_item_ = bytes;
   update();
   pool_->on_growth();
   return {};
@@ -55,10 +60,9 @@ void stream_memory::release_item(std::size_t bytes) {
   update();
 }
 
-// The first KiB is part of the stream's own reservation, so that a typical idle stream is never evicted.
 void stream_memory::update() {
-  const auto total = std::max(queued_, latest_item_) + head_ + partial_;
-  memory_.resize(total - std::min<std::size_t>(total, 1024));
+  const auto total = queued_ + head_ + partial_;
+  memory_.resize(total - std::min(total, prepaid_bytes));
 }
 
 }  // namespace troupe::gateway

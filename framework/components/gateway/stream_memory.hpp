@@ -17,12 +17,9 @@ namespace troupe::gateway {
 /// may run on another event loop.
 class stream_memory : public std::enable_shared_from_this<stream_memory> {
  public:
-  /// If `is_resumable` is true, the latest item stays counted until the next one arrives, because the router
-  /// keeps it. This object may outlive `request`.
-  stream_memory(http::eviction_pool::member& request, bool is_resumable)
-      : pool_(request.pool().shared_from_this()),
-        memory_(request.extra_memory()),
-        is_resumable_(is_resumable) {}
+  /// This object may outlive `request`.
+  explicit stream_memory(http::eviction_pool::member& request)
+      : pool_(request.pool().shared_from_this()), memory_(request.extra_memory()) {}
 
   /// These return the callbacks with which the router reserves an item, and a large message that is still
   /// arriving. The callbacks fail if eviction cannot make room, and may outlive this object.
@@ -41,8 +38,7 @@ class stream_memory : public std::enable_shared_from_this<stream_memory> {
   const std::shared_ptr<http::eviction_pool> pool_;
   std::mutex mutex_;  // guards the following members
   runtime::permit memory_;
-  const bool is_resumable_;
-  std::size_t queued_ = 0, latest_item_ = 0, head_ = 0, partial_ = 0;
+  std::size_t queued_ = 0, head_ = 0, partial_ = 0;
 };
 
 }  // namespace troupe::gateway

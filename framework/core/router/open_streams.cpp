@@ -13,6 +13,20 @@ std::string format_item_count(std::uint64_t count) {
   return std::to_string(count) + (count == 1 ? " item" : " items");
 }
 
+constexpr std::size_t max_kept_item_bytes = 1024;
+
+/// Returns an unsent copy of `call` that continues its stream after `last_item`, which may be empty.
+result<call_ptr> clone_after(outgoing_call& call, const wire::frame& last_item) {
+  auto next_call = call.clone();
+  if (last_item.words.empty()) return next_call;
+  const auto updated = wire::catch_kj_errors("cannot read the last stream item", [&] {
+    const wire::message item(last_item, {});
+    call.response_stream->set_resume_position(next_call->params(), wire::read_item(item).value().content);
+  });
+  if (!updated) return updated.error();
+  return next_call;
+}
+
 }  // namespace
 
 // --- Items ---------------------------------------------------------------------------------------------
@@ -62,7 +76,7 @@ result<void> open_streams::on_message(node_id node, wire::message_ptr message) {
   const auto found = streams_.find(item->attempt.value);
   if (found == streams_.end() || found->second.node != node) return {};
   auto& entry = found->second;
-  const auto& reader = entry.call->response_stream;
+  auto* const reader = entry.call->response_stream.get();
   if (message->has_extension()) {
     auto headers = wire::read_headers_frame(*message);
     if (!headers) return headers.error();
@@ -79,7 +93,17 @@ result<void> open_streams::on_message(node_id node, wire::message_ptr message) {
   entry.policy.on_item();
   ++entry.attempt_items;
   if (reader->set_resume_position) entry.last_item = message->source_frame();
-  reader->add(item->attempt, std::move(message), std::move(entry.call->response_memory));
+  auto memory = std::move(entry.call->response_memory);
+  // Keep only the position of a large item, or thousands of idle subscribers would each hold a copy of it.
+  if (reader->set_resume_position && message->bytes() > max_kept_item_bytes &&
+      message->bytes() > entry.call->envelope().message().frame_bytes()) {
+    if (const auto cloned = clone_after(*entry.call, entry.last_item)) {
+      (*cloned)->id = entry.call->id;
+      entry.call = *cloned;
+      entry.last_item = {};
+    }
+  }
+  reader->add(item->attempt, std::move(message), std::move(memory));
   return {};
 }
 
@@ -340,15 +364,9 @@ void open_streams::resume(attempt_id attempt, stream entry, const std::string& r
                           node_id target) {
   auto description = hooks_.describe_attempt(attempt, entry.node) + ", after " +
                      format_item_count(entry.policy.items()) + ": " + reason;
-  const auto next_call = entry.call->clone();
-  if (!entry.last_item.words.empty()) {
-    const auto updated = wire::catch_kj_errors("cannot read the last stream item", [&] {
-      const wire::message item(entry.last_item, {});
-      next_call->response_stream->set_resume_position(next_call->params(),
-                                                      wire::read_item(item).value().content);
-    });
-    if (!updated) return fail_stream(entry, updated.error().code, updated.error().message);
-  }
+  const auto cloned = clone_after(*entry.call, entry.last_item);
+  if (!cloned) return fail_stream(entry, cloned.error().code, cloned.error().message);
+  const auto& next_call = *cloned;
   entry.last_item = {};  // the resume position is now in the new call's parameters
   if (target) next_call->spec.pinned_node = target;
   if (next_call->response_stream->writer) next_call->response_stream->writer->pause();

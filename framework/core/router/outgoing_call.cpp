@@ -71,7 +71,9 @@ std::string summarize_user_data(std::string_view text) {
 result<void> outgoing_call::admit_partial(std::size_t bytes, const runtime::budget_ptr& memory) {
   if (admission) return (*admission)(bytes);
   if (response_memory.size() == 0) response_memory = runtime::permit(memory);
-  if (response_memory.try_resize(bytes)) return {};
+  // The call has been executed, so its response may take more than a share. An eighth is left for other uses.
+  if (bytes <= response_memory.size() || memory->has_room(bytes + memory->limit() / 8))
+    return response_memory.resize(bytes), result<void>();
   return {code::resource_exhausted,
           "the call was executed, but the caller has no memory for its response of " + format_bytes(bytes) +
               "; make fewer large calls at once, or raise the caller's max_memory_bytes (" +

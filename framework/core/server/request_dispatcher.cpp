@@ -170,6 +170,9 @@ std::optional<failure> request_dispatcher::charge_memory(incoming_request& reque
   auto& charge = request.dispatch.charge;
   if (request.head.method->is_streaming) {
     charge = charge_peer(peer, &peer_budget::streams);
+    // A gateway in this process has already admitted the stream within its client's share of the same budget.
+    if (request.dispatch.session->caller->peer.is_local && !request.head.on_behalf_of.empty())
+      charge.resize(bytes);
     if (charge.try_resize(bytes)) return std::nullopt;
     // This is not reported as overload, because the caller would then throttle its unary calls too.
     return failure::refused(code::resource_exhausted, streams_.describe_memory_limit());

@@ -43,6 +43,15 @@ TEST_CASE("streams that the application refuses do not disturb the others") {
   CHECK(driver.stream(4001).body == "ok");
 }
 
+TEST_CASE_FIXTURE(http2_driver, "HTTP/2 slows down a burst of requests while the application is congested") {
+  application.is_congested = true;
+  send(frames::get(1, "/") + frames::get(3, "/") + frames::get(5, "/"));
+  CHECK((application.requests.size() == 1 && !served->wants_input()));
+  application.is_congested = false;
+  advance(1ms);
+  CHECK((stream(3).body == "ok" && stream(5).body == "ok" && served->wants_input()));
+}
+
 TEST_CASE("HTTP/2 limits the concurrent streams") {
   http2_driver driver({.max_concurrent_streams = 2});
   driver.send(frames::get(1, "/hold") + frames::get(3, "/hold") + frames::get(5, "/hold"));

@@ -33,6 +33,8 @@ class test_application final : public session_handler {
   }
   std::size_t max_pending_streams = SIZE_MAX;
   bool refuses_stream(std::size_t pending) override { return pending >= max_pending_streams; }
+  bool is_congested = false;
+  bool defers_input(std::size_t) const override { return is_congested; }
   std::string describe_rejection(unsigned, std::string_view reason) override {
     return R"({"message":")" + std::string(reason) + R"("})";
   }

@@ -83,7 +83,9 @@ class feed_service final : public feed::FeedService {
   task<> follow(context& ctx, std::uint64_t to, std::uint64_t after, sink<feed::Number> numbers) override {
     ++state_->follow_calls;
     for (auto i = after + 1; i <= to; ++i) {
-      co_await numbers.send(number_of(i));
+      // The router records the position of a large item in a different way.
+      const feed::Number number{.value = i, .bytes = byte_vector(i % 2 * 2000)};
+      co_await numbers.send(number);
       co_await ctx.sleep(1ms);
     }
   }

@@ -41,7 +41,7 @@ TEST_CASE_FIXTURE(probe_fixture, "a large unary call works over TLS with gzip") 
   probe = interop::Probe::NewStub(grpc::CreateChannel(environment("TLS_GATEWAY"), grpc::SslCredentials(tls)));
   context.set_compression_algorithm(GRPC_COMPRESS_GZIP);
   rpc::EchoRequest request;
-  request.set_data(std::string(1 << 20, 'x'));
+  for (int i = 0; request.data().size() < 1 << 20; ++i) *request.mutable_data() += std::to_string(i);
   rpc::EchoResponse response;
   REQUIRE(probe->Echo(&context, request, &response).error_message() == "");
   CHECK((response.data() == request.data()));

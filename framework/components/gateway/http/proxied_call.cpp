@@ -18,6 +18,7 @@ namespace {
 
 /// Proxies typically close a connection that has been idle for a minute.
 constexpr duration keepalive_interval = 15s;
+constexpr std::size_t max_urgent_bytes = 256u << 10;
 
 /// JSON can be many times larger than its message. An unusually large encoding is attempted a second time,
 /// with half of the free part of `memory`.
@@ -120,10 +121,14 @@ request_failure proxied_call::to_failure(const call_error& cause) const {
 
 task<response_message> proxied_call::encode_message(std::size_t message_bytes, encoder encode) {
   const auto framing = protocol_.framing();
+  // A fan-out can arrive faster than it is encoded. Encoding at once keeps the loop from reading more of it.
+  const bool is_urgent = method_.result_item_type && !request_.account().is_unauthenticated &&
+                         request_.waiting_memory().pool().is_half_full();
   // Even a small message can have a large encoding, so the attempt on the event loop has a low limit.
-  if (message_bytes <= http::max_bytes_on_event_loop) {
-    co_await request_.yield_if_busy();
-    if (auto small = encode(2 * http::max_bytes_on_event_loop)) co_return framing.apply(*std::move(small));
+  if (const auto max_bytes = is_urgent ? max_urgent_bytes : http::max_bytes_on_event_loop;
+      message_bytes <= max_bytes) {
+    if (!is_urgent) co_await request_.yield_if_busy();
+    if (auto small = encode(2 * max_bytes)) co_return framing.apply(*std::move(small));
   }
   auto large =
       co_await request_.run_on_pool([framing, encode = std::move(encode), message_bytes,
@@ -230,8 +235,7 @@ task<> proxied_call::run_upload(decoded_ptr params) {
 }
 
 task<> proxied_call::run_server_stream(decoded_ptr params) {
-  const auto memory =
-      std::make_shared<stream_memory>(request_.waiting_memory(), method_.resume_fields.has_value());
+  const auto memory = std::make_shared<stream_memory>(request_.waiting_memory());
   cancellable_call opening(apply_options(spec_.cluster_client.start_stream(
                                              method_, params->as(method_.params), memory->admission()))
                                .timeout(remaining_timeout())
@@ -242,7 +246,7 @@ task<> proxied_call::run_server_stream(decoded_ptr params) {
 }
 
 task<> proxied_call::run_bidi(decoded_ptr params) {
-  const auto memory = std::make_shared<stream_memory>(request_.waiting_memory(), false);
+  const auto memory = std::make_shared<stream_memory>(request_.waiting_memory());
   cancellable_call opening(
       apply_options(spec_.cluster_client.start_bidi(method_, params->as(method_.params), memory->admission()))
           .timeout(remaining_timeout())

@@ -96,6 +96,9 @@ class session_handler {
   /// Called when an HTTP/2 request begins to arrive. If this returns true, the session skips the request and
   /// sends REFUSED_STREAM. `pending` earlier requests have not yet been passed to `on_request`.
   virtual bool refuses_stream(std::size_t /*pending*/) { return false; }
+  /// Called after the headers of an HTTP/2 request. If this returns true, the session applies backpressure:
+  /// it waits briefly before it parses more input.
+  virtual bool defers_input(std::size_t /*pending*/) const { return false; }
   /// Called for each request, after the session has parsed all input that has arrived. `new_exchange`
   /// outlives the returned handler, which must not be null.
   virtual std::unique_ptr<exchange_handler> on_request(exchange& new_exchange) = 0;

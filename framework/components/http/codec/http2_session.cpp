@@ -35,6 +35,7 @@ constexpr std::size_t max_excess_header_bytes = 64u << 10;
 constexpr std::size_t max_pending_header_bytes = 4u << 20;
 // How long a draining session waits for the acknowledgement of its PING before it sends the final GOAWAY.
 constexpr duration drain_ping_timeout = 5s;
+constexpr duration input_deferral = 1ms;
 constexpr std::size_t frame_header_bytes = 9;
 
 /// Turns off nghttp2's own limit of 33 cancellations per second, which legitimate clients exceed.
@@ -58,7 +59,8 @@ class http2_session final : public session {
   void drain() override;
 
   bool wants_input() const override {
-    return queued_frames() < max_queued_frames && early_output_.size() < max_early_output_bytes;
+    return deferred_input_.empty() && queued_frames() < max_queued_frames &&
+           early_output_.size() < max_early_output_bytes;
   }
   bool needs_dispatch() const override { return !is_terminated_ && !changed_.empty(); }
   time_point deadline() const override { return is_terminated_ ? never : deadlines_.next(); }
@@ -92,7 +94,7 @@ class http2_session final : public session {
     std::size_t refundable_header_bytes = 0;
   };
 
-  enum class timeout { first_request, header_block, idle, streams, final_goaway, count };
+  enum class timeout { first_request, header_block, idle, streams, final_goaway, deferred_input, count };
   /// A graceful shutdown has two steps (RFC 9113, section 6.8). The first GOAWAY asks the client to open no
   /// more streams. A PING then shows when all earlier requests have arrived, and a second GOAWAY names the
   /// last.
@@ -142,6 +144,7 @@ class http2_session final : public session {
   std::size_t pending_header_bytes_ = 0;  // of those streams
   std::size_t largest_header_block_ = 0, peak_streams_ = 0;
   std::string early_output_;         // frames that `receive` has serialized
+  std::string deferred_input_;       // see `session_handler::defers_input`
   bool has_refused_stream_ = false;  // in the current piece of input
   std::int32_t last_request_id_ = 0;
   bool is_request_unreported_ = false;  // The latest request has no `stream` that would report its end.
@@ -210,7 +213,7 @@ void http2_session::receive(std::string_view input, time_point now) {
   if (is_terminated_) return;
   now_ = now;
   monitor_.advance_to(now);
-  while (!input.empty()) {
+  while (!input.empty() && !deadlines_.is_set(timeout::deferred_input)) {
     const auto piece = monitor_.take(input);
     if (!monitor_.has_tokens()) return terminate(NGHTTP2_ENHANCE_YOUR_CALM, end_reason::malformed);
     if (piece.empty()) continue;
@@ -225,6 +228,7 @@ void http2_session::receive(std::string_view input, time_point now) {
       while (queued_frames() > 0 && serialize_frame(early_output_, 0)) {
       }
   }
+  deferred_input_ += input;
   const auto block_start = monitor_.header_block_start();
   deadlines_.set(timeout::header_block,
                  block_start == never ? never : block_start + context_.config.header_timeout);
@@ -318,6 +322,8 @@ void http2_session::start_request(stream& target, bool has_body) {
   pending_header_bytes_ += header_block_bytes_;
   largest_header_block_ = std::max(largest_header_block_, header_block_bytes_);
   target.end_headers(has_body);
+  if (context_.application.defers_input(pending_streams_))
+    deadlines_.set(timeout::deferred_input, now_ + input_deferral);
 }
 
 int http2_session::on_stream_closed(std::int32_t stream_id, std::uint32_t) {
@@ -333,6 +339,7 @@ int http2_session::on_stream_closed(std::int32_t stream_id, std::uint32_t) {
 // --- Handlers and timeouts -----------------------------------------------------------------------------
 
 void http2_session::dispatch(time_point now) {
+  if (deadlines_.take_if_due(timeout::deferred_input, now)) receive(std::exchange(deferred_input_, {}), now);
   if (is_terminated_) return;
   now_ = now;
   pending_streams_ = pending_header_bytes_ = 0;
@@ -442,7 +449,7 @@ connection_memory http2_session::memory(bool is_stalled) const {
   // nghttp2 allocates the declared size of a header's name and value, up to 64 KiB each.
   constexpr std::size_t open_block_bytes = 192u << 10;
   // The tables of streams, here and in nghttp2, do not shrink.
-  connection_memory used{session_bytes + 32 * peak_streams_, early_output_.size()};
+  connection_memory used{session_bytes + 32 * peak_streams_, early_output_.size() + deferred_input_.size()};
   used.buffered += (streams_.size() - context_.application.handler_count()) * stream_bytes;
   if (monitor_.header_block_start() != never) used.buffered += open_block_bytes;
   // A response's headers can quote those of its request.

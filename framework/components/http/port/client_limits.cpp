@@ -9,7 +9,7 @@ namespace troupe::http {
 
 namespace {
 
-constexpr std::size_t max_unauthenticated_bytes = 96u << 20;
+constexpr std::size_t max_unauthenticated_bytes = 48u << 20;  // for each use
 /// Converting a message of 4 MiB can take up to a third of this as working memory.
 constexpr std::size_t memory_per_pool_job = 128u << 20;
 /// Unused accounts are kept up to about this number, so that a client's next request finds its account.
@@ -23,6 +23,10 @@ runtime::budget_ptr share_of(const runtime::budget_ptr& parent, unsigned percent
   return parent ? std::make_shared<runtime::budget>(parent, percent, batch) : nullptr;
 }
 
+runtime::budget_ptr capped(const runtime::budget_ptr& share, std::size_t max_bytes) {
+  return share->limit() > max_bytes ? fixed_limit(max_bytes, share) : share;
+}
+
 client_account make_clients(const gateway::options& config, const runtime::budget_ptr& memory,
                             std::size_t max_connections) {
   const auto connections = fixed_limit(max_connections);
@@ -34,12 +38,12 @@ client_account make_clients(const gateway::options& config, const runtime::budge
           .pool_jobs = async_semaphore(1)};
 }
 
-client_account make_unauthenticated(const gateway::options& config, const runtime::budget_ptr& node_memory) {
-  auto memory = share_of(node_memory, 25);
-  if (memory->limit() > max_unauthenticated_bytes) memory = fixed_limit(max_unauthenticated_bytes, memory);
-  return {.calls = {fixed_limit((config.max_calls + 7) / 8), share_of(memory, 50), nullptr},
-          .streams = {fixed_limit((config.max_streams + 7) / 8), share_of(memory, 75), nullptr},
-          .memory = share_of(memory, 75),
+// The uses have no common budget, because its limit could shrink below what the streams already hold.
+client_account make_unauthenticated(const gateway::options& config, const runtime::budget_ptr& memory) {
+  const auto small_share = [&] { return capped(share_of(memory, 12), max_unauthenticated_bytes); };
+  return {.calls = {fixed_limit((config.max_calls + 7) / 8), small_share(), nullptr},
+          .streams = {fixed_limit((config.max_streams + 7) / 8), small_share(), nullptr},
+          .memory = small_share(),
           .pool_jobs = async_semaphore(1),
           .is_unauthenticated = true};
 }
@@ -93,8 +97,7 @@ account_ptr client_limits::find_or_add(std::string key, const client_account& gr
   const bool is_top_level = group.memory == clients_.memory;
   auto added = std::make_shared<client_account>(
       make_share(group, is_top_level ? async_semaphore(max_pool_jobs_) : group.pool_jobs));
-  if (key.starts_with('\0') && node_memory_->limit() / 4 > max_anonymous_bytes_ && !group.is_unauthenticated)
-    added->memory = fixed_limit(max_anonymous_bytes_, added->memory);
+  if (key.starts_with('\0')) added->memory = capped(added->memory, max_anonymous_bytes_);
   return accounts_.emplace(std::move(key), std::move(added)).first->second;
 }
 

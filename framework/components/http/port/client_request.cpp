@@ -27,7 +27,8 @@ client_request::client_request(http::exchange& exchange, connection_info& connec
       client_(client),
       arrived_at_(connection.input_arrived_at),
       limits_(limits),
-      waiting_(*connection.charge.pools().unauthenticated, [&exchange] { exchange.evict(); }),
+      waiting_(*connection.charge.pools().unauthenticated, client_address_of(client),
+               [&exchange] { exchange.evict(); }),
       // The gateway copies some of the headers, such as the path and the credentials.
       head_bytes_(2 * head().memory()) {
   connection_.charge.on_request(connection.waiting_since);

@@ -1,11 +1,14 @@
 #include "http/port/connection_charge.hpp"
 
+#include <algorithm>
+
 namespace troupe::http {
 
 void connection_charge::set_memory(connection_memory used) {
   used_ = used;
-  if (claims_ > 0) memory_.resize(used.fixed);
-  waiting_.resize(used.buffered + (claims_ > 0 ? 0 : used.fixed));
+  // Each request pays for a KiB of the buffers, so that thousands are not evicted for one full socket.
+  memory_.resize(claims_ > 0 ? used.fixed + std::min(used.buffered, claims_ * 1024) : 0);
+  waiting_.resize(used.fixed + used.buffered - memory_.size());
 }
 
 void connection_charge::on_request(time_point now) {
@@ -35,7 +38,6 @@ void connection_charge::release(time_point now) {
   if (--claims_ > 0) return;
   if (is_busy()) table_.end_request(id_, now);
   slot_.resize(0);
-  memory_.resize(0);
   set_memory(used_);
 }
 

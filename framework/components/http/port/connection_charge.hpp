@@ -1,5 +1,5 @@
 // Decides which budget pays for a connection. While it carries admitted requests, that is the quota of one of
-// their clients. Otherwise it belongs to an eviction pool, as its buffers always do. It does no I/O.
+// their clients. Otherwise it belongs to an eviction pool, as most of its buffers do. It does no I/O.
 #pragma once
 
 #include <cstddef>
@@ -28,9 +28,12 @@ struct waiting_pools {
 class connection_charge {
  public:
   /// `evict` must close the connection. The references must outlive this object.
-  connection_charge(connection_table& table, connection_id id, const waiting_pools& pools,
-                    std::function<void()> evict)
-      : table_(table), id_(id), pools_(pools), waiting_(*pools.unauthenticated, std::move(evict)) {}
+  connection_charge(connection_table& table, connection_id id, const endpoint& peer,
+                    const waiting_pools& pools, std::function<void()> evict)
+      : table_(table),
+        id_(id),
+        pools_(pools),
+        waiting_(*pools.unauthenticated, client_address_of(peer), std::move(evict)) {}
 
   const waiting_pools& pools() const { return pools_; }
   void set_memory(connection_memory used);

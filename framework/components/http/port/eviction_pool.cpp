@@ -1,11 +1,13 @@
 #include "http/port/eviction_pool.hpp"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 namespace troupe::http {
 
-eviction_pool::member::member(eviction_pool& pool, std::function<void()> evict) : evict_(std::move(evict)) {
+eviction_pool::member::member(eviction_pool& pool, const client_address& address, std::function<void()> evict)
+    : address_(address), evict_(std::move(evict)) {
   join(pool);
 }
 
@@ -70,12 +72,17 @@ std::size_t eviction_pool::evict() {
   is_eviction_due_ = false;
   auto remaining = own_->used();
   if (!exceeds_limit(remaining)) return 0;
+  std::map<client_address, double> totals;
+  for (const auto* const candidate : members_)
+    if (candidate != nullptr && candidate->size() > 0)
+      totals[candidate->address_] += static_cast<double>(candidate->size());
   std::vector<std::pair<double, std::size_t>> ranking;
   for (const auto* const candidate : members_) {
     if (candidate == nullptr || candidate->size() == 0) continue;
     const auto wait = candidate->memory_.size() == 0 ? 1 : clock_ - candidate->waiting_since_ + 2;
-    ranking.emplace_back(static_cast<double>(candidate->size()) * static_cast<double>(wait),
-                         candidate->index_);
+    ranking.emplace_back(
+        static_cast<double>(candidate->size()) * static_cast<double>(wait) * totals[candidate->address_],
+        candidate->index_);
   }
   std::ranges::sort(ranking, std::greater());
   std::size_t evicted = 0;

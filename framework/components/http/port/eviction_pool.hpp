@@ -1,7 +1,9 @@
 // Bounds the memory that waits for a client to act: idle connections, unfinished requests and unread output.
 //
 // If such memory could fill a budget, a few stalled clients would block all others. A full pool therefore
-// rejects nothing, and evicts the members with the largest product of size and waiting time. It does no I/O.
+// rejects nothing, and evicts the members with the largest product of size and waiting time. That product is
+// weighted by all that the member's address holds, or else a flood of small requests would push out every TLS
+// handshake. It does no I/O.
 //
 // Source: Envoy's reset of the streams that use the most memory, and nginx's reuse of idle connections.
 #pragma once
@@ -14,6 +16,7 @@
 #include <vector>
 
 #include "actors/budget.hpp"
+#include "http/port/client_address.hpp"
 
 namespace troupe::http {
 
@@ -24,7 +27,7 @@ class eviction_pool : public std::enable_shared_from_this<eviction_pool> {
   class member {
    public:
     /// `evict` must destroy this member, and may destroy others.
-    member(eviction_pool& pool, std::function<void()> evict);
+    member(eviction_pool& pool, const client_address& address, std::function<void()> evict);
     member(const member&) = delete;
     ~member() { leave(); }
 
@@ -49,6 +52,7 @@ class eviction_pool : public std::enable_shared_from_this<eviction_pool> {
     std::uint64_t waiting_since_ = 0;
     runtime::permit memory_;
     runtime::budget_ptr extra_;
+    const client_address address_;
     const std::function<void()> evict_;
   };
 
@@ -63,6 +67,7 @@ class eviction_pool : public std::enable_shared_from_this<eviction_pool> {
   // The following functions are thread-safe.
   std::size_t limit() const;
   void on_growth();
+  bool is_half_full() const { return exceeds_limit(2 * own_->used()); }
   /// Returns true if `bytes` more must be rejected after all, because eviction does not keep up.
   bool would_overflow(std::size_t bytes) const { return exceeds_limit((own_->used() + bytes) / 3 * 2); }
 

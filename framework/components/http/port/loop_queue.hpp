@@ -35,6 +35,7 @@ class loop_queue {
 
   void push(waiting_count& connection) { ++size_, waiting_connections_ += connection++ == 0; }
   void pop(waiting_count& connection) { --size_, waiting_connections_ -= --connection == 0; }
+  std::size_t size() const { return size_; }
   /// Records that a request gets its turn.
   void on_start(duration waited, stated_timeout timeout, time_point now);
   /// Records that a request has timed out, or that its client has given up, at this `age`. Returns true if

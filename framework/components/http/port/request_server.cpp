@@ -45,7 +45,8 @@ class request_server::connection final : public connection_handler {
   connection(request_server& owner, connection_id id, const endpoint& peer)
       : owner_(owner),
         id_(id),
-        charge_(owner.port_.connections, id, owner.pools_, [&owner, id] { owner.close_connection(id); }),
+        charge_(owner.port_.connections, id, peer, owner.pools_,
+                [&owner, id] { owner.close_connection(id); }),
         info_{charge_, id, peer, ""} {
     info_.accepted_at = runtime::now();
     owner_.connections_.emplace(id, &info_);
@@ -64,12 +65,18 @@ class request_server::connection final : public connection_handler {
   bool refuses_stream(std::size_t pending) override {
     const auto now = info_.waiting_since;  // saves reading the clock
     const auto waiting = info_.waiting_requests[info_.sender] + pending;
+    // Eviction runs only after the loop has read from all connections.
     if (pending >= max_modest_requests &&
         owner_.pools_.unauthenticated->would_overflow(pending * call_overhead))
       return true;
     if (!owner_.queues_[info_.sender].rejects_arrival(waiting, info_.last_timeout, now)) return false;
     owner_.log_overload(now);
     return true;
+  }
+  bool defers_input(std::size_t pending) const override {
+    return info_.waiting_requests[info_.sender] + pending > max_modest_requests &&
+           (owner_.queues_[info_.sender].size() + pending) * call_overhead >
+               owner_.pools_.unauthenticated->limit() / 3;
   }
   std::unique_ptr<exchange_handler> on_request(exchange& new_exchange) override;
   std::string describe_rejection(unsigned status, std::string_view reason) override {

@@ -198,7 +198,8 @@ TEST_CASE("a full eviction pool evicts the large and old members, and nothing el
   eviction_pool pool(memory, SIZE_MAX, 1, [&] { ++alarms; });
   std::map<std::string, eviction_pool::member> members;
   const auto add = [&](const std::string& name, std::size_t bytes) {
-    members.try_emplace(name, pool, [&members, name] { members.erase(name); }).first->second.resize(bytes);
+    members.try_emplace(name, pool, client_address(), [&members, name] { members.erase(name); })
+        .first->second.resize(bytes);
   };
   add("small", 1024);
   add("progressing", 4 * mebibyte);
@@ -211,4 +212,24 @@ TEST_CASE("a full eviction pool evicts the large and old members, and nothing el
   CHECK(pool.evict() == 0);
   members.clear();
   CHECK(memory->used() == 0);
+}
+
+TEST_CASE("a flood of small requests does not evict an older and larger member of another address") {
+  eviction_pool pool(std::make_shared<runtime::budget>(mebibyte), SIZE_MAX, 1, [] {});
+  std::map<int, eviction_pool::member> members;
+  for (int id = 0; id < 400; ++id) {
+    const auto added = members.try_emplace(id, pool, address_of_host(id == 0 ? 1 : 2),
+                                           [&members, id] { members.erase(id); });
+    added.first->second.resize(id == 0 ? 16384 : 8192);
+    pool.evict();
+  }
+  CHECK((members.contains(0) && members.size() < 200));
+}
+
+TEST_CASE_FIXTURE(accounts_fixture, "streams leave memory for calls, whichever client opens them first") {
+  const auto stranger = limits.unauthenticated_account(address_of_host(1));
+  for (const auto& account : {stranger, user("eve"), user("ann")})
+    held.emplace_back(account->streams.memory, account->streams.memory->limit());
+  CHECK(stranger->calls.memory->has_room(10 * call_overhead));
+  CHECK(user("ann")->calls.memory->has_room(100 * call_overhead));
 }
