@@ -25,23 +25,15 @@ constexpr duration describe_retry_delay = 250ms;
 constexpr duration startup_grace_period = 2s;
 constexpr duration retry_delay = 50ms;
 
-/// Returns the name up to and including its last dot.
-std::string_view package_of(std::string_view service) { return service.substr(0, service.rfind('.') + 1); }
-
 /// Returns true if clients should retry a call to an unknown service. The result does not depend on hidden
 /// services, so it cannot reveal them.
-bool may_start_later(const std::string& service, const std::vector<service_ptr>& exposed,
-                     const options& config) {
+bool may_start_later(const std::string& service, const options& config) {
   // Clients probe for gRPC's optional services, and fall back only after UNIMPLEMENTED.
   if (service.starts_with("grpc.")) return false;
-  const auto names_service = [&](const std::string& pattern) { return package_of(pattern) == service + "."; };
-  if (config.is_outbound || std::ranges::any_of(config.expose, names_service)) return true;
-  // Without a package, the path is probably not a call. In a package that is being served, Connect's
-  // conformance suite requires UNIMPLEMENTED.
-  const auto package = package_of(service);
-  return !package.empty() && std::ranges::none_of(exposed, [&](const service_ptr& other) {
-    return package_of(other->service()) == package;
-  });
+  // Without a package, a path such as /static/logo is probably not a call.
+  return config.is_outbound || service.find('.') != std::string::npos ||
+         std::ranges::any_of(config.expose,
+                             [&](const auto& pattern) { return pattern.starts_with(service + "."); });
 }
 
 error unknown_service_error(const std::string& service, const std::vector<service_ptr>& exposed,
@@ -51,7 +43,7 @@ error unknown_service_error(const std::string& service, const std::vector<servic
   auto hint = did_you_mean(service, names);
   if (hint.empty())
     for (const auto name : names) hint.append(hint.empty() ? "; the known services are " : ", ").append(name);
-  if (may_start_later(service, exposed, config))
+  if (may_start_later(service, config))
     return {code::unavailable, "the service '" + service + "' has not started yet, or is not exposed" + hint};
   return {code::not_found, "unknown service '" + service + "'" + hint};
 }

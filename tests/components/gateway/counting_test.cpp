@@ -25,7 +25,7 @@ struct counted_gateway {
     config.gateway.tokens = (directory.path() / "tokens").string();
     config.gateway.allow_anonymous = true;
     config.gateway.listen = config.gateway.metrics_listen = "127.0.0.1:0";
-    config.gateway.expose = {"lab.Bench.*", "lab.Expected.*"};
+    config.gateway.expose = {"lab.Bench.*", "Expected.*"};
     config.gateway.max_body_bytes = 2000;
     config.gateway.max_streams = 4;
     return config;
@@ -131,11 +131,12 @@ TEST_CASE_FIXTURE(counted_gateway, "a client that leaves before its response is 
 
 TEST_CASE_FIXTURE(counted_gateway,
                   "a service that may still start is unavailable, and its name is no label") {
-  for (const char* path : {"/Invented", "/Invented/x", "/lab.Invented/x", "/lab.Bench/xInvented"})
+  for (const char* path : {"/Invented", "/Invented/x", "/grpc.Invented/x", "/lab.Bench/xInvented"})
     raw_http::get(address, path);
   expect_ended("service=unknown,method=unknown,status=404,code=NOT_FOUND,reason=no_route", 4);
-  for (const char* path : {"/other.Invented/x", "/lab.Expected/x"}) raw_http::get(address, path);
-  expect_ended("service=unknown,method=unknown,status=503,code=UNAVAILABLE,reason=no_replica", 2);
+  for (const char* path : {"/other.Invented/x", "/lab.Invented/x", "/Expected/x"})
+    raw_http::get(address, path);
+  expect_ended("service=unknown,method=unknown,status=503,code=UNAVAILABLE,reason=no_replica", 3);
   CHECK_FALSE(contains(scrape(), "Invented"));
 }
 

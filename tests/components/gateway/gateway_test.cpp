@@ -206,8 +206,8 @@ TEST_CASE_FIXTURE(gateway_fixture, "error responses have an actionable message a
   };
   for (const auto& test_case : std::initializer_list<error_case>{
            {post("ecko", "{}"), 404, "did you mean 'echo'?"},
-           {raw_http::post(address, "/lab.Bnech/echo", "{}"), 404,
-            "unknown service 'lab.Bnech'; did you mean 'lab.Bench'?"},
+           {raw_http::post(address, "/lab.Bnech/echo", "{}"), 503,
+            "'lab.Bnech' has not started yet, or is not exposed; did you mean 'lab.Bench'?"},
            {raw_http::post(address, "/x/y", "{}"), 404, "the known services are lab.Bench"},
            {post("echo", R"({"txet": 1})"), 400, "txet"},
            {post("echo", R"({"text": )"), 400, "invalid_argument"},

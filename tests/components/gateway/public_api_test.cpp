@@ -153,7 +153,7 @@ TEST_CASE_FIXTURE(shop, "a hidden method or service gets the same response as on
     CHECK(renamed(method.body, "purge", "purgx") == post("/shop.Orders/purgx", "", token).body);
     for (const std::string name : {"reserve", "watch"}) {
       const auto service = post("/shop.Stock/" + name, "", token);
-      CHECK(service.status == 404);
+      CHECK(service.status == 503);
       CHECK(renamed(service.body, "Stock", "Stocx") == post("/shop.Stocx/" + name, "", token).body);
     }
   }

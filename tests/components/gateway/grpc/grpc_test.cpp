@@ -98,10 +98,10 @@ TEST_CASE_FIXTURE(grpc_fixture, "an invalid gRPC request gets the status that th
                              const http2_client::header_map& headers = {}) {
     return client.call(path, body, headers).headers["grpc-status"];
   };
-  for (const char* path : {"/lab.Bench/Ecko", "/lab.Bench/echo", "/lab.Nothing/Echo", "/Echo"})
+  for (const char* path : {"/lab.Bench/Ecko", "/lab.Bench/echo", "/Echo"})
     CHECK_MESSAGE(status_of(path, frame("")) == "12", path);
   CHECK(status_of("/grpc.channelz.v1.Channelz/GetServers", frame("")) == "12");
-  CHECK(status_of("/late.Starter/Echo", frame("")) == "14");
+  CHECK(status_of("/lab.Late/Echo", frame("")) == "14");
   CHECK(status_of("/lab.Bench/Echo", frame(""), {{"content-type", "application/grpc+xml"}}) == "12");
   for (const char* method : {"GET", "DELETE"})
     CHECK(status_of("/lab.Bench/Echo", frame(""),
