@@ -326,7 +326,7 @@ void open_streams::expire_idle_streams(time_point now) {
 
 void open_streams::move_to_other_replica(attempt_id attempt) {
   const auto found = streams_.find(attempt.value);
-  if (found == streams_.end() || !found->second.can_resume()) return;
+  if (found == streams_.end() || !found->second.can_resume() || found->second.call->spec.pinned_node) return;
   if (!hooks_.has_other_replica(found->second.node, found->second.call->spec.service_name)) return;
   auto entry = std::move(streams_.extract(found).mapped());
   hooks_.cancel_attempt(attempt, entry.node);

@@ -93,7 +93,7 @@ TEST_CASE("a membership watcher sees the node drain and does not delay its shutd
   const node watcher(lab::options_of("watcher", {lab::address_of(watched)}));
   auto events = watcher.client<admin::Admin>().watch().to_node(watched.self().node).result().wait();
   REQUIRE(events);
-  std::thread stop_thread([&] { watched.stop(); });
+  std::jthread stop_thread([&] { watched.stop(); });
   std::string last_mode;
   while (const auto event = events.next().wait()) last_mode = event->getMode().cStr();
   stop_thread.join();
