@@ -206,7 +206,7 @@ task<> server_monitor::poll_load() {
       co_await server_.changed.wait();
     {
       grpc_call call(server_, "/xds.service.orca.v3.OpenRcaService/StreamCoreMetrics");
-      const auto report = co_await call.exchange({}, /*waits_for_end=*/false);
+      const auto report = co_await call.exchange("", /*waits_for_end=*/false);
       server_.report_load(parse_orca_report(report));
       if (report.empty() && !call.stream().is_open() && !is_transient(call.outcome().status.code))
         generation_without_orca = server_.generation();

@@ -60,8 +60,11 @@ result<void> param_stream::add(wire::message_ptr item) {
     return error{code::invalid_argument,
                  "the peer sent more stream data than its flow-control window allows"};
   window_.consume(wire::header_bytes + item->bytes());
-  // Flow control lets each upload send one item of any size, so it does not bound the total.
-  has_dropped_item_ |= budget_ && !budget_->fits_into_node(item->bytes());
+  // Flow control lets each upload send one item of any size, so it does not bound the total. A peer with a
+  // short backlog is spared, because other uses can fill the node's budget for a moment.
+  has_dropped_item_ |= budget_ &&
+                       budget_->buffers.used() + item->bytes() > peer_budget::max_backlog_under_pressure &&
+                       !budget_->fits_into_node(item->bytes());
   if (has_dropped_item_) {
     items_.end(std::make_unique<error>(error{code::resource_exhausted,
                                              "the replica has no memory for an item of the upload; send "
