@@ -63,6 +63,7 @@ std::string different_value(const option& spec, const void* object) {
     if (spec.name == "cors_origins") return "https://shop.example";
     if (spec.name == "path_prefix") return "/rpc";
     if (spec.name == "algorithms") return "RS256";
+    if (spec.name == "other_issuers") return "staff: issuer=sso jwks=https://sso.example/keys audiences=shop";
     if (spec.name == "metadata") return "tenant=org";
     if (spec.name == "allow") return "others # this comment prevents the file location from being appended";
     return spec.kind == option_kind::string_list ? "other:1" : is_address ? "127.0.0.1:7001" : "another-1";
