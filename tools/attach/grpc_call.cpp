@@ -20,7 +20,7 @@ constexpr std::size_t window_bytes = http::client_stream::initial_window_bytes;
 constexpr std::size_t wide_window_bytes = 256u << 10;
 /// A response exists as protobuf, as its conversion, and in the reply.
 constexpr std::size_t copies_of_response = 3;
-/// A budget does not report that it has room again.
+/// A budget sends no notification when memory is released.
 constexpr duration memory_poll_interval = 10ms;
 
 std::size_t max_response_bytes(const upstream& server) {

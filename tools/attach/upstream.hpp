@@ -29,7 +29,7 @@ class upstream {
   /// Looks up the server's addresses, and reads the files for TLS again. After a failure, the old ones
   /// remain.
   task<> resolve();
-  /// Returns a session that has room for a stream, or null.
+  /// Returns a session that can take another stream, or null.
   http::http2_client_session* find_session() const;
   /// Like `find_session`, but connects if necessary. Use the session before the next suspension.
   task<result<http::http2_client_session*>> connect();
@@ -51,7 +51,7 @@ class upstream {
   const std::size_t max_message_bytes;
   /// The node's memory, and its shares for responses that are being read and for the windows of streams.
   const runtime::budget_ptr memory, response_memory, window_memory;
-  /// The shares for the fixed cost of calls. They are separate, so that streams leave room for unary calls.
+  /// The shares for the fixed cost of calls. They are separate, so that streams cannot block unary calls.
   const runtime::budget_ptr unary_memory, stream_memory;
 
   /// Notified when the connections or the following members have changed.

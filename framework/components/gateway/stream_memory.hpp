@@ -1,5 +1,5 @@
 // Counts the messages of one response stream until they have been encoded. They wait for the client, so they
-// belong to an `http::eviction_pool`, in which stalled streams make room for the healthy ones.
+// belong to an `http::eviction_pool`, which evicts stalled streams first.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +22,7 @@ class stream_memory : public std::enable_shared_from_this<stream_memory> {
       : pool_(request.pool().shared_from_this()), memory_(request.extra_memory()) {}
 
   /// These return the callbacks with which the router reserves an item, and a large message that is still
-  /// arriving. The callbacks fail if eviction cannot make room, and may outlive this object.
+  /// arriving. The callbacks fail if eviction cannot free enough memory, and may outlive this object.
   router::item_admission admission();
   router::partial_admission partial_admission();
   /// Counts the response that precedes the items, until the stream ends.

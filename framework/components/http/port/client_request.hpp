@@ -127,7 +127,7 @@ class client_request {
   result<void> charge_to(std::string_view principal);
   client_account& account();
   /// Moves a complete request from its eviction pool to its client's quota for calls or streams. `bytes` is
-  /// the memory that it needs besides its headers. Call it at most once. Errors: `resource_exhausted`.
+  /// the memory that it needs without its headers. Call it at most once. Errors: `resource_exhausted`.
   result<void> admit(request_kind kind, std::size_t bytes = 0);
   bool is_admitted_call() const { return is_admitted_call_; }
   /// Makes a graceful shutdown wait for this request.
