@@ -207,6 +207,22 @@ TEST_CASE("a process that reuses the pid of another is not signaled") {
   CHECK(eventually([&] { return inspect_process(*started).state == process_state::exited; }));
 }
 
+TEST_CASE("a process has not exited while any of its threads is running") {
+  const scratch_directory scratch;
+  const auto started = start_process({*find_program("python3"),
+                                      {"-c",
+                                       "import ctypes, threading, time\n"
+                                       "threading.Thread(target=time.sleep, args=[60]).start()\n"
+                                       "ctypes.CDLL(None).pthread_exit(None)"},
+                                      scratch.path() / "log"});
+  REQUIRE(started);
+  const auto stat_file = "/proc/" + std::to_string(started->pid) + "/stat";
+  REQUIRE(eventually([&] { return contents_of(stat_file).find(") Z ") != std::string::npos; }, 30s));
+  CHECK(inspect_process(*started).state == process_state::running);
+  CHECK(send_signal(*started, SIGKILL));
+  CHECK(eventually([&] { return inspect_process(*started).state == process_state::exited; }));
+}
+
 TEST_CASE("a started process survives Ctrl-C and the closing of its terminal") {
   const scratch_directory scratch;
   const process_spec spec{scratch.write_script("program", sleeping_script), {}, scratch.path() / "log"};

@@ -37,12 +37,15 @@ std::optional<proc_stat> read_stat(pid_t pid) {
   if (name_end == std::string::npos) return std::nullopt;
   std::istringstream fields(line.substr(name_end + 1));
   constexpr int state_field = 3;  // proc(5) numbers the fields from 1.
+  constexpr int threads_field = 20;
   constexpr int started_field = 22;
   constexpr int exit_field = 52;
   proc_stat stat;
   std::string field;
   for (int number = state_field; fields >> field; ++number) {
     if (number == state_field) stat.state = field[0];
+    // The state is the main thread's. The process keeps its sockets open until its last thread has exited.
+    if (number == threads_field && stat.state == 'Z' && std::stoi(field) > 1) stat.state = 'R';
     if (number == started_field) stat.start_ticks = std::stoull(field);
     if (number == exit_field) stat.exit_status = std::stoi(field);
   }
