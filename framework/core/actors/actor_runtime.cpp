@@ -44,7 +44,11 @@ actor_runtime::actor_runtime(const runtime_options& options)
     run_on_pool(std::move(job));
     return result<void>();
   };
-  const auto submit_blocking = [this](std::function<void()> job) { return run_blocking(std::move(job)); };
+  const auto submit_blocking = [this](std::function<void()> job) {
+    if (has_threads()) return blocking_threads_.submit(std::move(job));
+    loop().post(std::move(job));
+    return result<void>();
+  };
   worker_pool_ = std::make_shared<job_pool>(
       job_pool{std::make_shared<semaphore>(options.pool_threads), submit_to_workers});
   blocking_pool_ =
@@ -106,12 +110,6 @@ void actor_runtime::run_on_pool(std::function<void()> work) {
   pool().post([token = weak_work_token_.lock(), work = std::move(work)]() mutable {
     std::exchange(work, nullptr)();
   });
-}
-
-result<void> actor_runtime::run_blocking(std::function<void()> work) {
-  if (has_threads()) return blocking_threads_.submit(std::move(work));
-  loop().post(std::move(work));
-  return {};
 }
 
 std::shared_ptr<run_queue> actor_runtime::make_run_queue(net::event_loop* own_loop) {

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <future>
 #include <memory>
@@ -11,10 +12,10 @@
 #include <vector>
 
 #include "actors/caf/actor_system.hpp"
-#include "actors/job_pool.hpp"
 #include "actors/pinned_actor.hpp"
 #include "actors/run_queue.hpp"
 #include "actors/scheduler_lag_monitor.hpp"
+#include "actors/semaphore.hpp"
 #include "base/os/thread_pool.hpp"
 #include "net/event_loop.hpp"
 #include "net/os_interface.hpp"
@@ -36,10 +37,10 @@ simulated_os* current_simulation();
 inline constexpr std::size_t max_event_loops = 64;
 
 struct runtime_options {
-  std::size_t event_loops = 1;              // 1 to `max_event_loops`
-  std::size_t pool_threads = 1;             // at least 1
-  os::thread_pool::options blocking;        // for `run_blocking`
-  std::size_t max_blocking_queue_size = 0;  // jobs of `on_thread` that may wait for a thread
+  std::size_t event_loops = 1;                // 1 to `max_event_loops`
+  std::size_t pool_threads = 1;               // at least 1
+  os::thread_pool::options blocking;          // for `on_thread`
+  std::uint32_t max_blocking_queue_size = 0;  // jobs of `on_thread` that may wait for a thread
   actor_system::configurator configure_caf;
 };
 
@@ -81,9 +82,6 @@ class actor_runtime {
 
   /// Runs `work` on the worker pool. `work` must not block. An exception aborts the process.
   void run_on_pool(std::function<void()> work);
-  /// Runs `work`, which may block, on the blocking pool; see `os::thread_pool::submit` for errors. In a
-  /// simulation, `work` runs on the first event loop instead.
-  result<void> run_blocking(std::function<void()> work);
 
   /// Creates the run queue of an actor that runs coroutines, with this runtime's pools for `on_pool` and
   /// `on_thread`. Unless `own_loop` is given, successive queues use successive event loops.

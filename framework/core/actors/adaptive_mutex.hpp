@@ -6,7 +6,7 @@
 
 namespace troupe::runtime {
 
-/// A drop-in replacement for `std::mutex` that meets the Lockable requirements.
+/// Meets the BasicLockable requirements.
 class adaptive_mutex {
  public:
   adaptive_mutex() = default;
@@ -14,7 +14,6 @@ class adaptive_mutex {
   adaptive_mutex& operator=(const adaptive_mutex&) = delete;
 
   void lock() { (void)pthread_mutex_lock(&mutex_); }
-  bool try_lock() { return pthread_mutex_trylock(&mutex_) == 0; }
   void unlock() { (void)pthread_mutex_unlock(&mutex_); }
 
  private:

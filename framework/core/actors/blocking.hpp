@@ -7,11 +7,15 @@
 
 #include <troupe/time.hpp>
 
+#include "net/os_interface.hpp"
+
 namespace troupe::runtime {
 
 /// Call this before blocking on `is_ready`. In a simulation, it runs simulated events until `is_ready`
 /// returns true, so that the wait cannot deadlock. Otherwise it does nothing.
-void before_blocking(const std::function<bool()>& is_ready);
+inline void before_blocking(const std::function<bool()>& is_ready) {
+  net::os_interface::current().before_blocking(is_ready);
+}
 
 template <class Value>
 Value block_on(std::future<Value> future) {
@@ -19,9 +23,14 @@ Value block_on(std::future<Value> future) {
   return future.get();
 }
 
-void sleep_for(duration time);
+inline void sleep_for(duration time) { net::os_interface::current().sleep(time); }
 
 /// Checks `condition` every `interval`. Returns true as soon as it holds, or false after `timeout`.
-bool poll_until(const std::function<bool()>& condition, duration timeout, duration interval = 1ms);
+inline bool poll_until(const std::function<bool()>& condition, duration timeout, duration interval = 1ms) {
+  auto& system = net::os_interface::current();
+  for (const auto start = system.now(); !condition(); system.sleep(interval))
+    if (system.now() - start >= timeout) return false;
+  return true;
+}
 
 }  // namespace troupe::runtime

@@ -85,12 +85,24 @@ class permit {
   std::size_t size_ = 0;
 };
 
-/// The percentages for `make_memory_share`. Messages get less, because handlers make copies of them.
-inline constexpr unsigned message_percent = 33, long_lived_percent = 67;
+/// The percentage of `max_memory_bytes` that each use may take, of what all other uses leave.
+namespace memory_percent {
+
+/// For partial messages, requests and unsent responses each. It is low, because handlers make copies.
+inline constexpr unsigned server_messages = 33;
+inline constexpr unsigned server_streams = 67;
+inline constexpr unsigned virtual_actors = 67;
+inline constexpr unsigned gateway_calls = 50, gateway_messages = 50, gateway_streams = 92;
+inline constexpr unsigned gateway_unauthenticated = 12;  // for each of the three uses above
+inline constexpr unsigned gateway_waiting = 33;          // for each kind of eviction pool
+inline constexpr unsigned attached_responses = 25, attached_windows = 10;
+inline constexpr unsigned attached_calls = 50, attached_streams = 50;
+
+}  // namespace memory_percent
 
 /// Returns a budget for one use of a node's `memory`, which may take `percent` of what all other uses leave.
 /// Its limit can drop below its usage, so short-lived and long-lived reservations need separate shares.
-inline budget_ptr make_memory_share(budget_ptr memory, unsigned percent = message_percent) {
+inline budget_ptr make_memory_share(budget_ptr memory, unsigned percent = memory_percent::server_messages) {
   return std::make_shared<budget>(std::move(memory), percent);
 }
 

@@ -20,13 +20,15 @@ class item_queue {
   // --- Called on the event loop ------------------------------------------------------------------------
 
   void add(Item item) {
-    notify(mutate([&] { incoming_.push_back(std::move(item)); }));
+    std::unique_lock lock(mutex_);
+    incoming_.push_back(std::move(item));
+    unlock_and_notify(lock);
   }
   /// Ends the stream, successfully if `stream_error` is null. Only the first call has an effect.
   void end(std::unique_ptr<Error> stream_error = nullptr) {
-    notify(mutate([&] {
-      if (!std::exchange(has_ended_, true)) failure_ = std::move(stream_error);
-    }));
+    std::unique_lock lock(mutex_);
+    if (!std::exchange(has_ended_, true)) failure_ = std::move(stream_error);
+    unlock_and_notify(lock);
   }
 
   // --- Called by the reader, one thread at a time ------------------------------------------------------
@@ -67,15 +69,9 @@ class item_queue {
   }
 
  private:
-  /// Runs `mutation` under the lock. Then removes and returns the reader's `on_ready_` callback, which the
-  /// caller runs after the lock is released.
-  template <class Mutation>
-  std::function<void()> mutate(Mutation&& mutation) {
-    const std::lock_guard lock(mutex_);
-    mutation();
-    return std::exchange(on_ready_, nullptr);
-  }
-  static void notify(const std::function<void()>& on_ready) {
+  void unlock_and_notify(std::unique_lock<adaptive_mutex>& lock) {
+    const auto on_ready = std::exchange(on_ready_, nullptr);
+    lock.unlock();
     if (on_ready) on_ready();
   }
 

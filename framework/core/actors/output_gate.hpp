@@ -10,9 +10,11 @@
 #include <utility>
 #include <vector>
 
+#include "actors/run_queue.hpp"
+
 namespace troupe::runtime {
 
-/// Thread-safe.
+/// Thread-safe, but only its actor may construct and resolve it.
 class output_gate {
  public:
   /// Returns true until `resolve` is called.
@@ -34,6 +36,8 @@ class output_gate {
     lock.unlock();
     for (const auto& callback : callbacks) callback();
   }
+
+  const std::shared_ptr<run_queue> queue = run_queue::current();  // of the actor
 
  private:
   enum class state : std::uint8_t { pending, open, failed };

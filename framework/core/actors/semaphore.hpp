@@ -4,10 +4,15 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <limits>
 #include <memory>
 #include <mutex>
 #include <thread>
 #include <vector>
+
+#include <troupe/result.hpp>
 
 #include "actors/adaptive_mutex.hpp"
 #include "admission/admission_decision.hpp"
@@ -64,6 +69,15 @@ class semaphore : public std::enable_shared_from_this<semaphore> {
   std::unique_ptr<waiting_line> line_;
   /// The threads that are in `dispatch`. A waiter that releases its permit at once thus causes no recursion.
   std::vector<std::thread::id> dispatchers_;
+};
+
+/// A pool of threads, as `on_thread` and `on_pool` use it. Jobs wait for a thread at a semaphore instead of
+/// in the pool's own FIFO queue, so that they can be shed.
+struct job_pool {
+  std::shared_ptr<semaphore> threads;  // has one permit for each thread
+  /// Starts a job that holds one of those permits. Thread-safe.
+  std::function<result<void>(std::function<void()>)> submit;
+  std::uint32_t max_queue_size = std::numeric_limits<std::uint32_t>::max();
 };
 
 }  // namespace troupe::runtime

@@ -7,13 +7,11 @@ namespace troupe::admission {
 std::optional<reject_reason> admission_controller::unavailable_reason(
     const service_admission& service) const {
   if (draining_) return reject_reason::draining;
-  if (service.lifecycle().current_phase() == service_lifecycle::phase::serving) {
-    if (service.readiness_ == ready_state::ready) return std::nullopt;
-    return service.readiness_ == ready_state::starting ? reject_reason::starting : reject_reason::not_ready;
-  }
-  return service.lifecycle().current_phase() == service_lifecycle::phase::starting
-             ? reject_reason::starting
-             : reject_reason::restarting;
+  if (service.phase == service_phase::down) return reject_reason::restarting;
+  if (service.phase == service_phase::starting || service.readiness == ready_state::starting)
+    return reject_reason::starting;
+  if (service.readiness == ready_state::not_ready) return reject_reason::not_ready;
+  return std::nullopt;
 }
 
 admission_decision admission_controller::admit(service_admission& service, const arriving_request& request) {
@@ -29,7 +27,7 @@ admission_decision admission_controller::admit(service_admission& service, const
       request.is_reentrant ? 2 * service.options_.max_in_flight : service.limit(request.criticality);
   if (service.in_flight() >= limit)
     return reject({reject_reason::in_flight_limit, service.in_flight(), limit, request.criticality});
-  const auto effect = service.fault().draw_effect(random_);
+  const auto effect = service.fault.draw_effect(random_);
   if (effect == injected_fault::effect::reject) return reject({reject_reason::injected_fault});
   // The rate limit comes last, so that a request that is redirected or rejected above costs no token.
   if (auto* const limiter = service.rate_limiter_.get())
@@ -47,7 +45,7 @@ admission_decision admission_controller::admit(service_admission& service, const
   ++service.counters_.requests;
   ++in_flight_;
   if (effect == injected_fault::effect::fail) return {.ticket = admitted, .injects_failure = true};
-  return {.ticket = admitted, .injected_delay = service.fault().delay};
+  return {.ticket = admitted, .injected_delay = service.fault.delay};
 }
 
 void admission_controller::release(service_admission& service, const ticket& admitted,

@@ -22,7 +22,7 @@ std::string describe_rate_limit(const rejection& rejected) {
          ", or raise rate_limit in the service's traffic policy or hosting options";
 }
 
-std::string describe_overload(const rejection& rejected) {
+std::string describe_cause(const rejection& rejected) {
   switch (rejected.reason) {
     case reject_reason::in_flight_limit:
       return "the limit for " + std::string(rpc::to_string(rejected.criticality)) + " requests is " +
@@ -43,9 +43,20 @@ std::string describe_overload(const rejection& rejected) {
     case reject_reason::queue_timeout:
       return describe_wait(rejected) +
              ", in which requests miss their deadlines; reduce the request rate, or add capacity";
-    default:
-      return {};
+    case reject_reason::draining:
+      return "the node is draining";
+    case reject_reason::starting:
+      return "the service is starting";
+    case reject_reason::restarting:
+      return "the service is restarting";
+    case reject_reason::not_ready:
+      return "the service has reported that it is not ready (troupe members shows why)";
+    case reject_reason::injected_fault:
+      return "rejected by fault injection";
+    case reject_reason::rate_limit:
+      return describe_rate_limit(rejected);
   }
+  return {};
 }
 
 }  // namespace
@@ -59,28 +70,8 @@ std::string_view to_string(reject_reason reason) {
 }
 
 std::string describe(const rejection& rejected) {
-  switch (rejected.reason) {
-    case reject_reason::draining:
-      return "the node is draining";
-    case reject_reason::starting:
-      return "the service is starting";
-    case reject_reason::restarting:
-      return "the service is restarting";
-    case reject_reason::not_ready:
-      return "the service has reported that it is not ready (troupe members shows why)";
-    case reject_reason::injected_fault:
-      return "rejected by fault injection";
-    case reject_reason::rate_limit:
-      return describe_rate_limit(rejected);
-    default:
-      return "overloaded (" + std::string(to_string(rejected.reason)) + "): " + describe_overload(rejected);
-  }
-}
-
-std::uint64_t admission_counters::total_rejected() const {
-  std::uint64_t total = 0;
-  for (const auto& reason_counters : rejected) total += reason_counters.count;
-  return total;
+  if (!is_caused_by_load(rejected.reason)) return describe_cause(rejected);
+  return "overloaded (" + std::string(to_string(rejected.reason)) + "): " + describe_cause(rejected);
 }
 
 }  // namespace troupe::admission

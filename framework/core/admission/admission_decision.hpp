@@ -54,6 +54,13 @@ constexpr rpc::retry_advice retry_advice_for(rpc::attempt_kind attempt) {
   return attempt == rpc::attempt_kind::first ? rpc::retry_advice::may_retry : rpc::retry_advice::do_not_retry;
 }
 
+/// Returns the part of `limit` that work of this criticality may use, rounded up. The rest is reserved for
+/// more critical work.
+constexpr std::uint32_t limit_for(rpc::criticality criticality, std::uint32_t limit) {
+  constexpr std::array<std::uint64_t, rpc::criticality_count> percent = {70, 90, 100};
+  return static_cast<std::uint32_t>((limit * percent[static_cast<std::size_t>(criticality)] + 99) / 100);
+}
+
 /// A rejection reason and the measurements that led to it. Fields that do not apply to the reason are 0.
 struct rejection {
   reject_reason reason = reject_reason::in_flight_limit;
@@ -109,8 +116,6 @@ struct admission_counters {
     rejection latest;
   };
   std::array<rejections, reject_reason_count> rejected{};  // indexed by reject_reason
-
-  std::uint64_t total_rejected() const;
 };
 
 }  // namespace troupe::admission

@@ -23,10 +23,6 @@ struct options {
   bool has_adaptive_limit = true;
   /// The number of requests that can execute in parallel. Must be at least 1.
   std::uint32_t workers = 1;
-  /// The number of requests per second that each caller may make. 0 means no limit.
-  double rate_limit = 0;
-  /// The number of requests that a caller may make at once. 0 means `rate_limit`, rounded up.
-  std::uint32_t rate_limit_burst = 0;
 };
 
 }  // namespace troupe::admission

@@ -16,17 +16,19 @@
 #include "admission/options.hpp"
 #include "admission/rate_limiter.hpp"
 #include "admission/request_times.hpp"
-#include "admission/service_lifecycle.hpp"
 #include "base/rpc/load_report.hpp"
 
 namespace troupe::admission {
 
+enum class service_phase : std::uint8_t {
+  starting,  // the first instance is being constructed
+  serving,   // during a restart, requests queue until the instance has been constructed
+  down,      // all instances have crashed, or the node is stopping
+};
+
 class service_admission {
  public:
-  explicit service_admission(const options& config) : options_(config) {
-    if (config.rate_limit > 0)
-      rate_limiter_ = std::make_shared<rate_limiter>(config.rate_limit, config.rate_limit_burst);
-  }
+  explicit service_admission(const options& config) : options_(config) {}
 
   bool has_rate_limit() const { return rate_limiter_ != nullptr; }
   /// Replaces the token buckets, or removes the rate limit if `limiter` is null. Objects that share a limiter
@@ -46,10 +48,9 @@ class service_admission {
   /// in flight.
   std::uint32_t overdue() const { return overdue_; }
 
-  /// Returns the in-flight limit for requests of this criticality, which is at least 1. Normal
-  /// requests may use 90% of `max_in_flight` and sheddable ones 70%, which reserves capacity
-  /// for more critical requests.
-  std::uint32_t limit(rpc::criticality criticality) const;
+  std::uint32_t limit(rpc::criticality criticality) const {
+    return limit_for(criticality, options_.max_in_flight);
+  }
 
   /// `defer` stops counting an admitted request as in flight, because it has ended or is postponed. `resume`
   /// counts it, when it is admitted and after it was postponed.
@@ -59,7 +60,13 @@ class service_admission {
   void add_stream_load(float work) { load_ += work; }
   /// Moves one request from the in-flight count to the overdue count, because it is still executing long
   /// after its deadline. Returns false and does nothing if `max_in_flight` requests are already overdue.
-  bool mark_overdue(ticket& admitted);
+  bool mark_overdue(ticket& admitted) {
+    if (overdue_ >= options_.max_in_flight) return false;
+    defer(admitted);
+    ++overdue_;
+    admitted.is_overdue = true;
+    return true;
+  }
 
   /// Adds a request whose handler has finished, or has opened a stream without a cost, to the averages in the
   /// load report.
@@ -68,21 +75,30 @@ class service_admission {
   }
   /// Builds the report of this service's load that is sent to a caller. `caller_in_flight` is the number of
   /// that caller's own requests in flight here.
-  rpc::load_report report(double caller_in_flight, time_point now) const;
+  rpc::load_report report(double caller_in_flight, time_point now) const {
+    const bool is_full = in_flight_ >= limit(rpc::criticality::normal);
+    return {.in_flight = load_,
+            .caller_in_flight = caller_in_flight,
+            .workers = options_.workers,
+            .recent = times_.averages_per_cost(now),
+            .flags = is_full ? rpc::load_flag::overloaded : rpc::load_flag::none};
+  }
   const request_times& times() const { return times_; }
   const admission_counters& counters() const { return counters_; }
   /// Adds a rejection to the counters. Call it once for each request that admission control or the request
   /// queue rejects.
-  void count_rejection(const rejection& rejected);
+  void count_rejection(const rejection& rejected) {
+    auto& reason_counters = counters_.rejected[static_cast<std::size_t>(rejected.reason)];
+    ++reason_counters.count;
+    reason_counters.latest = rejected;
+  }
   /// Counts a request as failed because of how its stream ended, after it was released as succeeded.
   void count_failed_stream() { ++counters_.failed; }
 
-  service_lifecycle& lifecycle() { return lifecycle_; }
-  const service_lifecycle& lifecycle() const { return lifecycle_; }
-  /// Requests are rejected unless the service is `ready`.
-  void set_readiness(ready_state state) { readiness_ = state; }
-  void set_fault(const injected_fault& fault) { fault_ = fault; }
-  const injected_fault& fault() const { return fault_; }
+  /// Requests are rejected unless the service is `serving` and `ready`.
+  service_phase phase = service_phase::starting;
+  ready_state readiness = ready_state::ready;
+  injected_fault fault;
 
  private:
   friend class admission_controller;
@@ -95,9 +111,6 @@ class service_admission {
   static constexpr duration burst_window = std::chrono::microseconds(250);
 
   options options_;
-  service_lifecycle lifecycle_;
-  ready_state readiness_ = ready_state::ready;
-  injected_fault fault_;
   std::shared_ptr<rate_limiter> rate_limiter_;  // null if the service has no rate limit
   std::uint32_t in_flight_ = 0;
   double load_ = 0;

@@ -2,11 +2,14 @@
 #pragma once
 
 #include <memory>
+#include <vector>
 
+#include <troupe/context.hpp>
 #include <troupe/detail/api/activation_context.hpp>
 #include <troupe/timer.hpp>
 
 #include "api/running_call.hpp"
+#include "server/incoming_request.hpp"
 #include "wire/call.hpp"
 
 namespace troupe {
@@ -26,5 +29,15 @@ class activation_interface : public activation_context {
  protected:
   ~activation_interface() = default;
 };
+
+/// Returns the turns that are waiting for the request of `ctx`, outermost first. Only a node or a caller
+/// without a certificate can name any. They travel with nested calls, so that an actor can detect a call
+/// cycle.
+inline std::vector<wire::waiting_turn> waiting_turns_of(const context& ctx) {
+  if (!detail::context_access::has_request(ctx)) return {};
+  const auto& request = detail::context_access::request(ctx);
+  if (!request.head.caller->is_node()) return {};
+  return wire::read_waiting_turns(request.message);
+}
 
 }  // namespace troupe

@@ -4,6 +4,7 @@
 #include <troupe/authenticator.hpp>
 
 #include "api/bearer_token.hpp"
+#include "base/strings.hpp"
 
 namespace troupe {
 
@@ -26,8 +27,7 @@ std::string_view authentication_request::header(std::string_view name) const {
 // The header has the form "NAME=VALUE; NAME=VALUE" (RFC 6265, section 4.2.1).
 std::string_view authentication_request::cookie(std::string_view name) const {
   for (auto rest = header("Cookie"); !rest.empty();) {
-    auto pair = rest.substr(0, rest.find(';'));
-    rest.remove_prefix(std::min(pair.size() + 1, rest.size()));
+    auto pair = strings::take_until(rest, ';');
     pair.remove_prefix(std::min(pair.find_first_not_of(' '), pair.size()));
     if (pair.starts_with(name) && pair.substr(name.size()).starts_with('='))
       return pair.substr(name.size() + 1);

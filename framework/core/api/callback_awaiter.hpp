@@ -14,9 +14,9 @@
 
 namespace troupe {
 
-/// Calls `start_operation` with a callback that accepts the result. The callback must be called once, from
-/// any thread. The handler then resumes on its own actor. If the callback is never called, the handler stays
-/// suspended until its actor is destroyed.
+/// Calls `start_operation` with a callback that accepts the result. Only its first call counts, which may be
+/// on any thread. The handler then resumes on its own actor. If the callback is never called, the handler
+/// stays suspended until its actor is destroyed.
 /// REQUIRES: called from a handler.
 template <class Value, class Start>
 auto await_callback(Start start_operation) {

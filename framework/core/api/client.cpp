@@ -7,7 +7,6 @@
 
 #include "api/activation_interface.hpp"
 #include "api/service_hooks.hpp"
-#include "api/waiting_turns.hpp"
 #include "base/rpc/call_chain.hpp"
 #include "router/incoming_stream.hpp"
 #include "router/outgoing_call.hpp"

@@ -13,9 +13,9 @@
 #include "api/background_tasks.hpp"
 #include "api/cancellation_scope.hpp"
 #include "api/handler_host.hpp"
-#include "api/node_telemetry.hpp"
 #include "api/service_hooks.hpp"
 #include "api/time_limit.hpp"
+#include "api/tracer.hpp"
 #include "base/rpc/log_context.hpp"
 #include "router/channel.hpp"
 #include "server/incoming_request.hpp"
@@ -28,6 +28,10 @@ namespace {
 const std::string& empty_string() {
   static const std::string empty;
   return empty;
+}
+
+std::uint64_t error_type_of(const method_descriptor* method) {
+  return method != nullptr ? method->error_type : 0;
 }
 
 /// A timer is one background task. Its runs use that task's context in turn, each with a new deadline.
@@ -117,7 +121,8 @@ void detail::interrupt_on_cancellation(const context& ctx, std::weak_ptr<suspens
 
 void detail::context_access::track_read(const context& ctx, const router::call_ptr& call,
                                         const std::shared_ptr<router::channel>& channel) {
-  if (!ctx.request_ || ctx.stream_ || !ctx.host_.is_read_only(*ctx.request_)) return;
+  const auto* const method = ctx.request_ && !ctx.stream_ ? ctx.host_.find_method(*ctx.request_) : nullptr;
+  if (method == nullptr || method->traits.idempotency != rpc::idempotency::read_only) return;
   ctx.cancellation().add(call, channel);
   if (ctx.cancelled()) ctx.cancellation().on_cancelled(*ctx.request_);
 }
@@ -249,7 +254,7 @@ void context::set_reminder(std::string_view name, const schedule& timing, std::s
 
 void context::fail(code code, std::string_view message, const error_details& details) {
   if (!request_) throw application_error(code, std::string(message), details);
-  const bool is_declared = details && details.type_id() == host_.error_type_of(*request_);
+  const bool is_declared = details && details.type_id() == error_type_of(host_.find_method(*request_));
   if (details && !is_declared)
     log().warn(
         "dropped the details of the error '{}'; declare their type with a result `error :Troupe.Error(T)`",
@@ -271,15 +276,15 @@ void context::fail(const error& failure) {
 void context::fail_with_advice(const call_error& failure) {
   if (!request_) throw call_failed(failure);
   // Details of another type belong to a downstream service, and are not part of this method's contract.
-  const auto details =
-      failure.details.type_id() == host_.error_type_of(*request_) ? failure.details : error_details();
+  const auto details = failure.details.type_id() == error_type_of(host_.find_method(*request_))
+                           ? failure.details
+                           : error_details();
   request_->response.fail(server::failure({.code = failure.code,
                                            .outcome = rpc::attempt_outcome::responded,
                                            .advice = failure.advice,
                                            .message = failure.message,
                                            .details_type = details.type_id(),
-                                           .details = details.bytes(),
-                                           .is_message_public = failure.is_message_public}));
+                                           .details = details.bytes()}));
 }
 
 capnp::AnyPointer::Builder context::results_builder() {

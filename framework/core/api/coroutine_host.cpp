@@ -16,13 +16,13 @@ namespace troupe {
 
 coroutine_host::coroutine_host(std::unique_ptr<service> instance, std::shared_ptr<router::channel> channel,
                                const std::shared_ptr<spdlog::logger>& logger, node_telemetry destinations,
-                               std::string service_name, server_interceptors::list interceptors)
+                               std::string service_name, interceptor_list interceptors)
     : service_(std::move(instance)),
       channel_(std::move(channel)),
       log_(logger),
       telemetry_(std::move(destinations)),
       error_log_(logger, service_name),
-      interceptors_(std::move(interceptors), *this),
+      interceptors_(std::move(interceptors)),
       hooks_(*service_, std::move(service_name), channel_, *this),
       background_(channel_, *this, [this](const std::string& name) { log_exception(name); }) {}
 
@@ -51,16 +51,6 @@ void coroutine_host::fail_with_exception(context& ctx, const std::exception_ptr&
 
 const method_descriptor* coroutine_host::find_method(const server::incoming_request& request) const {
   return service_->interface().find_by_number(request.head.method->number);
-}
-
-std::uint64_t coroutine_host::error_type_of(const server::incoming_request& request) const {
-  const auto* const method = find_method(request);
-  return method != nullptr ? method->error_type : 0;
-}
-
-bool coroutine_host::is_read_only(const server::incoming_request& request) const {
-  const auto* const method = find_method(request);
-  return method != nullptr && method->traits.idempotency == rpc::idempotency::read_only;
 }
 
 call_label coroutine_host::label_of(const server::incoming_request& request) const {
@@ -105,7 +95,7 @@ time_point coroutine_host::start(server::request_ptr request) {
     record.body = interceptors_.empty()
                       ? service_->dispatch(record.ctx, method.interface_id, method.ordinal,
                                            incoming.head.params, incoming.response.results())
-                      : interceptors_.serve(record.ctx, *service_);
+                      : intercept(record.ctx);
     record.body.start(on_handler_done, &record, &record.ctx);
   } catch (...) {
     // `dispatch` throws if the parameters are unreadable. An exception from the handler is stored in its task

@@ -10,28 +10,28 @@
 #include <vector>
 
 #include <troupe/detail/pool_allocator.hpp>
+#include <troupe/interceptor.hpp>
 #include <troupe/service.hpp>
 
 #include "actors/rate_limited_logger.hpp"
 #include "api/background_tasks.hpp"
 #include "api/handler_host.hpp"
-#include "api/node_telemetry.hpp"
-#include "api/server_interceptors.hpp"
 #include "api/service_hooks.hpp"
+#include "api/tracer.hpp"
 #include "server/request_handler.hpp"
 
 namespace troupe {
 
-class coroutine_host final : public server::request_handler,
-                             private handler_host,
-                             private server_interceptors::error_handler {
+class coroutine_host final : public server::request_handler, private handler_host {
  public:
+  using interceptor_list = std::vector<std::shared_ptr<server_interceptor>>;
+
   /// Creates the host that runs the handlers of `instance`. Unexpected exceptions are logged to `logger`
   /// under `service_name`, at a limited rate. An `application_error` or `call_failed` thrown by a handler is
   /// an intended response and is not logged.
   coroutine_host(std::unique_ptr<service> instance, std::shared_ptr<router::channel> channel,
                  const std::shared_ptr<spdlog::logger>& logger, node_telemetry destinations,
-                 std::string service_name, server_interceptors::list interceptors = {});
+                 std::string service_name, interceptor_list interceptors = {});
 
   time_point start(server::request_ptr request) override;
   void reap(time_point began, time_point now) override;
@@ -42,6 +42,8 @@ class coroutine_host final : public server::request_handler,
   }
 
  private:
+  class chain;
+  class request_view;
   struct request_record;
   using request_list = std::list<request_record, detail::pool_allocator<request_record>>;
 
@@ -58,22 +60,22 @@ class coroutine_host final : public server::request_handler,
   service_hooks* hooks() override { return &hooks_; }
   spdlog::logger& log() override { return *log_; }
   const node_telemetry& telemetry() const override { return telemetry_; }
-  bool is_read_only(const server::incoming_request& request) const override;
-  std::uint64_t error_type_of(const server::incoming_request& request) const override;
-  const method_descriptor* find_method(const server::incoming_request& request) const;
+  const method_descriptor* find_method(const server::incoming_request& request) const override;
+  /// Runs the request of `ctx` through the interceptors and its handler; see server_interceptors.cpp.
+  task<> intercept(context& ctx);
   /// Logs the current exception, which `source` threw, or rethrows it in order to restart the service.
   void log_exception(const std::string& source);
   call_label label_of(const server::incoming_request& request) const override;
   static void on_handler_done(void* record);
-  void fail_with_exception(context& ctx, const std::exception_ptr& exception) override;
-  void log_failure(context& ctx, const std::string& message) override;
+  void fail_with_exception(context& ctx, const std::exception_ptr& exception);
+  void log_failure(context& ctx, const std::string& message);
 
   std::unique_ptr<service> service_;
   std::shared_ptr<router::channel> channel_;
   std::shared_ptr<spdlog::logger> log_;
   node_telemetry telemetry_;
   runtime::rate_limited_logger error_log_;
-  server_interceptors interceptors_;
+  const interceptor_list interceptors_;
   service_hooks hooks_;
   background_tasks background_;
   request_list in_flight_;

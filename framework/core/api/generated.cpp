@@ -14,13 +14,10 @@ bool decode_params(context& ctx, read_function read) {
   if (auto& flag = request.head.method->has_value_handler; !flag.load(std::memory_order_relaxed)) flag = true;
   const auto decoded = decode_received(request.head.params, request.message.bytes(), read, "the parameters",
                                        code::invalid_argument);
-  if (!decoded)
-    return request.response.fail(server::failure::refused(decoded.error().code, decoded.error().message)),
-           false;
-  const auto cause = request.charge_decoded_params(*decoded);
-  if (!cause) return true;
-  request.response.fail(*cause);
-  return false;
+  const auto cause = decoded ? request.charge_decoded_params(*decoded)
+                             : server::failure::refused(decoded.error().code, decoded.error().message);
+  if (cause) request.response.fail(*cause);
+  return !cause;
 }
 
 bool has_failed(const context& ctx) { return context_access::request(ctx).response.failed(); }

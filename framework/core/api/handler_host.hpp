@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include <troupe/detail/logger.hpp>
+#include <troupe/interface.hpp>
 
 #include "api/running_call.hpp"
 #include "server/incoming_request.hpp"
@@ -24,10 +25,8 @@ class handler_host {
   virtual spdlog::logger& log() = 0;
   /// Returns the destinations of the node's custom metrics and spans.
   virtual const node_telemetry& telemetry() const = 0;
-  /// Returns true if the request's method is declared `readOnly`.
-  virtual bool is_read_only(const server::incoming_request& request) const = 0;
-  /// Returns the id of the error type that the request's method declares, or 0 if it declares none.
-  virtual std::uint64_t error_type_of(const server::incoming_request&) const { return 0; }
+  /// Returns the request's method, or null if the actor's service does not have it.
+  virtual const method_descriptor* find_method(const server::incoming_request&) const { return nullptr; }
   virtual call_label label_of(const server::incoming_request&) const { return {}; }
 
  protected:

@@ -12,7 +12,7 @@
 #include <troupe/timer.hpp>
 
 #include "actors/clock.hpp"
-#include "api/start_task.hpp"
+#include "api/queued_waits.hpp"
 #include "wire/kj_errors.hpp"
 
 namespace troupe {
@@ -45,7 +45,7 @@ task<code> interceptor_chain::stage::proceed() {
   idle_.reset();
   KJ_DEFER(idle_.set());
   rest_ = chain_.run_from(position + 1);
-  co_await start_with_same_cancellation{rest_};
+  rest_.start(nullptr, nullptr, co_await current_cancellation());
   co_await running_task_awaiter(rest_);
   co_return chain_.status();
 }

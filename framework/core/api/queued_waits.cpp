@@ -15,7 +15,6 @@
 #include <troupe/synchronization.hpp>
 
 #include "actors/clock.hpp"
-#include "actors/job_pool.hpp"
 #include "actors/run_queue.hpp"
 #include "actors/semaphore.hpp"
 #include "api/running_call.hpp"
@@ -59,7 +58,7 @@ class queued_wait final : public runtime::semaphore::waiter {
 /// Waits for a permit of `source`, and passes it to `consume` on the thread that released it. If the task
 /// throws, `consume` is never called. `resource` names the permit in errors.
 task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, const char* resource,
-                       std::size_t max_waiters) {
+                       std::uint32_t max_waiters) {
   const context* const ctx = co_await current_cancellation();
   auto* request = ctx != nullptr && detail::context_access::has_request(*ctx)
                       ? &detail::context_access::request(*ctx)
@@ -78,6 +77,11 @@ task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, cons
   const auto wait = std::make_shared<queued_wait>(std::move(consume));
   const auto entry =
       request != nullptr ? request->execution.as_waiter(now) : admission::queued_request{.arrived = now};
+  // Background tasks leave room for requests. An uninterruptible wait has no context, and may fill the queue.
+  if (ctx != nullptr)
+    max_waiters = admission::limit_for(
+        detail::context_access::has_request(*ctx) ? ctx->criticality() : rpc::criticality::sheddable,
+        max_waiters);
   if (!source.enqueue(entry, wait, max_waiters)) {
     if (request != nullptr)
       request->note_shed(
@@ -112,7 +116,7 @@ task<async_semaphore::permit> acquire_permit(std::shared_ptr<runtime::semaphore>
   if (auto free_permit = source->try_acquire()) co_return async_semaphore::permit(std::move(free_permit));
   const oneshot<runtime::semaphore::permit> granted;
   permit_consumer deliver = [granted](auto permit) { granted.set(std::move(permit)); };
-  co_await wait_for_permit(*source, std::move(deliver), resource, std::numeric_limits<std::size_t>::max());
+  co_await wait_for_permit(*source, std::move(deliver), resource, std::numeric_limits<std::uint32_t>::max());
   co_return async_semaphore::permit(co_await granted);
 }
 

@@ -25,8 +25,8 @@ struct call_label {
 /// allocate or lock.
 call_label running_call();
 
-/// Writes to the actor store that one piece of work has crashed this process, and then calls `on_done`.
-/// Thread-safe, and independent of the actor's lifetime.
+/// Writes to the actor store that one piece of work has crashed this process, and calls `on_done` if that
+/// succeeds. Thread-safe, and independent of the actor's lifetime.
 using crash_recorder = std::function<void(std::function<void()> on_done)>;
 
 // These three functions return null unless this thread is working for a virtual actor.

@@ -1,23 +1,32 @@
-#include "api/server_interceptors.hpp"
+// The server interceptors of one service instance.
 
+#include <exception>
+#include <memory>
 #include <optional>
 #include <stdexcept>
+#include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include <capnp/schema.h>
 
+#include <troupe/interceptor.hpp>
+#include <troupe/service.hpp>
+
 #include "actors/clock.hpp"
+#include "api/coroutine_host.hpp"
 #include "api/interceptor_chain.hpp"
 #include "server/incoming_request.hpp"
 
 namespace troupe {
 
-class server_interceptors::chain final : public interceptor_chain {
+class coroutine_host::chain final : public interceptor_chain {
  public:
-  chain(const server_interceptors& owner, context& ctx, service& target, const method_descriptor& descriptor)
+  chain(coroutine_host& owner, context& ctx, const method_descriptor& descriptor)
       : interceptor_chain(ctx, "server", owner.interceptors_.size()),
         request(detail::context_access::request(ctx)),
-        instance(target),
+        instance(*owner.service_),
         method(descriptor),
         owner_(owner) {}
 
@@ -42,22 +51,22 @@ class server_interceptors::chain final : public interceptor_chain {
     return !request.response.has_stream() && request.head.has_caller_timed_out(runtime::now());
   }
   void fail_as_intended(const std::exception_ptr& exception) override {
-    owner_.errors_.fail_with_exception(ctx_, exception);
+    owner_.fail_with_exception(ctx_, exception);
   }
   void fail_and_log(code code, const std::string& message) override {
-    owner_.errors_.log_failure(ctx_, message);
+    owner_.log_failure(ctx_, message);
     ctx_.fail(error{code, message});
   }
   void preserve_execution_status();
 
-  const server_interceptors& owner_;
+  coroutine_host& owner_;
   bool has_run_handler_ = false;
   /// Set if the handler rejected, redirected or abandoned the request. It points into `retry_message_`.
   std::optional<wire::failure> retry_failure_;
   std::string retry_message_;
 };
 
-class server_interceptors::request_view final : public intercepted_request {
+class coroutine_host::request_view final : public intercepted_request {
  public:
   request_view(chain& owner, interceptor_chain::stage& current) : chain_(owner), stage_(current) {}
 
@@ -85,12 +94,12 @@ class server_interceptors::request_view final : public intercepted_request {
   interceptor_chain::stage& stage_;
 };
 
-task<> server_interceptors::chain::run_interceptor(stage& current) {
+task<> coroutine_host::chain::run_interceptor(stage& current) {
   request_view view(*this, current);
   co_await owner_.interceptors_[current.position]->intercept(ctx_, view);
 }
 
-task<> server_interceptors::chain::run_target() {
+task<> coroutine_host::chain::run_target() {
   if (runtime::now() >= request.head.deadline()) co_return request.response.fail(server::failure::expired());
   if (request.cancelled())
     co_return ctx_.reject(code::cancelled, "the caller cancelled the request before its handler started");
@@ -99,7 +108,7 @@ task<> server_interceptors::chain::run_target() {
     co_await instance.dispatch(ctx_, method.interface_id, method.ordinal, request.head.params,
                                request.response.results());
   } catch (...) {
-    owner_.errors_.fail_with_exception(ctx_, std::current_exception());
+    owner_.fail_with_exception(ctx_, std::current_exception());
   }
   if (request.response.has_stream()) time_limit_ = runtime::now() + request.head.attempt.remaining;
   if (const auto failure = request.response.envelope.failed();
@@ -113,7 +122,7 @@ task<> server_interceptors::chain::run_target() {
 /// The caller's router decides whether to retry from how far the request got, so no interceptor may change
 /// that. Otherwise an interceptor that hides error messages would break the redirects of virtual actors, and
 /// a late `reject` would make the router execute a non-idempotent call twice.
-void server_interceptors::chain::preserve_execution_status() {
+void coroutine_host::chain::preserve_execution_status() {
   const auto failure = request.response.envelope.failed();
   if (retry_failure_) {
     if (failure && failure->outcome == retry_failure_->outcome) return;
@@ -123,14 +132,13 @@ void server_interceptors::chain::preserve_execution_status() {
   }
 }
 
-task<> server_interceptors::serve(context& ctx, service& instance) const {
-  const auto* const method =
-      instance.interface().find_by_number(detail::context_access::request(ctx).head.method->number);
+task<> coroutine_host::intercept(context& ctx) {
+  const auto* const method = find_method(detail::context_access::request(ctx));
   if (method == nullptr) {
     co_await unimplemented(ctx, "this method");
     co_return;
   }
-  chain request_chain(*this, ctx, instance, *method);
+  chain request_chain(*this, ctx, *method);
   co_await request_chain.run();
 }
 

@@ -1,9 +1,14 @@
 #include "api/tracer.hpp"
 
 #include <algorithm>
+#include <exception>
+#include <memory>
 #include <utility>
 
 #include <troupe/ids.hpp>
+#include <troupe/trace_span.hpp>
+
+#include "actors/clock.hpp"
 
 namespace troupe {
 
@@ -28,12 +33,73 @@ void tracer::add(custom_span finished) {
 }
 
 std::vector<custom_span> tracer::since(std::uint64_t sequence, std::size_t limit) const {
-  std::vector<custom_span> found;
   const std::lock_guard lock(mutex_);
-  finished_.for_each([&](const custom_span& span) {
-    if (span.sequence > sequence && found.size() < limit) found.push_back(span);
-  });
-  return found;
+  return finished_.since(sequence, limit);
+}
+
+struct trace_span::recording {
+  std::shared_ptr<tracer> destination;
+  custom_span span;
+  int exceptions_at_start = std::uncaught_exceptions();
+};
+
+trace_span::trace_span(const rpc::trace_context& origin, std::uint64_t id) : origin_(origin), id_(id) {}
+
+trace_span::trace_span(trace_span&& other) noexcept = default;
+
+trace_span& trace_span::operator=(trace_span&& other) noexcept {
+  end();
+  origin_ = other.origin_;
+  id_ = other.id_;
+  recording_ = std::move(other.recording_);
+  return *this;
+}
+
+trace_span::~trace_span() {
+  if (!recording_) return;
+  if (std::uncaught_exceptions() > recording_->exceptions_at_start && !recording_->span.error_message)
+    set_error("ended by an exception");
+  end();
+}
+
+void trace_span::start_recording(std::shared_ptr<tracer> destination, std::string_view name,
+                                 std::uint64_t parent) {
+  id_ = destination->next_id();
+  recording_ = std::make_unique<recording>();
+  recording_->destination = std::move(destination);
+  auto& span = recording_->span;
+  span.trace = origin_;
+  span.trace.span = parent;
+  span.id = id_;
+  span.name = name.substr(0, rpc::max_span_name_bytes);
+  span.started = runtime::now();
+}
+
+trace_span trace_span::start_span(std::string_view name) const {
+  trace_span child(origin_, id_);
+  if (recording_) child.start_recording(recording_->destination, name, id_);
+  return child;
+}
+
+void trace_span::set_attribute(std::string_view key, const rpc::attribute_value& value) {
+  if (recording_) recording_->span.attributes.set(key, value);
+}
+
+void trace_span::set_error(std::string_view message) {
+  if (recording_) recording_->span.error_message.emplace(message.substr(0, rpc::max_span_text_bytes));
+}
+
+void trace_span::end() {
+  const auto finished = std::move(recording_);
+  if (!finished) return;
+  finished->span.ended = runtime::now();
+  finished->destination->add(std::move(finished->span));
+}
+
+rpc::trace_context trace_span::trace() const {
+  auto as_parent = origin_;
+  as_parent.span = id_;
+  return as_parent;
 }
 
 }  // namespace troupe

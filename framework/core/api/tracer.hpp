@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/metrics.hpp>
 #include <troupe/time.hpp>
 #include <troupe/trace_context.hpp>
 #include <troupe/trace_span.hpp>
@@ -67,6 +68,12 @@ class tracer : public std::enable_shared_from_this<tracer> {
   mutable std::mutex mutex_;  // guards the next two members
   ring_buffer<custom_span> finished_{capacity};
   std::uint64_t last_sequence_ = 0;
+};
+
+/// The destinations of the custom metrics and spans of a node. Copies refer to the same destinations.
+struct node_telemetry {
+  metrics::registry registry;
+  std::shared_ptr<tracer> spans;
 };
 
 }  // namespace troupe

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <charconv>
 #include <cstring>
 
 #include <arpa/inet.h>
@@ -7,6 +6,7 @@
 #include <troupe/endpoint.hpp>
 
 #include "base/redaction.hpp"
+#include "base/strings.hpp"
 
 namespace troupe {
 
@@ -40,17 +40,15 @@ result<host_and_port> split_host_port(std::string_view text) {
   const auto colon = text.rfind(':');
   if (colon == std::string_view::npos) return invalid_endpoint_error(text);
   auto host = text.substr(0, colon);
-  const auto digits = text.substr(colon + 1);
-  std::uint16_t port = 0;
-  const auto [end, parse_error] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
-  if (parse_error != std::errc{} || end != digits.data() + digits.size()) return invalid_endpoint_error(text);
+  const auto port = strings::parse_number<std::uint16_t>(text.substr(colon + 1));
+  if (!port) return invalid_endpoint_error(text);
   if (host.size() >= 2 && host.front() == '[' && host.back() == ']')
     host = host.substr(1, host.size() - 2);
   else if (host.find(':') != std::string_view::npos)
     return invalid_endpoint_error(text);
   // The socket API takes the host as a C string and would truncate it at a null byte.
   if (host.empty() || host.find('\0') != std::string_view::npos) return invalid_endpoint_error(text);
-  return host_and_port{std::string(host), port};
+  return host_and_port{std::string(host), *port};
 }
 
 result<endpoint> parse_endpoint(std::string_view text) {

@@ -1,5 +1,7 @@
 #include "base/escape.hpp"
 
+#include <charconv>
+
 namespace troupe {
 
 namespace {
@@ -72,6 +74,20 @@ std::string percent_encode(std::string_view text) {
       encoded.append({'%', digits[byte >> 4], digits[byte & 15]});
   }
   return encoded;
+}
+
+std::optional<std::string> percent_decode(std::string_view text) {
+  std::string decoded;
+  while (!text.empty()) {
+    auto byte = static_cast<unsigned char>(text[0]);
+    const std::size_t size = text[0] == '%' ? 3 : 1;
+    if (size > text.size()) return std::nullopt;
+    if (size == 3 && std::from_chars(text.data() + 1, text.data() + 3, byte, 16).ptr != text.data() + 3)
+      return std::nullopt;
+    decoded += static_cast<char>(byte);
+    text.remove_prefix(size);
+  }
+  return decoded;
 }
 
 }  // namespace troupe

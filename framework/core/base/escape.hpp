@@ -2,6 +2,7 @@
 // written to a log or a terminal.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -27,5 +28,7 @@ std::string summarize_message(std::string_view text);
 /// ASCII become
 /// "%XX".
 std::string percent_encode(std::string_view text);
+/// Returns nullopt if a "%" is not followed by two hexadecimal digits.
+std::optional<std::string> percent_decode(std::string_view text);
 
 }  // namespace troupe

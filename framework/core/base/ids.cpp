@@ -1,7 +1,11 @@
 #include <array>
 #include <charconv>
 
+#include <xxhash.h>
+
 #include <troupe/ids.hpp>
+
+#include "base/strings.hpp"
 
 namespace troupe {
 
@@ -28,16 +32,14 @@ std::string call_name(const identity& caller, call_id call) {
 std::optional<named_call> parse_call_name(std::string_view text) {
   constexpr std::size_t dash_pos = 16;
   if (text.size() < dash_pos + 2 || text[dash_pos] != '-') return std::nullopt;
-  const auto parse_hex = [](std::string_view digits, std::uint64_t& value) {
-    const auto* const end = digits.data() + digits.size();
-    const auto [rest, parse_error] = std::from_chars(digits.data(), end, value, 16);
-    return parse_error == std::errc{} && rest == end;
-  };
-  named_call parsed;
-  if (!parse_hex(text.substr(0, dash_pos), parsed.caller) ||
-      !parse_hex(text.substr(dash_pos + 1), parsed.call.value))
-    return std::nullopt;
-  return parsed;
+  const auto caller = strings::parse_number<std::uint64_t>(text.substr(0, dash_pos), 16);
+  const auto call = strings::parse_number<std::uint64_t>(text.substr(dash_pos + 1), 16);
+  if (!caller || !call) return std::nullopt;
+  return named_call{*caller, {*call}};
+}
+
+std::uint64_t hash_of(const void* data, std::size_t size, std::uint64_t seed) {
+  return XXH3_64bits_withSeed(data, size, seed);
 }
 
 }  // namespace troupe

@@ -1,6 +1,6 @@
 #include "base/ip_range.hpp"
 
-#include <charconv>
+#include "base/strings.hpp"
 
 namespace troupe {
 
@@ -23,15 +23,12 @@ std::optional<ip_range> ip_range::parse(std::string_view text) {
   const auto network = parse_ip_address(address);
   if (!network) return std::nullopt;
   const unsigned address_bits = address.find(':') == std::string_view::npos ? 32 : 128;
-  auto bits = address_bits;
-  if (address.size() < text.size()) {
-    const auto* const end = text.data() + text.size();
-    const auto [digits_end, failure] = std::from_chars(text.data() + address.size() + 1, end, bits);
-    if (failure != std::errc{} || digits_end != end || bits > address_bits) return std::nullopt;
-  }
+  const auto bits =
+      address == text ? address_bits : strings::parse_number<unsigned>(text.substr(address.size() + 1));
+  if (!bits || *bits > address_bits) return std::nullopt;
   ip_range range;
   range.network_ = *network;
-  range.prefix_bits_ = 128 - address_bits + bits;
+  range.prefix_bits_ = 128 - address_bits + *bits;
   return range;
 }
 

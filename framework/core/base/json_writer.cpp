@@ -1,5 +1,6 @@
 #include "base/json_writer.hpp"
 
+#include "base/strings.hpp"
 #include "base/utf8.hpp"
 
 namespace troupe {
@@ -41,10 +42,7 @@ std::string json_string(std::string_view text) {
 }
 
 std::string json_array(const std::vector<std::string>& elements) {
-  std::string json = "[";
-  for (const auto& element : elements) json.append(json.size() > 1 ? "," : "").append(element);
-  json += ']';
-  return json;
+  return '[' + strings::join(elements, ",") + ']';
 }
 
 json_object& json_object::add_json(std::string_view name, std::string_view json) {

@@ -2,33 +2,14 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstddef>
-#include <optional>
+
+#include "base/escape.hpp"
+#include "base/strings.hpp"
 
 namespace troupe {
 
 namespace {
-
-std::string_view trim_list_item(std::string_view text) {
-  constexpr std::string_view whitespace = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(whitespace), text.size()));
-  return text.substr(0, text.find_last_not_of(whitespace) + 1);
-}
-
-std::optional<std::string> percent_decode(std::string_view text) {
-  std::string decoded;
-  while (!text.empty()) {
-    auto byte = static_cast<unsigned char>(text[0]);
-    const std::size_t size = text[0] == '%' ? 3 : 1;
-    if (size > text.size()) return std::nullopt;
-    if (size == 3 && std::from_chars(text.data() + 1, text.data() + 3, byte, 16).ptr != text.data() + 3)
-      return std::nullopt;
-    decoded += static_cast<char>(byte);
-    text.remove_prefix(size);
-  }
-  return decoded;
-}
 
 error list_entry_error(std::size_t index, std::string_view problem) {
   return {code::invalid_argument, "entry " + std::to_string(index + 1) + " " + std::string(problem)};
@@ -39,8 +20,7 @@ std::string_view header_problem(std::string name, std::string_view value) {
   constexpr std::array reserved = {
       "connection", "content-encoding", "content-length", "content-type",     "expect", "host", "keep-alive",
       "te",         "trailer",          "upgrade",        "transfer-encoding"};
-  for (auto& character : name)
-    if (character >= 'A' && character <= 'Z') character = static_cast<char>(character - 'A' + 'a');
+  name = strings::to_lower(name);
   if (name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789!#$%&'*+-.^_`|~") != std::string::npos)
     return "has a name that is not a valid HTTP header name";
   if (std::find(reserved.begin(), reserved.end(), name) != reserved.end())
@@ -55,15 +35,14 @@ std::string_view header_problem(std::string name, std::string_view value) {
 result<key_value_list> parse_key_value_list(std::string_view text) {
   key_value_list entries;
   for (std::size_t index = 0; !text.empty(); ++index) {
-    const auto entry = text.substr(0, text.find(','));
-    text.remove_prefix(std::min(entry.size() + 1, text.size()));
-    if (trim_list_item(entry).empty()) continue;
+    const auto entry = strings::take_until(text, ',');
+    if (strings::trim(entry).empty()) continue;
     const auto separator = entry.find('=');
-    const auto raw_key = trim_list_item(entry.substr(0, separator));
+    const auto raw_key = strings::trim(entry.substr(0, separator));
     if (separator == std::string_view::npos || raw_key.empty())
       return list_entry_error(index, "does not have the form KEY=VALUE");
     auto key = percent_decode(raw_key);
-    auto value = percent_decode(trim_list_item(entry.substr(separator + 1)));
+    auto value = percent_decode(strings::trim(entry.substr(separator + 1)));
     if (!key || !value) return list_entry_error(index, "has invalid percent-encoding; write '%' as %25");
     std::erase_if(entries, [&key](const auto& earlier) { return earlier.first == *key; });
     entries.emplace_back(std::move(*key), std::move(*value));

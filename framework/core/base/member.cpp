@@ -1,31 +1,15 @@
 #include <troupe/member.hpp>
 
+#include "base/strings.hpp"
+
 namespace troupe {
 
 std::string_view to_string(member_state value) {
-  switch (value) {
-    case member_state::alive:
-      return "alive";
-    case member_state::suspect:
-      return "suspect";
-    case member_state::dead:
-      return "dead";
-    case member_state::left:
-      return "left";
-  }
-  return "unknown";
+  return strings::enum_name(value, {"alive", "suspect", "dead", "left"});
 }
 
 std::string_view to_string(member_mode value) {
-  switch (value) {
-    case member_mode::joining:
-      return "joining";
-    case member_mode::ready:
-      return "ready";
-    case member_mode::draining:
-      return "draining";
-  }
-  return "unknown";
+  return strings::enum_name(value, {"joining", "ready", "draining"});
 }
 
 }  // namespace troupe

@@ -5,6 +5,7 @@
 
 #include "base/did_you_mean.hpp"
 #include "base/redaction.hpp"
+#include "base/strings.hpp"
 
 namespace troupe {
 
@@ -51,12 +52,6 @@ std::string format_for_input(const option& spec, double value) {
   std::erase(text, ' ');
   if (text.ends_with("bytes")) text.resize(text.size() - std::string_view("bytes").size());
   return text;
-}
-
-std::string join_with_commas(const std::vector<std::string>& strings) {
-  std::string joined;
-  for (const auto& element : strings) joined.append(joined.empty() ? "" : ",").append(element);
-  return joined;
 }
 
 std::string describe_choices(std::span<const option_choice> choices) {
@@ -146,20 +141,13 @@ std::optional<double> parse_number(const option& spec, std::string_view text) {
         if (text.ends_with(' ')) text.remove_suffix(1);
         break;
       }
-  double value = 0;
-  const auto [rest, parse_error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (parse_error != std::errc{} || rest != text.data() + text.size() || !std::isfinite(value))
-    return std::nullopt;
-  return value * factor;
+  const auto value = strings::parse_number<double>(text);
+  return value && std::isfinite(*value) ? std::optional(*value * factor) : std::nullopt;
 }
 
 std::vector<std::string> split_at_commas(std::string_view text) {
   std::vector<std::string> parts;
-  while (!text.empty()) {
-    const auto comma = text.find(',');
-    parts.emplace_back(text.substr(0, comma));
-    text = comma == std::string_view::npos ? std::string_view{} : text.substr(comma + 1);
-  }
+  while (!text.empty()) parts.emplace_back(strings::take_until(text, ','));
   return parts;
 }
 
@@ -218,10 +206,8 @@ std::string normalize_option_name(std::string_view raw_name) {
 
 result<void> option::set(void* object, std::string_view text, std::string_view display_name) const {
   const auto value = parse_value(*this, text);
-  if (!value)
-    return kind == option_kind::choice ? unknown_choice_error(*this, text, display_name)
-                                       : wrong_kind_error(*this, text, display_name);
-  if (!is_valid_value(*this, *value))
+  if (!value && kind != option_kind::choice) return wrong_kind_error(*this, text, display_name);
+  if (!value || !is_valid_value(*this, *value))
     return bounds.choices.empty() ? out_of_bounds_error(*this, text, display_name)
                                   : unknown_choice_error(*this, text, display_name);
   write(object, *value);
@@ -256,7 +242,7 @@ std::string option::format_value(const void* object) const {
   const auto value = read(object);
   if (const auto* number = std::get_if<double>(&value)) return format_for_input(*this, *number);
   if (const auto* single = std::get_if<std::string>(&value)) return *single;
-  if (const auto* list = std::get_if<std::vector<std::string>>(&value)) return join_with_commas(*list);
+  if (const auto* list = std::get_if<std::vector<std::string>>(&value)) return strings::join(*list, ",");
   return {};
 }
 

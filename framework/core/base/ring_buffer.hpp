@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <vector>
 
 namespace troupe {
@@ -26,6 +27,15 @@ class ring_buffer {
   void for_each(Visitor visit) const {
     const std::size_t oldest = slots_.size() < capacity_ ? 0 : next_;
     for (std::size_t i = 0; i < slots_.size(); ++i) visit(slots_[(oldest + i) % slots_.size()]);
+  }
+
+  /// Returns up to `limit` values whose member `sequence` is greater than `sequence`, oldest first.
+  std::vector<T> since(std::uint64_t sequence, std::size_t limit) const {
+    std::vector<T> found;
+    for_each([&](const T& value) {
+      if (value.sequence > sequence && found.size() < limit) found.push_back(value);
+    });
+    return found;
   }
 
  private:

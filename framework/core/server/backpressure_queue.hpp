@@ -7,10 +7,12 @@
 // and is not thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <functional>
 #include <map>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include <troupe/time.hpp>
@@ -31,16 +33,33 @@ class backpressure_queue {
   /// `peer_budget::is_backlogged`). `resume` runs once the peer has read enough of them. Entries with the
   /// earliest `since` resume first.
   void add_producer(const std::shared_ptr<peer_budget>& budget, time_point since, callback resume,
-                    time_point now);
+                    time_point now) {
+    waiters_of(budget, now).producers.emplace(since, std::move(resume));
+  }
   /// Adds a connection whose reading is paused. `resume` runs once the peer's memory budget allows reading
   /// again.
-  void add_reader(const std::shared_ptr<peer_budget>& budget, callback resume, time_point now);
+  void add_reader(const std::shared_ptr<peer_budget>& budget, callback resume, time_point now) {
+    waiters_of(budget, now).readers.push_back(std::move(resume));
+  }
 
   /// Returns the time at which `poll` should next be called, or `never` if the queue is empty.
   time_point next_poll() const { return next_poll_; }
   /// Runs the waiting callbacks of each peer whose memory budget has room again. The callbacks may add to the
   /// queue. Does nothing if `now` is before `next_poll()`.
-  void poll(time_point now);
+  void poll(time_point now) {
+    if (peers_.empty() || now < next_poll_) return;
+    std::vector<callback> resumed;
+    for (auto& peer : peers_) {
+      if (peer.budget->may_read())
+        for (auto& reader : std::exchange(peer.readers, {})) resumed.push_back(std::move(reader));
+      if (peer.budget->is_backlogged()) continue;
+      for (std::size_t i = 0; i < max_producers_per_poll && !peer.producers.empty(); ++i)
+        resumed.push_back(std::move(peer.producers.extract(peer.producers.begin()).mapped()));
+    }
+    std::erase_if(peers_, [](const waiters& peer) { return peer.producers.empty() && peer.readers.empty(); });
+    next_poll_ = peers_.empty() ? never : now + poll_interval;
+    for (const auto& resume : resumed) resume();
+  }
 
  private:
   struct waiters {
@@ -49,7 +68,12 @@ class backpressure_queue {
     std::vector<callback> readers;
   };
 
-  waiters& waiters_of(const std::shared_ptr<peer_budget>& budget, time_point now);
+  waiters& waiters_of(const std::shared_ptr<peer_budget>& budget, time_point now) {
+    next_poll_ = std::min(next_poll_, now + poll_interval);
+    for (auto& peer : peers_)
+      if (peer.budget == budget) return peer;
+    return peers_.emplace_back(waiters{budget, {}, {}});
+  }
 
   /// The paused work of each peer. This is a short vector rather than a map keyed by the pointer to the
   /// peer's budget, because such a map's order would vary between runs and make simulations nondeterministic.

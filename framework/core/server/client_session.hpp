@@ -16,7 +16,6 @@
 #include "server/incoming_request.hpp"
 #include "server/request_list.hpp"
 #include "server/result_stream.hpp"
-#include "wire/features.hpp"
 #include "wire/stream.hpp"
 
 namespace troupe::server {
@@ -25,7 +24,6 @@ struct hosted_service;
 
 struct client_session {
   std::shared_ptr<const sender> caller;   // Null until the handshake completes.
-  wire::feature_set features;             // Negotiated in the handshake.
   net::connection* connection = nullptr;  // Null for callers in this process.
   std::uint64_t max_message_size = std::numeric_limits<std::uint64_t>::max();  // The client's limit in bytes.
   request_list requests;

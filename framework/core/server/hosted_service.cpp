@@ -29,7 +29,7 @@ hosted_service::hosted_service(service_spec specification, std::size_t loop_coun
 
 bool hosted_service::is_serving() const {
   const auto guard = lock();
-  return admission.lifecycle().current_phase() == admission::service_lifecycle::phase::serving;
+  return admission.phase == admission::service_phase::serving;
 }
 
 readiness_status hosted_service::combined_status() const {
@@ -88,7 +88,7 @@ service_report make_report(const hosted_service& service, time_point now) {
   const auto running =
       static_cast<std::uint32_t>(service.shared_state.running.load(std::memory_order_relaxed));
   std::uint32_t restarts = 0;
-  for (const auto& instance : service.instances) restarts += instance.lifecycle.restarts();
+  for (const auto& instance : service.instances) restarts += instance.backoff.restarts();
   return {.name = service.spec.name,
           .interface_id = service.spec.interface_id,
           .runs_on = service.spec.config.runs_on,

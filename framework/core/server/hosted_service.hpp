@@ -22,6 +22,7 @@
 #include "actors/dedicated_thread.hpp"
 #include "actors/pinned_actor.hpp"
 #include "actors/run_queue.hpp"
+#include "admission/restart_backoff.hpp"
 #include "admission/service_admission.hpp"
 #include "admission/stuck_detector.hpp"
 #include "base/method_metrics.hpp"
@@ -64,7 +65,7 @@ struct service_instance {
   std::shared_ptr<runtime::pinned_actor> actor;       // Null while the instance is down.
   std::shared_ptr<runtime::run_queue> queue;          // The actor's pending work. Replaced on every restart.
   queue_consumer requests;  // The instance's place in one of `hosted_service::queues`.
-  admission::service_lifecycle lifecycle;
+  admission::restart_backoff backoff;
   admission::stuck_detector progress;
   bool stuck = false;
   readiness_status status;

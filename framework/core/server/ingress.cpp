@@ -55,9 +55,8 @@ ingress::ingress(const runtime::node_context& shared, net::event_loop& loop, con
                   shared.certificate_principal ? &*shared.certificate_principal : nullptr, true);
   local_sender.peer.is_local = true;
   // Handlers can produce responses faster than this loop delivers them, so they need backpressure here too.
-  local_sender.budget = registry.make_local_budget();
+  local_sender.budget = registry.make_budget();
   local_session_.caller = std::make_shared<const sender>(std::move(local_sender));
-  local_session_.features = wire::feature_set::all();
 }
 
 // --- Connection lifecycle ------------------------------------------------------------------------------
@@ -298,7 +297,6 @@ result<void> ingress::read_hello(connection_id id, inbound_connection& peer, con
   caller.budget = *budget;
   caller.address = peer.address;
   peer.session.caller = std::make_shared<const sender>(std::move(caller));
-  peer.session.features = *features;
   peer.session.max_message_size = hello->max_message_size;
   connection.complete_handshake();
   connection.peer_name = hello->name;
@@ -326,7 +324,7 @@ void ingress::read_load_query(inbound_connection& peer, const wire::message& mes
   const auto query = wire::read_load_query(message);
   auto* const service = find_service(services_, query.service);
   if (service == nullptr || !service->is_serving()) return;
-  const auto load = dispatcher_.make_load_report(*service, peer.session, now);
+  const auto load = dispatcher_.output().make_load_report(*service, peer.session, now);
   peer.connection->send(wire::encode(wire::load_response{query.id, load}), when_full::reject);
 }
 
@@ -458,7 +456,7 @@ void ingress::run_on_connection(connection_id id, std::function<void(ingress&, i
 // --- Limits for each peer ------------------------------------------------------------------------------
 
 result<std::shared_ptr<peer_budget>> ingress::add_peer(inbound_connection& peer, node_id node) {
-  auto name = peer_table::name_of(peer.connection->peer_identity(), node, peer.address);
+  auto name = connection_registry::peer_name(peer.connection->peer_identity(), node, peer.address);
   auto budget = registry_.complete_handshake(peer.connection->tag, name, peer.address);
   if (!budget) return budget;
   peer.usage.name = std::move(name);
@@ -483,8 +481,7 @@ std::array<connection_id, 2> ingress::set_partial_bytes(inbound_connection& peer
 
 bool ingress::waits_for_other_connection(const inbound_connection& peer) const {
   if (peer.partial_bytes == 0 || peer.session.caller == nullptr) return false;
-  return registry_.must_wait({peer.partial_bytes, peer.connection->tag}, peer.usage.name,
-                             peer.session.caller->budget->max_partial_bytes());
+  return registry_.must_wait({peer.partial_bytes, peer.connection->tag}, peer.usage.name);
 }
 
 void ingress::close_blocking_connection() {

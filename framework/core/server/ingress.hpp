@@ -138,7 +138,7 @@ class ingress final : public net::connection::owner {
   void on_partial_input(net::connection& connection, std::size_t bytes) override;
   void on_output_held(net::connection& connection, std::size_t bytes) override;
 
-  // Per-peer limits (see peer_table.hpp and peer_budget.hpp).
+  // Per-peer limits (see connection_registry.hpp and peer_budget.hpp).
   /// Registers a connection as belonging to its peer during the handshake, and returns the peer's memory
   /// budget. Fails if the peer or its IP address has too many connections.
   result<std::shared_ptr<peer_budget>> add_peer(inbound_connection& peer, node_id node);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 
 #include <troupe/options/network.hpp>
 #include <troupe/time.hpp>
@@ -27,7 +28,7 @@ struct tuning {
   duration write_timeout = std::chrono::seconds(15);
   /// The maximum number of `on_thread` jobs that wait for a thread. Further jobs fail with
   /// `RESOURCE_EXHAUSTED`.
-  std::size_t max_blocking_queue_size = 10'000;
+  std::uint32_t max_blocking_queue_size = 10'000;
 };
 
 struct options : server_options, tuning {

@@ -20,16 +20,37 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
 
 #include "actors/budget.hpp"
 #include "admission/admission_decision.hpp"
-#include "server/node_usage.hpp"
 
 namespace troupe::server {
+
+/// The server's shares of the node's memory budget, for all callers together. They are separate, because each
+/// must drain into the next, and because open streams must leave memory for unary calls.
+struct memory_shares {
+  runtime::budget_ptr total;
+  runtime::budget_ptr buffers = make_memory_share(total);    // partial messages and unread uploads
+  runtime::budget_ptr requests = make_memory_share(total);   // unary requests, and all decoded values
+  runtime::budget_ptr responses = make_memory_share(total);  // responses and items that are not yet written
+  /// The requests of streams, until they end.
+  runtime::budget_ptr streams = make_memory_share(total, runtime::memory_percent::server_streams);
+};
+
+/// The usage that all event loops of a node add up in order to enforce the node's limits.
+struct node_usage {
+  const memory_shares memory;
+  std::atomic<std::size_t> streams{0};
+};
 
 /// Limits the memory that this node holds on behalf of one peer. All sizes are in bytes. Thread-safe.
 class peer_budget {
@@ -77,6 +98,21 @@ class peer_budget {
   std::size_t max_partial_bytes() const { return max_bytes_ / 8; }
   std::size_t max_bytes() const { return max_bytes_; }
 
+  /// Returns the share of `streams` for one client of a `gateway`, so that it cannot crowd out the others.
+  static runtime::budget_ptr streams_of(const std::shared_ptr<peer_budget>& gateway,
+                                        std::string_view principal) {
+    const std::lock_guard lock(gateway->clients_mutex_);
+    auto& clients = gateway->clients_;
+    if (clients.size() >= gateway->prune_at_size_) {
+      std::erase_if(clients, [](const auto& entry) { return entry.second.expired(); });
+      gateway->prune_at_size_ = 2 * clients.size() + 1;
+    }
+    auto& known = clients[std::string(principal)];
+    auto share = known.lock();
+    if (!share) known = share = runtime::make_memory_share({gateway, &gateway->streams}, 90);
+    return share;
+  }
+
   // See `memory_shares`. They have separate cache lines, because the event loop writes `requests` for every
   // call while handler threads read `responses`.
   alignas(64) runtime::budget requests;
@@ -92,6 +128,9 @@ class peer_budget {
   const runtime::budget_ptr node_memory_;
   const std::size_t max_bytes_;
   const std::size_t max_message_bytes_;
+  std::mutex clients_mutex_;  // guards the following members
+  std::map<std::string, std::weak_ptr<runtime::budget>> clients_;
+  std::size_t prune_at_size_ = 0;
 };
 
 /// Counts `bytes` against one of the budgets of `peer`. If that is null, it counts nothing.

@@ -6,6 +6,7 @@
 // its oldest one. Not thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -23,9 +24,26 @@ class pending_handshakes {
 
   /// Adds a connection. Connection ids must increase. If the limit is now exceeded, removes one connection
   /// and returns it. The caller must close it.
-  std::optional<std::uint64_t> add(std::uint64_t connection, const endpoint& source);
+  std::optional<std::uint64_t> add(std::uint64_t connection, const endpoint& source) {
+    size_ += by_host_[source.address].insert(connection).second ? 1 : 0;
+    if (size_ <= max_size_) return std::nullopt;
+    const auto busiest_host =
+        std::max_element(by_host_.begin(), by_host_.end(), [](const auto& left, const auto& right) {
+          if (left.second.size() != right.second.size()) return left.second.size() < right.second.size();
+          // On a tie, pick the host with the oldest connection.
+          return *left.second.begin() > *right.second.begin();
+        });
+    const auto evicted = *busiest_host->second.begin();
+    remove(evicted, {.address = busiest_host->first});
+    return evicted;
+  }
   /// Removes a connection that has completed its handshake or closed. Does nothing if it is not in the set.
-  void remove(std::uint64_t connection, const endpoint& source);
+  void remove(std::uint64_t connection, const endpoint& source) {
+    const auto found = by_host_.find(source.address);
+    if (found == by_host_.end()) return;
+    size_ -= found->second.erase(connection);
+    if (found->second.empty()) by_host_.erase(found);
+  }
 
   std::size_t size() const { return size_; }
 

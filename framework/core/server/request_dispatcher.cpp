@@ -117,7 +117,8 @@ void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, c
 }
 
 std::optional<failure> request_dispatcher::run_stages(incoming_request& request) {
-  if (auto cause = check_hosted(request)) return cause;
+  if (request.dispatch.service == nullptr)
+    return node_unavailable(shared_.name, "does not serve the requested service");
   // A durable message has the rights of its original sender, so restore that before any access check.
   if (request.dispatch.service->spec.choose_instance) restore_stored_sender(request, shared_.cluster);
   // The access rule, the layout and the cost all belong to the method.
@@ -135,11 +136,6 @@ std::optional<failure> request_dispatcher::run_stages(incoming_request& request)
   if (needs_cost(request.head)) read_cost(request.head);
   // Admission is last, so that only a request that can run counts as load.
   return admit(request);
-}
-
-std::optional<failure> request_dispatcher::check_hosted(const incoming_request& request) const {
-  if (request.dispatch.service != nullptr) return std::nullopt;
-  return node_unavailable(shared_.name, "does not serve the requested service");
 }
 
 std::optional<failure> request_dispatcher::check_joined(const incoming_request& request) const {
@@ -170,9 +166,14 @@ std::optional<failure> request_dispatcher::charge_memory(incoming_request& reque
   auto& charge = request.dispatch.charge;
   if (request.head.method->is_streaming) {
     charge = charge_peer(peer, &peer_budget::streams);
-    // A gateway in this process has already admitted the stream within its client's share of the same budget.
-    if (request.dispatch.session->caller->peer.is_local && !request.head.on_behalf_of.empty())
-      charge.resize(bytes);
+    if (const auto client = request.head.on_behalf_of; peer && !client.empty()) {
+      // A gateway in this process has already admitted the stream within its client's share of the same
+      // budget. Unlike the server, it also tells anonymous clients apart.
+      if (request.dispatch.session->caller->peer.is_local)
+        charge.resize(bytes);
+      else
+        charge = runtime::permit(peer_budget::streams_of(peer, client));
+    }
     if (charge.try_resize(bytes)) return std::nullopt;
     // This is not reported as overload, because the caller would then throttle its unary calls too.
     return failure::refused(code::resource_exhausted, streams_.describe_memory_limit());

@@ -29,9 +29,9 @@
 #include "server/client_session.hpp"
 #include "server/hosted_service.hpp"
 #include "server/incoming_request.hpp"
-#include "server/node_usage.hpp"
 #include "server/options.hpp"
 #include "server/outbox.hpp"
+#include "server/peer_budget.hpp"
 #include "server/request_list.hpp"
 #include "server/responder.hpp"
 #include "server/stream_forwarder.hpp"
@@ -91,17 +91,7 @@ class request_dispatcher {
   /// again.
   void when_readable(const std::shared_ptr<peer_budget>& budget, std::function<void()> resume);
 
-  /// See `responder::make_load_report`.
-  rpc::load_report make_load_report(hosted_service& service, client_session& session, time_point now) const {
-    return responder_.make_load_report(service, session, now);
-  }
-
-  /// Starts recording requests for trace export.
-  void enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal) {
-    responder_.recent_requests = std::make_unique<request_log>(export_signal);
-  }
-  /// Returns the log of recent requests, or null if `enable_request_log` has not been called.
-  const request_log* recent_requests() const { return responder_.recent_requests.get(); }
+  responder& output() { return responder_; }
 
   /// Starts a graceful shutdown: new requests are rejected, and those in flight have until `deadline` to end.
   void drain(time_point deadline) { admission_.drain(deadline); }
@@ -117,7 +107,6 @@ class request_dispatcher {
  private:
   /// Takes a new request through all stages up to its admission. Returns the first failure.
   std::optional<failure> run_stages(incoming_request& request);
-  std::optional<failure> check_hosted(const incoming_request& request) const;
   std::optional<failure> check_joined(const incoming_request& request) const;
   /// For a call that a gateway has forwarded, also sets the original caller in the head.
   std::optional<failure> authorize(incoming_request& request);

@@ -27,12 +27,4 @@ void request_log::on_request_completed(incoming_request& request, code status) {
   export_signal_->count_entry();
 }
 
-std::vector<served_request> request_log::since(std::uint64_t sequence, std::size_t limit) const {
-  std::vector<served_request> found;
-  entries_.for_each([&](const served_request& entry) {
-    if (entry.sequence > sequence && found.size() < limit) found.push_back(entry);
-  });
-  return found;
-}
-
 }  // namespace troupe::server

@@ -47,7 +47,9 @@ class request_log {
   /// Must be called before the response is sent.
   void on_request_completed(incoming_request& request, code status);
   /// Returns up to `limit` requests whose sequence number is greater than `sequence`, oldest first.
-  std::vector<served_request> since(std::uint64_t sequence, std::size_t limit) const;
+  std::vector<served_request> since(std::uint64_t sequence, std::size_t limit) const {
+    return entries_.since(sequence, limit);
+  }
 
  private:
   std::shared_ptr<runtime::batch_signal> export_signal_;

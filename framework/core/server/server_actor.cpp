@@ -33,8 +33,6 @@ server_actor::server_actor(const runtime::node_context& shared, net::event_loop&
       stuck_timeout_(options.stuck_timeout),
       last_check_(runtime::now()) {}
 
-server_actor::~server_actor() = default;
-
 void server_actor::begin() {
   dispatcher_.open(make_direct_waker(loop_), [this] { check_drained(); });
   ingress_.start(make_waker());
@@ -48,55 +46,6 @@ void server_actor::turn() {
   dispatcher_.process_outbox();
   check_drained();
   loop_.flush();
-}
-
-// --- Services ------------------------------------------------------------------------------------------
-
-void server_actor::host(std::shared_ptr<hosted_service> service, std::function<void(result<void>)> on_ready) {
-  post([this, service = std::move(service), on_ready = std::move(on_ready)]() mutable {
-    supervisor_.host(service, std::move(on_ready));
-  });
-}
-
-void server_actor::attach(std::shared_ptr<hosted_service> service, std::function<void()> on_attached) {
-  post([this, service = std::move(service), on_attached = std::move(on_attached)] {
-    supervisor_.attach(service);
-    on_attached();
-  });
-}
-
-void server_actor::detach(std::shared_ptr<hosted_service> service) {
-  post([this, service = std::move(service)] { supervisor_.detach(service); });
-}
-
-void server_actor::post_to_ingress(std::function<void(ingress&)> action) {
-  post([this, action = std::move(action)] { action(ingress_); });
-}
-
-void server_actor::set_fault(std::string service, admission::injected_fault fault,
-                             std::function<void(result<void>)> on_applied) {
-  post([this, service = std::move(service), fault, on_applied = std::move(on_applied)] {
-    on_applied(supervisor_.set_fault(service, fault));
-  });
-}
-
-void server_actor::set_rate_limiter(std::string service, std::shared_ptr<admission::rate_limiter> limiter) {
-  post([this, service = std::move(service), limiter = std::move(limiter)] {
-    auto* const found = find_service(supervisor_.services(), service);
-    if (found == nullptr) return;
-    const auto guard = found->lock();
-    found->admission.set_rate_limiter(limiter);
-  });
-}
-
-void server_actor::set_methods(service_spec spec, std::function<void()> on_applied) {
-  post([this, spec = std::move(spec), on_applied = std::move(on_applied)] {
-    if (auto* const found = find_service(supervisor_.services(), spec.name)) {
-      const auto guard = found->lock();
-      found->set_methods(spec);
-    }
-    on_applied();
-  });
 }
 
 // --- Timers --------------------------------------------------------------------------------------------
@@ -149,17 +98,6 @@ void server_actor::check_drained() {
   std::exchange(on_drained_, nullptr)(dispatcher_.in_flight() + unflushed);
 }
 
-void server_actor::wind_down(time_point until, std::shared_ptr<void> pending) {
-  post([this, until, pending = std::move(pending)] { supervisor_.wind_down(until, pending); });
-}
-
-void server_actor::close_connections() {
-  post([this] {
-    ingress_.stop_accepting();
-    ingress_.close("the node is stopping");
-  });
-}
-
 void server_actor::stop_services(std::function<void()> on_stopped) {
   post([this, on_stopped = std::move(on_stopped)]() mutable {
     on_stopped_ = std::move(on_stopped);
@@ -191,14 +129,10 @@ void server_actor::stop() {
 
 // --- Introspection -------------------------------------------------------------------------------------
 
-void server_actor::enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal) {
-  post([this, export_signal] { dispatcher_.enable_request_log(export_signal); });
-}
-
 void server_actor::read_request_log(std::uint64_t since, std::size_t max_count,
                                     std::function<void(std::vector<served_request>)> on_result) {
   post([this, since, max_count, on_result = std::move(on_result)] {
-    const auto* const log = dispatcher_.recent_requests();
+    const auto& log = dispatcher_.output().recent_requests;
     on_result(log != nullptr ? log->since(since, max_count) : std::vector<served_request>());
   });
 }

@@ -23,7 +23,6 @@
 #include "actors/inbox.hpp"
 #include "actors/node_context.hpp"
 #include "actors/pinned_actor.hpp"
-#include "admission/injected_fault.hpp"
 #include "base/deadline_set.hpp"
 #include "net/timer.hpp"
 #include "server/hosted_service.hpp"
@@ -47,52 +46,29 @@ class server_actor final : public runtime::pinned_actor {
   /// `registry` and `usage` are shared by all loops, and must outlive the actor's exit.
   server_actor(const runtime::node_context& shared, net::event_loop& loop, const server::options& options,
                connection_registry& registry, node_usage& usage, collaborators callbacks);
-  ~server_actor() override;
 
-  /// Makes this actor accept the node's connections. Call it before the actor starts.
-  void listen(net::owned_fd listen_socket) { ingress_.listen(std::move(listen_socket)); }
+  // Once the actor has started, only the commands that are posted to it may use its components.
+  supervisor& services() { return supervisor_; }
+  request_dispatcher& dispatcher() { return dispatcher_; }
+  ingress& connections() { return ingress_; }
 
   // The functions below are thread-safe. Those that start an operation post it to this actor, and their
   // callbacks run on the event loop.
 
-  /// Starts a service and passes the result to `on_ready`. Fails if a service with this name is already
-  /// hosted, if its constructor throws, or if the node is stopping.
-  void host(std::shared_ptr<hosted_service> service, std::function<void(result<void>)> on_ready);
-  // See the functions of `supervisor` with the same names.
-  void attach(std::shared_ptr<hosted_service> service, std::function<void()> on_attached);
-  void detach(std::shared_ptr<hosted_service> service);
-  void post_to_ingress(std::function<void(ingress&)> action);
   std::size_t loop_index() const { return loop_.index(); }
   /// The inbox into which this loop's router puts requests for this node.
   const std::shared_ptr<runtime::inbox<wire::frame>>& local_requests() const {
     return ingress_.local_requests();
   }
-  /// Makes `service` simulate `fault`. Passes `NOT_FOUND` to `on_applied` if this node does not host the
-  /// service.
-  void set_fault(std::string service, admission::injected_fault fault,
-                 std::function<void(result<void>)> on_applied);
-  /// Gives `service` new token buckets, or removes its rate limit if `limiter` is null. Does nothing if this
-  /// node does not host the service.
-  void set_rate_limiter(std::string service, std::shared_ptr<admission::rate_limiter> limiter);
-  void set_joining(bool is_joining) {
-    post([this, is_joining] { dispatcher_.set_joining(is_joining); });
-  }
-  /// Gives the hosted service `spec.name` the methods in `spec.authorizer` and `spec.formats`.
-  void set_methods(service_spec spec, std::function<void()> on_applied);
   /// Starts a graceful shutdown: rejects new requests and notifies every connected peer. Calls `on_drained`
   /// once nothing is in flight and all responses have been written, or after `timeout`. `on_drained` receives
   /// the number of unfinished requests and streams, plus the number of connections with unsent output.
   void drain(std::string reason, duration timeout, std::function<void(std::size_t)> on_drained);
-  /// Ends the background work of all services and runs their stop hooks, by `until`. Each instance holds a
-  /// copy of `pending` until it is done.
-  void wind_down(time_point until, std::shared_ptr<void> pending);
   /// Rejects new connections and requests, and stops the services that this loop supervises.
   void stop_services(std::function<void()> on_stopped);
   /// Closes all connections and terminates this actor.
   /// REQUIRES: `stop_services` has completed on all loops.
   void stop();
-  /// Closes all connections immediately, so that requests in flight get no response. Call it before `stop`.
-  void close_connections();
 
   /// Returns the time after which the event loop is considered stuck. A healthy loop keeps moving this time
   /// forward. The function reads an atomic, so it works even while the loop is blocked.
@@ -106,10 +82,8 @@ class server_actor final : public runtime::pinned_actor {
   };
   /// Passes a snapshot of all services, inbound connections and counters to `on_result`.
   void inspect(std::function<void(report)> on_result);
-  /// Starts recording requests for trace export.
-  void enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal);
   /// Passes `on_result` up to `max_count` logged requests whose sequence number is above `since`, oldest
-  /// first. The list is empty unless `enable_request_log` has been called.
+  /// first. The list is empty unless `server_group::enable_request_log` has been called.
   void read_request_log(std::uint64_t since, std::size_t max_count,
                         std::function<void(std::vector<served_request>)> on_result);
 

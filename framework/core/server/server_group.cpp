@@ -26,7 +26,7 @@ server_group::server_group(const runtime::node_context& shared, const server::op
                 usage_.memory),
       health_listener_(std::move(callbacks.on_health_changed)) {
   callbacks.membership.post_to_loop = [this](std::size_t loop, std::function<void(ingress&)> action) {
-    actors_[loop]->post_to_ingress(std::move(action));
+    post_to(loop, [action = std::move(action)](server_actor& actor) { action(actor.connections()); });
   };
   const std::function<void(time_point)> check_node = [this](time_point now) {
     registry_.prune();
@@ -38,7 +38,7 @@ server_group::server_group(const runtime::node_context& shared, const server::op
         server_actor::collaborators{callbacks.membership, callbacks.send_local,
                                     std::bind_front(&server_group::on_health_changed, this, loop),
                                     loop == 0 ? check_node : nullptr}));
-  actors_.front()->listen(std::move(listen_socket));
+  actors_.front()->connections().listen(std::move(listen_socket));
 }
 
 void server_group::start() {
@@ -65,15 +65,19 @@ void server_group::host(const service_spec& spec, std::function<void(result<void
   // All loops learn of the service first, so that they treat its requests alike while it starts.
   const auto count_down =
       runtime::make_countdown(actors_.size(), [this, records, on_ready = std::move(on_ready)] {
-        actors_.front()->host(records.front(), [this, records, on_ready](const result<void>& started) {
-          finish_hosting(records, started, on_ready);
+        post_to(0, [this, records, on_ready](server_actor& actor) {
+          actor.services().host(records.front(),
+                                std::bind_front(&server_group::finish_hosting, this, records, on_ready));
         });
       });
   const std::lock_guard lock(rate_limit_mutex_);
   configured_limits_[spec.name] = {spec.config.rate_limit, spec.config.rate_limit_burst};
   const auto limiter = make_rate_limiter(effective_rate_limit(spec.name));
   for (const auto& record : records) record->admission.set_rate_limiter(limiter);
-  for (const auto& actor : actors_) actor->attach(records[actor->loop_index()], count_down);
+  post_to_all([records, count_down](server_actor& actor) {
+    actor.services().attach(records[actor.loop_index()]);
+    count_down();
+  });
 }
 
 bool server_group::reserve_name(const std::string& service) {
@@ -82,10 +86,10 @@ bool server_group::reserve_name(const std::string& service) {
 }
 
 void server_group::finish_hosting(const std::vector<std::shared_ptr<hosted_service>>& records,
-                                  const result<void>& started,
-                                  const std::function<void(result<void>)>& on_ready) {
+                                  const std::function<void(result<void>)>& on_ready,
+                                  const result<void>& started) {
   if (!started) {
-    for (const auto& actor : actors_) actor->detach(records[actor->loop_index()]);
+    post_to_all([records](server_actor& actor) { actor.services().detach(records[actor.loop_index()]); });
     const std::scoped_lock lock(rate_limit_mutex_, health_mutex_);
     configured_limits_.erase(records.front()->spec.name);
     health_by_loop_.erase(records.front()->spec.name);
@@ -94,18 +98,26 @@ void server_group::finish_hosting(const std::vector<std::shared_ptr<hosted_servi
   const auto count_down = runtime::make_countdown(actors_.size() - 1, [on_ready] { on_ready({}); });
   // These fail only if the node is stopping, which also stops the first instance.
   for (std::size_t loop = 1; loop < actors_.size(); ++loop)
-    actors_[loop]->host(records[loop], [count_down](const result<void>&) { count_down(); });
+    post_to(loop, [record = records[loop], count_down](server_actor& actor) {
+      actor.services().host(record, [count_down](const result<void>&) { count_down(); });
+    });
 }
 
 void server_group::set_methods(const service_spec& spec, std::function<void()> on_applied) {
   const auto count_down = runtime::make_countdown(actors_.size(), std::move(on_applied));
-  for (const auto& actor : actors_) actor->set_methods(spec, count_down);
+  post_to_all([spec, count_down](server_actor& actor) {
+    actor.services().update(spec.name, [&](hosted_service& record) { record.set_methods(spec); });
+    count_down();
+  });
 }
 
 void server_group::set_fault(const std::string& service, admission::injected_fault fault,
                              std::function<void(result<void>)> on_applied) {
   runtime::gather<result<void>>(
-      actors_, [&](server_actor& actor, auto respond) { actor.set_fault(service, fault, respond); },
+      actors_,
+      [&](server_actor& actor, auto respond) {
+        actor.post([=, &actor] { respond(actor.services().set_fault(service, fault)); });
+      },
       [on_applied = std::move(on_applied)](const auto& results) { on_applied(results.front()); });
 }
 
@@ -166,8 +178,10 @@ void server_group::set_traffic_policies(std::shared_ptr<const rpc::traffic_polic
   for (const auto& [service, previous_limit] : previous_limits) {
     const auto limit = effective_rate_limit(service);
     if (limit == previous_limit) continue;
-    const auto limiter = make_rate_limiter(limit);
-    for (const auto& actor : actors_) actor->set_rate_limiter(service, limiter);
+    post_to_all([name = service, limiter = make_rate_limiter(limit)](server_actor& actor) {
+      actor.services().update(name,
+                              [&](hosted_service& record) { record.admission.set_rate_limiter(limiter); });
+    });
   }
 }
 
@@ -189,11 +203,14 @@ void server_group::drain(const std::string& reason, duration timeout,
 }
 
 void server_group::wind_down(time_point until, const std::shared_ptr<void>& pending) {
-  for (const auto& actor : actors_) actor->wind_down(until, pending);
+  post_to_all([until, pending](server_actor& actor) { actor.services().wind_down(until, pending); });
 }
 
 void server_group::close_connections() {
-  for (const auto& actor : actors_) actor->close_connections();
+  post_to_all([](server_actor& actor) {
+    actor.connections().stop_accepting();
+    actor.connections().close("the node is stopping");
+  });
 }
 
 void server_group::stop() {
@@ -218,7 +235,9 @@ void server_group::inspect(std::function<void(std::vector<server_actor::report>)
 }
 
 void server_group::enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal) {
-  for (const auto& actor : actors_) actor->enable_request_log(export_signal);
+  post_to_all([export_signal](server_actor& actor) {
+    actor.dispatcher().output().recent_requests = std::make_unique<request_log>(export_signal);
+  });
 }
 
 }  // namespace troupe::server

@@ -37,12 +37,15 @@ class server_group {
   void start();
   const std::vector<std::shared_ptr<server_actor>>& actors() const { return actors_; }
 
+  /// See `supervisor::host`.
   void host(const service_spec& spec, std::function<void(result<void>)> on_ready);
+  /// Gives the hosted service `spec.name` the methods in `spec.authorizer` and `spec.formats`.
   void set_methods(const service_spec& spec, std::function<void()> on_applied);
   /// See `request_dispatcher::set_joining`.
   void set_joining(bool is_joining) {
-    for (const auto& actor : actors_) actor->set_joining(is_joining);
+    post_to_all([is_joining](server_actor& actor) { actor.dispatcher().set_joining(is_joining); });
   }
+  /// See `supervisor::set_fault`.
   void set_fault(const std::string& service, admission::injected_fault fault,
                  std::function<void(result<void>)> on_applied);
 
@@ -60,7 +63,10 @@ class server_group {
   std::optional<rate_limit> configured_rate_limit(const std::string& service);
 
   void drain(const std::string& reason, duration timeout, std::function<void(std::size_t)> on_drained);
+  /// Ends the background work of all services and runs their stop hooks, by `until`. Each instance holds a
+  /// copy of `pending` until it is done.
   void wind_down(time_point until, const std::shared_ptr<void>& pending);
+  /// Closes all connections immediately, so that requests in flight get no response. Call it before `stop`.
   void close_connections();
   /// Stops the services and the actors. Blocks, so it must not be called from an actor.
   void stop();
@@ -69,9 +75,18 @@ class server_group {
   time_point stuck_at() const;
   /// Passes one report for each event loop. The first one lists all services.
   void inspect(std::function<void(std::vector<server_actor::report>)> on_result);
+  /// Starts recording requests for trace export.
   void enable_request_log(const std::shared_ptr<runtime::batch_signal>& export_signal);
 
  private:
+  using command = std::function<void(server_actor&)>;
+
+  void post_to(std::size_t loop, command action) {
+    actors_[loop]->post(std::bind_front(std::move(action), std::ref(*actors_[loop])));
+  }
+  void post_to_all(const command& action) {
+    for (std::size_t loop = 0; loop < actors_.size(); ++loop) post_to(loop, action);
+  }
   /// Returns the service's record for each loop. They are all the same unless it has `placement::per_loop`.
   std::vector<std::shared_ptr<hosted_service>> make_records(const service_spec& spec) const;
   /// REQUIRES: `rate_limit_mutex_` is held.
@@ -80,7 +95,7 @@ class server_group {
   bool reserve_name(const std::string& service);
   /// Continues `host` once the first loop has tried to start the service.
   void finish_hosting(const std::vector<std::shared_ptr<hosted_service>>& records,
-                      const result<void>& started, const std::function<void(result<void>)>& on_ready);
+                      const std::function<void(result<void>)>& on_ready, const result<void>& started);
   void on_health_changed(std::size_t loop, const std::string& service, const service_health& health);
   /// REQUIRES: `health_mutex_` is held.
   void report_health(const std::string& service) const;

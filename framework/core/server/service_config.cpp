@@ -111,9 +111,7 @@ admission::options admission_options_of(const service_config& config, const serv
           .max_concurrency = config.max_concurrency,
           .max_queue_size = tuning.max_queue_size.value_or(default_queue_size),
           .max_queue_delay = config.max_queue_delay,
-          .workers = config.instances,
-          .rate_limit = config.rate_limit,
-          .rate_limit_burst = config.rate_limit_burst};
+          .workers = config.instances};
 }
 
 option_list<service_config> hosting_option_list() { return {"hosting", hosting_option_table}; }

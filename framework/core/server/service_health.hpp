@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -40,16 +41,15 @@ class service_health_table {
  public:
   void set(const std::string& service, service_health health) {
     const std::lock_guard lock(mutex_);
-    services_[service] = std::move(health);
+    services_[service].reported = std::move(health);
   }
   /// Sets why a virtual actor service cannot use its store, or clears that if `reason` is empty. The service
   /// is `starting` until the reason is first cleared. Unlike the supervisor's reports, this does not make the
   /// node reject requests, because the service itself responds with the cause and the owner.
   void set_store_problem(const std::string& service, std::string reason) {
     const std::lock_guard lock(mutex_);
-    services_.try_emplace(service);
-    auto& status =
-        store_statuses_.try_emplace(service, readiness_status{ready_state::starting}).first->second;
+    auto& known = services_[service].store_status;
+    auto& status = known ? *known : known.emplace(readiness_status{ready_state::starting});
     if (reason.empty())
       status.state = ready_state::ready;
     else if (status.state == ready_state::ready)
@@ -58,38 +58,38 @@ class service_health_table {
   }
   void set_store_id(const std::string& service, std::uint64_t id) {
     const std::lock_guard lock(mutex_);
-    store_ids_[service] = id;
+    services_[service].store_id = id;
   }
   /// A service without a report is healthy.
   service_health get(std::string_view service) const {
     const std::lock_guard lock(mutex_);
     const auto found = services_.find(service);
-    return found != services_.end() ? with_store_status(found->first, found->second) : service_health();
+    return found != services_.end() ? found->second.combined() : service_health();
   }
   /// Fails with `unavailable` and names the service if one is still starting.
   result<void> check_started() const {
     const std::lock_guard lock(mutex_);
-    for (const auto& [name, reported] : services_)
-      if (const auto health = with_store_status(name, reported); health.status.state == ready_state::starting)
+    for (const auto& [name, state] : services_)
+      if (const auto health = state.combined(); health.status.state == ready_state::starting)
         return error{code::unavailable, "service " + name + " is " + health.status.describe()};
     return {};
   }
 
  private:
-  service_health with_store_status(const std::string& service, service_health health) const {
-    const auto found = store_statuses_.find(service);
-    if (found != store_statuses_.end() && health.status.state == ready_state::ready) {
-      health.status = found->second;
-      health.has_lost_store = health.status.state == ready_state::not_ready;
+  struct entry {
+    service_health combined() const {
+      if (!store_status || reported.status.state != ready_state::ready)
+        return {reported.status, reported.stuck, store_id};
+      return {*store_status, reported.stuck, store_id, store_status->state == ready_state::not_ready};
     }
-    if (store_ids_.contains(service)) health.store_id = store_ids_.at(service);
-    return health;
-  }
+
+    service_health reported;
+    std::optional<readiness_status> store_status;
+    std::uint64_t store_id = 0;
+  };
 
   mutable std::mutex mutex_;
-  std::map<std::string, service_health, std::less<>> services_;
-  std::map<std::string, readiness_status> store_statuses_;
-  std::map<std::string, std::uint64_t> store_ids_;
+  std::map<std::string, entry, std::less<>> services_;
 };
 
 }  // namespace troupe::server

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "server/node_usage.hpp"
+#include "server/peer_budget.hpp"
 #include "server/responder.hpp"
 
 namespace troupe::server {

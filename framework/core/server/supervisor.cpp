@@ -11,10 +11,15 @@ namespace troupe::server {
 
 namespace {
 
-using phase = admission::service_lifecycle::phase;
+using phase = admission::service_phase;
 
 // Each change of readiness is gossiped to the whole cluster, so a service that flaps is reported less often.
 constexpr duration min_report_interval = 1s;
+
+bool has_running_actor(const hosted_service& service) {
+  return std::ranges::any_of(service.instances,
+                             [](const auto& instance) { return instance.actor != nullptr; });
+}
 
 error stopping_error() { return {code::unavailable, "the node is stopping"}; }
 
@@ -48,8 +53,7 @@ void supervisor::host(const std::shared_ptr<hosted_service>& service,
 /// Starts one instance of a service. `supervisor::host` launches only the first instance, to find out whether
 /// the service can be constructed; `on_instance_started` then launches the others.
 void supervisor::launch(hosted_service& service, service_instance& instance) {
-  const auto now = runtime::now();
-  instance.lifecycle.on_launch(now);
+  instance.backoff.on_launch(runtime::now());
   instance.handler = nullptr;
   const auto queue =
       shared_.engine.make_run_queue(is_event_loop(service.spec.config.runs_on) ? &loop_ : nullptr);
@@ -70,8 +74,7 @@ void supervisor::launch(hosted_service& service, service_instance& instance) {
     const auto guard = service.lock();
     instance.queue = queue;
     instance.actor = std::move(actor);
-    if (service.admission.lifecycle().current_phase() != phase::serving)
-      service.admission.lifecycle().on_launch(now);
+    if (service.admission.phase == phase::down) service.admission.phase = phase::serving;
   }
   const auto on_exited = [this, post = post_, &service, &instance](const std::string& failure) {
     post([this, &service, &instance, failure] { on_instance_exited(service, instance, failure); });
@@ -87,19 +90,16 @@ net::event_loop* supervisor::loop_for(const hosted_service& service, const runti
 
 service_actor::handler_factory supervisor::make_factory(hosted_service& service, service_instance& instance) {
   const auto index = static_cast<std::size_t>(&instance - service.instances.data());
-  return [index, factory = service.spec.make_handler, post = post_, name = service.spec.name,
-          has_start_hook = service.spec.has_start_hook, timeout = service.spec.config.start_timeout,
-          load_metrics = &service.shared_state.load_metrics, this, &instance] {
+  // The service outlives these commands, because they are posted before the instance's exit is.
+  // The factory is copied, so that instances do not share the arguments of their constructor.
+  return [this, post = post_, factory = service.spec.make_handler, index, &service, &instance] {
     auto handler = factory(index);
-    post([this, name, &instance, constructed = handler.get()] {
-      on_instance_started(name, instance, constructed);
-    });
-    const auto on_readiness = [this, post, name, &instance](readiness_status status) {
-      post([this, name, &instance, status = std::move(status)] {
-        on_readiness_changed(name, instance, status);
-      });
+    post([&, constructed = handler.get()] { on_instance_started(service, instance, constructed); });
+    const auto on_readiness = [&, post](const readiness_status& status) {
+      post([&, status] { on_readiness_changed(service, instance, status); });
     };
-    handler->begin({has_start_hook, timeout, on_readiness, load_metrics});
+    handler->begin({service.spec.has_start_hook, service.spec.config.start_timeout, on_readiness,
+                    &service.shared_state.load_metrics});
     return handler;
   };
 }
@@ -110,18 +110,15 @@ std::string supervisor::log_name(const hosted_service& service) const {
   return service.spec.name + (is_per_loop ? " on event loop " + std::to_string(loop_.index()) : "");
 }
 
-void supervisor::on_instance_started(const std::string& name, service_instance& instance,
+void supervisor::on_instance_started(hosted_service& service, service_instance& instance,
                                      request_handler* handler) {
-  auto* const service = find_service(services_, name);
-  if (service == nullptr) return;  // The service was removed, so `instance` is dangling.
-  instance.lifecycle.on_ready();
   instance.handler = handler;
-  update_health(*service, runtime::now());
+  update_health(service, runtime::now());
   {
-    const auto guard = service->lock();
-    service->admission.lifecycle().on_ready();
+    const auto guard = service.lock();
+    if (service.admission.phase == phase::starting) service.admission.phase = phase::serving;
   }
-  if (service->on_ready) finish_hosting(*service);
+  if (service.on_ready) finish_hosting(service);
 }
 
 void supervisor::finish_hosting(hosted_service& service) {
@@ -131,13 +128,17 @@ void supervisor::finish_hosting(hosted_service& service) {
   on_ready({});
 }
 
-result<void> supervisor::set_fault(std::string_view service, const admission::injected_fault& fault) {
+bool supervisor::update(std::string_view service, const std::function<void(hosted_service&)>& change) {
   auto* const found = find_service(reachable_, service);
-  if (found == nullptr)
-    return error{code::not_found, "node " + shared_.name + " does not serve " + std::string(service)};
+  if (found == nullptr) return false;
   const auto guard = found->lock();
-  found->admission.set_fault(fault);
-  return {};
+  change(*found);
+  return true;
+}
+
+result<void> supervisor::set_fault(std::string_view service, const admission::injected_fault& fault) {
+  if (update(service, [&](hosted_service& record) { record.admission.fault = fault; })) return {};
+  return error{code::not_found, "node " + shared_.name + " does not serve " + std::string(service)};
 }
 
 // --- Failure and restart -------------------------------------------------------------------------------
@@ -175,15 +176,13 @@ void supervisor::handle_failure(hosted_service& service, service_instance& insta
 void supervisor::schedule_restart(hosted_service& service, service_instance& instance,
                                   const std::string& reason) {
   const auto now = runtime::now();
-  const auto backoff = instance.lifecycle.on_crash(now);
+  const auto backoff = instance.backoff.on_crash(now);
   {
     const auto guard = service.lock();
     instance.status = {};
     if (service.spec.has_start_hook)
       instance.status = {ready_state::starting, "it last failed with: " + reason};
-    if (std::none_of(service.instances.begin(), service.instances.end(),
-                     [](const auto& other) { return static_cast<bool>(other.actor); }))
-      (void)service.admission.lifecycle().on_crash(now);
+    if (!has_running_actor(service)) service.admission.phase = phase::down;
   }
   shared_.log->error("service {} crashed ({}); restarting in {}", log_name(service), reason,
                      format_duration(backoff));
@@ -193,7 +192,7 @@ void supervisor::schedule_restart(hosted_service& service, service_instance& ins
 void supervisor::restart_due(time_point now) {
   for (auto& [key, service] : services_)
     for (auto& instance : service->instances)
-      if (instance.lifecycle.restart_at() <= now) {
+      if (instance.backoff.restart_at() <= now) {
         shared_.log->info("restarting service {}", log_name(*service));
         launch(*service, instance);
       }
@@ -202,29 +201,28 @@ void supervisor::restart_due(time_point now) {
 time_point supervisor::next_restart() const {
   auto next = never;
   for (const auto& [key, service] : services_)
-    for (const auto& instance : service->instances) next = std::min(next, instance.lifecycle.restart_at());
+    for (const auto& instance : service->instances) next = std::min(next, instance.backoff.restart_at());
   return next;
 }
 
 // --- Health --------------------------------------------------------------------------------------------
 
-void supervisor::on_readiness_changed(const std::string& name, service_instance& instance,
+void supervisor::on_readiness_changed(hosted_service& service, service_instance& instance,
                                       readiness_status status) {
-  auto* const service = find_service(services_, name);
-  if (service == nullptr || !instance.actor) return;
+  if (!instance.actor) return;
   {
-    const auto guard = service->lock();
+    const auto guard = service.lock();
     instance.status = std::move(status);
   }
   instance.requests.queue->set_readiness(instance.requests.instance, instance.status.state);
-  update_health(*service, runtime::now());
+  update_health(service, runtime::now());
 }
 
 void supervisor::update_health(hosted_service& service, time_point now) {
   service_health health{service.combined_status(), service.stuck};
   {
     const auto guard = service.lock();
-    service.admission.set_readiness(health.status.state);
+    service.admission.readiness = health.status.state;
   }
   if (health.status.state != service.reported.status.state && !service.on_ready) {
     if (now < service.next_report_at) {
@@ -275,7 +273,7 @@ void supervisor::wind_down(time_point deadline, const std::shared_ptr<void>& pen
   stopping_ = true;
   for (auto& [key, service] : services_)
     for (auto& instance : service->instances) {
-      instance.lifecycle.on_stop();
+      instance.backoff.cancel_restart();
       if (instance.actor && instance.handler != nullptr)
         instance.queue->post(
             [handler = instance.handler, deadline, pending] { handler->wind_down(deadline, pending); });
@@ -286,20 +284,17 @@ void supervisor::stop() {
   stopping_ = true;
   for (auto& [key, service] : services_) {
     const auto guard = service->lock();
-    service->admission.lifecycle().on_stop();
+    service->admission.phase = phase::down;
     service->shared_state.stopping = true;
     for (auto& instance : service->instances) {
-      instance.lifecycle.on_stop();
+      instance.backoff.cancel_restart();
       if (instance.actor) instance.actor->request_exit();
     }
   }
 }
 
 bool supervisor::have_all_exited() const {
-  return std::all_of(services_.begin(), services_.end(), [](const auto& entry) {
-    return std::none_of(entry.second->instances.begin(), entry.second->instances.end(),
-                        [](const auto& instance) { return static_cast<bool>(instance.actor); });
-  });
+  return std::ranges::none_of(services_, [](const auto& entry) { return has_running_actor(*entry.second); });
 }
 
 void supervisor::collect_stats(std::vector<service_report>& services, time_point now) const {

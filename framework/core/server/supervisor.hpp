@@ -1,6 +1,6 @@
 // Supervises the services of a node: starts their actors, monitors them, and restarts those that crash.
 //
-// A crashed instance restarts after a backoff (admission/service_lifecycle.hpp). While all instances of a
+// A crashed instance restarts after a backoff (admission/restart_backoff.hpp). While all instances of a
 // service are down, its requests are rejected unexecuted. A service whose first construction fails is removed
 // instead of restarted.
 //
@@ -58,6 +58,8 @@ class supervisor {
   /// the first, the service is already running elsewhere, so an instance whose constructor throws is
   /// restarted instead.
   void host(const std::shared_ptr<hosted_service>& service, std::function<void(result<void>)> on_ready);
+  /// Calls `change` with the locked record of `service`. Returns false if the service is not hosted.
+  bool update(std::string_view service, const std::function<void(hosted_service&)>& change);
   /// Sets the injected fault of `service`. Fails with `NOT_FOUND` if the service is not hosted.
   result<void> set_fault(std::string_view service, const admission::injected_fault& fault);
 
@@ -94,10 +96,10 @@ class supervisor {
   /// Handles an instance that crashed or could not start. If the service has run before, schedules a restart.
   /// Otherwise fails the pending `host` call and destroys `service`.
   void handle_failure(hosted_service& service, service_instance& instance, const std::string& reason);
-  void on_instance_started(const std::string& name, service_instance& instance, request_handler* handler);
+  void on_instance_started(hosted_service& service, service_instance& instance, request_handler* handler);
   /// Launches all instances but the first, and completes the pending `host` call.
   void finish_hosting(hosted_service& service);
-  void on_readiness_changed(const std::string& name, service_instance& instance, readiness_status status);
+  void on_readiness_changed(hosted_service& service, service_instance& instance, readiness_status status);
   /// Applies the readiness of the service's instances to admission control, and reports the service's health
   /// if it has changed.
   void update_health(hosted_service& service, time_point now);

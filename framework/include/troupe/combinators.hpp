@@ -5,7 +5,8 @@
 // An operation that loses a race or times out is abandoned. A task is destroyed at the `co_await` where it is
 // suspended: the destructors of its local variables run, and the rest of its code does not. A `readOnly` call
 // is cancelled. Any other call, and a job that has started on another thread, runs to its end, and its result
-// is discarded. See framework/docs/guides/coroutines.md.
+// is discarded. A job of `on_thread` or `on_pool` keeps the task's locks until then.
+// See framework/docs/guides/coroutines.md.
 #pragma once
 
 #include <cstddef>
@@ -18,6 +19,7 @@
 #include <variant>
 #include <vector>
 
+#include <troupe/detail/api/await_state.hpp>
 #include <troupe/fallible.hpp>
 #include <troupe/result.hpp>
 #include <troupe/task.hpp>
@@ -197,15 +199,19 @@ Variant take_winner(Tasks& tasks, std::size_t winner, std::index_sequence<Index.
   return std::move(*first);
 }
 
-// Both functions move the tasks from their parameters into a local variable. A local is destroyed when the
-// coroutine finishes, but a parameter would keep the losers running until the frame is destroyed.
+template <class T>
+void abandon_if_unfinished(task<T>& entrant) {
+  const abandonment scope;
+  if (!entrant.done()) entrant = {};
+}
 
 template <class... T>
 task<std::variant<await_value<task<T>>...>> race(task<T>... entrants) {
   task_group group(1);
   (group.add(entrants), ...);
-  std::tuple<task<T>...> tasks(std::move(entrants)...);
   co_await group;
+  (abandon_if_unfinished(entrants), ...);
+  std::tuple<task<T>...> tasks(std::move(entrants)...);
   co_return take_winner<std::variant<await_value<task<T>>...>>(tasks, group.last_finished(),
                                                                std::index_sequence_for<T...>());
 }
@@ -217,6 +223,7 @@ task<when_any_result<await_value<task<T>>>> race_range(std::vector<task<T>> entr
   auto tasks = std::move(entrants);
   for (auto& member : tasks) group.add(member);
   co_await group;
+  for (auto& member : tasks) abandon_if_unfinished(member);
   const auto winner = group.last_finished();
   co_return when_any_result<await_value<task<T>>>{winner, take_value(tasks[winner])};
 }

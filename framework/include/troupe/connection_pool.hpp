@@ -36,8 +36,8 @@ struct connection_pool_options {
 /// block.
 template <class Connection>
 concept poolable_connection = requires(Connection& connection) {
-  /// Returns false if the connection is broken or inside a transaction. Called before each reuse and after
-  /// each job, so it should not wait for the server.
+  /// Returns false if the connection is broken. Throws if a transaction is open, which fails the job that
+  /// left it open. Called before each reuse and after each job, so it should not wait for the server.
   { connection.is_reusable() } -> std::same_as<bool>;
   /// Makes the running job fail soon. Called from a second thread 100 ms after the handler has stopped
   /// waiting, and every 100 ms until the job ends. It may do nothing, and its exceptions are ignored.
@@ -88,7 +88,7 @@ auto to_owned(Value&& value) {
 /// A bounded pool of connections, which are opened on demand. It is thread-safe and copies share the
 /// connections, so all services and virtual actors of a node can use one pool.
 ///
-/// A connection is closed if its job throws or is interrupted, or if `is_reusable` returns false. Neither an
+/// A connection is closed if its job throws or is interrupted, or if `is_reusable` fails. Neither an
 /// open transaction nor a late cancellation can therefore reach the next job.
 template <poolable_connection Connection>
 class connection_pool {

@@ -181,9 +181,9 @@ class context {
   /// Like the overload above, but the message is not public, because an `error` may come from anywhere.
   void fail(const error& failure);
   /// Fails the request with the error of a downstream call, including whether that error advises against a
-  /// retry and whether its message is public. Its typed details are passed on only if this method declares
-  /// the same error type, and its headers and trailers never are. This is a template so that
-  /// `fail({code, message})` unambiguously selects the `error` overload.
+  /// retry. Its message is not public, because it was written for another caller. Its typed details are
+  /// passed on only if this method declares the same error type, and its headers and trailers never are. This
+  /// is a template so that `fail({code, message})` unambiguously selects the `error` overload.
   template <std::same_as<call_error> CallError>
   void fail(const CallError& failure) {
     fail_with_advice(failure);

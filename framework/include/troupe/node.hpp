@@ -140,7 +140,7 @@ class node {
   /// Selects a built-in policy. A replica's score is a weighted combination of terms, and `weights` changes
   /// the weights of the terms that it lists. Returns `invalid_argument` if a setting is invalid.
   result<void> set_policy(std::string_view service, balancing::policy_kind kind,
-                          std::vector<weight_setting> weights = {});
+                          const std::vector<weight_setting>& weights = {});
   /// Installs a custom policy. Before it returns, this function calls `make_policy` once for each event loop.
   /// Each policy runs on its loop, so it must not block. Returns `invalid_argument` if `make_policy` is null
   /// or returns null.
@@ -190,7 +190,6 @@ class node {
   void on_shutdown_request(const std::function<void(const std::string& reason)>& callback);
 
  private:
-  friend class program_run;
   friend class node_access;
 
   void host_service(const interface_descriptor& interface, const service_config& config,

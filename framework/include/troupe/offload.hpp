@@ -163,7 +163,8 @@ template <class Work>
 task<std::invoke_result_t<Work&>> offload(Work work, pool_kind pool) {
   using outcome = work_outcome<Work>;
   const oneshot<typename outcome::outcome_type> done;
-  offloaded_job job = [done,
+  const abandonment::job_link link;
+  offloaded_job job = [done, locks = link.inherited,
                        shared_work = std::make_shared<Work>(std::move(work))](std::exception_ptr failure) {
     done.set(failure ? typename outcome::outcome_type(std::in_place_index<0>, std::move(failure))
                      : outcome::run(*shared_work));
@@ -182,8 +183,7 @@ task<std::invoke_result_t<Work&>> offload(Work work, pool_kind pool) {
 ///
 /// If all `server.max_blocking_threads` threads are busy, the job waits for one as for a permit of an
 /// `async_semaphore`. If that wait throws, the job has not run. It also throws `application_error` with
-/// RESOURCE_EXHAUSTED if 10,000 jobs are waiting. A stopping node waits for running
-/// jobs and discards queued ones.
+/// RESOURCE_EXHAUSTED if the queue is full. A stopping node waits for running jobs and discards queued ones.
 /// REQUIRES: called from a handler.
 template <class Work, class... Arguments>
 auto on_thread(Work&& work, Arguments&&... arguments) {

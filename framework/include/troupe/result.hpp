@@ -94,8 +94,9 @@ class [[nodiscard]] result {
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
   T operator*() && { return std::move(*this).value(); }
-  T* operator->() { return &value(); }
-  const T* operator->() const { return &value(); }
+  T* operator->() & { return &value(); }
+  const T* operator->() const& { return &value(); }
+  void operator->() const&& = delete;  // The pointer could dangle. Use `value()`, or store the result.
 
   const troupe::error& error() const {
     if (*this) bad_result_access::throw_no_error();

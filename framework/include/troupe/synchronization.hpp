@@ -43,7 +43,7 @@ class async_semaphore {
     explicit permit(std::shared_ptr<const void> held) : held_(std::move(held)) {}
     permit(permit&&) noexcept = default;
     permit& operator=(permit&&) = delete;
-    ~permit() = default;
+    ~permit() { detail::abandonment::release(std::move(held_)); }
 
    private:
     std::shared_ptr<const void> held_;

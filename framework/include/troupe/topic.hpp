@@ -50,8 +50,11 @@ constexpr std::uint64_t topic_type_id() {
 /// Passes the struct in `message` to `read`. Throws `call_failed` if it is malformed or has another type.
 void read_topic_message(const topics::Message& message, std::uint64_t type_id, read_function read);
 
-/// Returns the parameter `after` of a call to `troupe.Topic.subscribe`.
+inline constexpr const char* start_position_header = "start-position";
+/// Returns the position after which a call to `troupe.Topic.subscribe` reads.
 std::uint64_t subscribed_after(call_record& call);
+/// Throws `call_failed` unless the start marker has the `position` at which the subscription was opened.
+void check_start_marker(const topics::Message& marker, std::uint64_t position);
 
 }  // namespace detail
 
@@ -86,8 +89,7 @@ class [[nodiscard]] subscription : private stream_response<void, topics::Message
   /// If a message is not a valid `T`, it throws `call_failed` with DATA_LOSS, and the next call continues
   /// after that message.
   awaiter next() { return {*this}; }
-  /// Returns the value for `subscribe_options::after` with which a new subscription continues this one. If
-  /// this one started without a position, the value is 0 until the first call of `next` has learned it.
+  /// Returns the value for `subscribe_options::after` with which a new subscription continues this one.
   std::uint64_t position() const { return position_; }
 
  private:
@@ -99,8 +101,8 @@ class [[nodiscard]] subscription : private stream_response<void, topics::Message
     co_return std::nullopt;
   }
   next_message accept(topics::Message& item) {
+    if (item.is_start) return detail::check_start_marker(item, position_), std::nullopt;
     position_ = item.position;
-    if (item.is_start) return std::nullopt;
     topic_message<T> message{T(), item.position, {}};
     message.published += std::chrono::microseconds(item.published_micros);
     detail::read_topic_message(item, detail::topic_type_id<T>(), [&](auto source, auto& budget) {
@@ -120,7 +122,10 @@ class topic {
   // All instances of a generic struct have the same id, so the topic could not tell them apart.
   static_assert(detail::non_generic_struct<T> || std::same_as<T, std::string>,
                 "the messages of a topic must be std::string, or a struct from a schema that is not generic");
-  static_assert(detail::check_storable<T>());
+  static_assert(
+      !requires { detail::value_traits<T>::is_uncommitted; },
+      "this type's fields can move whenever its .proto file changes, so stored values would be "
+      "misread; run `troupe idl import` on that file, and commit the schema");
 
  public:
   /// `caller` makes the calls. It is a `node`, a `context` or a `testing::cluster`.

@@ -53,7 +53,8 @@ TEST_CASE("an uncaught exception on a framework thread is reported and aborts th
   check_aborts("test thread", [](auto&) { os::start_thread("test thread", throw_test_error).join(); });
   check_aborts("event loop", [](auto& engine) { engine.loop().post([] { throw_test_error(); }); });
   check_aborts("worker pool", [](auto& engine) { engine.run_on_pool(throw_test_error); });
-  check_aborts("thread for blocking work", [](auto& engine) { (void)engine.run_blocking(throw_test_error); });
+  check_aborts("thread for blocking work",
+               [](auto& engine) { (void)engine.make_run_queue()->blocking_pool->submit(throw_test_error); });
 }
 
 TEST_CASE_FIXTURE(blocked_jobs,

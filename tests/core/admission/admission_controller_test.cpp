@@ -16,8 +16,7 @@ using action = admission_decision::kind;
 
 service_admission make_ready_service(const options& config = {}) {
   service_admission service(config);
-  service.lifecycle().on_launch({});
-  service.lifecycle().on_ready();
+  service.phase = admission::service_phase::serving;
   return service;
 }
 
@@ -64,15 +63,10 @@ TEST_CASE(
   node_fixture node;
   node.service = service_admission({});
   CHECK(node.rejection_reason() == reject_reason::starting);
-  node.service.lifecycle().on_launch(node.now);
-  CHECK(node.rejection_reason() == reject_reason::starting);
-  node.service.lifecycle().on_ready();
-  (void)node.service.lifecycle().on_crash(node.now);
+  node.service.phase = service_phase::down;
   CHECK(node.rejection_reason() == reject_reason::restarting);
-  node.service.lifecycle().on_launch(node.now);
+  node.service.phase = service_phase::serving;
   CHECK(node.rejection_reason() == std::nullopt);
-  node.service.lifecycle().on_stop();
-  CHECK(node.rejection_reason() == reject_reason::restarting);
   node.controller.drain(node.now + 5s);
   CHECK(node.rejection_reason() == reject_reason::draining);
   for (const auto reason : {reject_reason::draining, reject_reason::starting, reject_reason::restarting})
@@ -136,7 +130,7 @@ TEST_CASE("a request is redirected if the replica has reached the redirect thres
 
 TEST_CASE("an injected fault delays requests and fails or rejects the configured percentages") {
   node_fixture node;
-  node.service.set_fault({.delay = 20ms, .reject_percent = 20, .fail_percent = 30});
+  node.service.fault = {.delay = 20ms, .reject_percent = 20, .fail_percent = 30};
   int rejected = 0;
   int failed = 0;
   for (int i = 0; i < 2000; ++i) {

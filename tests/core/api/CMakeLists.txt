@@ -25,5 +25,6 @@ troupe_add_test(api
   SUITES slow)
 include(annotation_combinations.cmake)
 write_annotation_combinations("${CMAKE_CURRENT_BINARY_DIR}/combinations.capnp")
+set(_TROUPE_IDL_USES_PRECOMPILED OFF)
 troupe_add_idl(troupe_test_api feed.capnp grown.capnp odd_names.capnp ring.capnp waits.capnp
   "${CMAKE_CURRENT_BINARY_DIR}/combinations.capnp")

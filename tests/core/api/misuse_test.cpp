@@ -11,7 +11,9 @@
 
 #include <doctest/doctest.h>
 
+#include <troupe/combinators.hpp>
 #include <troupe/interceptor.hpp>
+#include <troupe/synchronization.hpp>
 #include <troupe/troupe.hpp>
 
 #include "core/api/lab.hpp"
@@ -273,4 +275,46 @@ TEST_CASE("on_thread fails with RESOURCE_EXHAUSTED while its queue is full") {
   test.released = true;
   CHECK(lab::eventually([&] { return succeeded == 5; }));
   CHECK(test.bench.relay("").result().wait());
+}
+
+namespace {
+
+task<> block_until_released(misuse_fixture& fixture) {
+  co_await on_thread([&fixture] { lab::eventually([&fixture] { return fixture.released.load(); }); });
+}
+
+task<> run_locked(async_mutex mutex, task<> work) {
+  const auto guard = co_await mutex.lock();
+  co_await std::move(work);
+}
+
+}  // namespace
+
+TEST_CASE("background jobs leave room for a request in the queue of on_thread") {
+  auto options = lab::options_of("server");
+  options.server.max_blocking_threads = 1;
+  tune(options).server.max_blocking_queue_size = 10;
+  misuse_fixture test(options);
+  test.current = [](context& ctx, misuse_fixture& fixture) -> task<> {
+    for (int i = 0; i < 20; ++i) ctx.spawn(block_until_released(fixture));
+    const auto release = [&]() -> task<> { co_return fixture.released.store(true); };
+    co_await when_all(on_thread([] {}), release());
+  };
+  CHECK(test.bench.relay("").timeout(1min).result().wait());
+}
+
+TEST_CASE("the job of an abandoned task keeps that task's locks until it ends, and no others") {
+  misuse_fixture test;
+  test.current = [](context&, misuse_fixture& fixture) -> task<> {
+    async_mutex with_job, without_job;
+    const auto wait_forever = []() -> task<> { co_await troupe::sleep(1h); };
+    co_await when_any(run_locked(with_job, block_until_released(fixture)),
+                      run_locked(without_job, wait_forever()), troupe::sleep(1ms));
+    const auto held = co_await with_timeout(5ms, with_job.lock()).result();
+    CHECK_FALSE(held);
+    co_await with_timeout(0ms, without_job.lock());
+    fixture.released = true;
+    if (!held) co_await with_job.lock();
+  };
+  CHECK(test.bench.relay("").timeout(1min).result().wait());
 }

@@ -158,6 +158,18 @@ const std::map<std::string, body_function> endless_waits = {
      }},
 };
 
+TEST_CASE("a flood of background tasks at a semaphore does not starve a request") {
+  CHECK(succeeds([](context& ctx, scenario&) -> task<> {
+    async_semaphore threads(1);
+    for (int i = 0; i < 300; ++i)
+      ctx.spawn([threads](context&) mutable -> task<> {
+        const auto permit = co_await threads.acquire();
+        co_await sleep(10ms);
+      });
+    for (int i = 0; i < 10; ++i) co_await with_timeout(200ms, threads.acquire());
+  }));
+}
+
 TEST_CASE("every wait ends when the call times out or the stream is cancelled") {
   for (const auto& entry : endless_waits) {
     CAPTURE(entry.first);

@@ -39,7 +39,7 @@ class fake_channel final : public router::channel {
     wire::reply_envelope reply;
     reply.results().setAs<capnp::Text>(text);
     auto message = wire::open(wire::copy_to_frame(reply.message()), {}).value();
-    const auto results = wire::read_reply(*message)->results;
+    const auto results = wire::read_reply(*message).value().results;
     held[index]->succeed(std::move(message), results);
     router::outgoing_call::finish(std::exchange(held[index], nullptr));
   }
@@ -116,13 +116,13 @@ task<> await_quorum(std::size_t quorum, std::vector<any_call> calls, std::vector
   results.emplace_back("end");
 }
 
-using strings = std::vector<std::string>;
+using text_list = std::vector<std::string>;
 
 }  // namespace
 
 TEST_CASE("when_all starts all calls before it waits and returns the responses in call order") {
   fake_actor actor;
-  strings results;
+  text_list results;
   auto handler = await_all(actor.make_calls(3), results);
   actor.start(handler);
   REQUIRE(actor.channel->held.size() == 3);
@@ -132,14 +132,14 @@ TEST_CASE("when_all starts all calls before it waits and returns the responses i
   CHECK(results.empty());
   actor.channel->respond(1, "b");
   actor.run_turns();
-  CHECK(results == strings{"a", "b", "c", "end"});
+  CHECK(results == text_list{"a", "b", "c", "end"});
   CHECK(handler.done());
   CHECK(actor.are_all_calls_destroyed());
 }
 
 TEST_CASE("when_all keeps waiting for the other calls after one fails") {
   fake_actor actor;
-  strings results;
+  text_list results;
   auto handler = await_all(actor.make_calls(2), results);
   actor.start(handler);
   actor.channel->fail(0, "nobody there");
@@ -147,31 +147,31 @@ TEST_CASE("when_all keeps waiting for the other calls after one fails") {
   CHECK(results.empty());
   actor.channel->respond(1, "b");
   actor.run_turns();
-  CHECK(results == strings{"failed: nobody there", "b", "end"});
+  CHECK(results == text_list{"failed: nobody there", "b", "end"});
   CHECK(actor.are_all_calls_destroyed());
 }
 
 TEST_CASE("when_all completes immediately if there are no calls") {
   fake_actor actor;
-  strings results;
+  text_list results;
   auto handler = await_all({}, results);
   actor.start(handler);
-  CHECK(results == strings{"end"});
+  CHECK(results == text_list{"end"});
 }
 
 TEST_CASE("when_all handles calls that complete while they are being submitted") {
   fake_actor actor;
   actor.channel->respond_immediately = true;
-  strings results;
+  text_list results;
   auto handler = await_all(actor.make_calls(2), results);
   actor.start(handler);
   actor.run_turns();
-  CHECK(results == strings{"at once", "at once", "end"});
+  CHECK(results == text_list{"at once", "at once", "end"});
 }
 
 TEST_CASE("when_all with separate arguments returns a tuple") {
   fake_actor actor;
-  strings results;
+  text_list results;
   auto handler = await_both(actor.make_call(), actor.make_call(), results);
   actor.start(handler);
   actor.channel->respond(1, "second");
@@ -179,13 +179,13 @@ TEST_CASE("when_all with separate arguments returns a tuple") {
   CHECK(results.empty());
   actor.channel->respond(0, "first");
   actor.run_turns();
-  CHECK(results == strings{"first", "second", "end"});
+  CHECK(results == text_list{"first", "second", "end"});
   CHECK(actor.are_all_calls_destroyed());
 }
 
 TEST_CASE("destroying a handler that waits in when_all leaks no calls") {
   fake_actor actor;
-  strings results;
+  text_list results;
   {
     auto vector_handler = await_all(actor.make_calls(2), results);
     auto tuple_handler = await_both(actor.make_call(), actor.make_call(), results);
@@ -204,7 +204,7 @@ TEST_CASE("destroying a handler that waits in when_all leaks no calls") {
 
 TEST_CASE("when_quorum cancels the remaining calls once the quorum is reached") {
   fake_actor actor;
-  strings results;
+  text_list results;
   auto handler = await_quorum(2, actor.make_calls(3), results);
   actor.start(handler);
   actor.channel->respond(2, "c");
@@ -212,7 +212,7 @@ TEST_CASE("when_quorum cancels the remaining calls once the quorum is reached") 
   CHECK(results.empty());
   actor.channel->respond(0, "a");
   actor.run_turns();
-  CHECK(results == strings{"a", "-", "c", "end"});
+  CHECK(results == text_list{"a", "-", "c", "end"});
   CHECK(actor.channel->cancelled == 1);
   actor.run_turns();
   CHECK(actor.are_all_calls_destroyed());
@@ -220,7 +220,7 @@ TEST_CASE("when_quorum cancels the remaining calls once the quorum is reached") 
 
 TEST_CASE("when_quorum cancels the remaining calls once the quorum is unreachable") {
   fake_actor actor;
-  strings results;
+  text_list results;
   auto handler = await_quorum(2, actor.make_calls(3), results);
   actor.start(handler);
   actor.channel->fail(0, "away");
@@ -228,7 +228,7 @@ TEST_CASE("when_quorum cancels the remaining calls once the quorum is unreachabl
   CHECK(results.empty());
   actor.channel->fail(1, "gone");
   actor.run_turns();
-  CHECK(results == strings{"failed: away", "failed: gone", "-", "end"});
+  CHECK(results == text_list{"failed: away", "failed: gone", "-", "end"});
   CHECK(actor.channel->cancelled == 1);
   actor.run_turns();
   CHECK(actor.are_all_calls_destroyed());
@@ -237,18 +237,18 @@ TEST_CASE("when_quorum cancels the remaining calls once the quorum is unreachabl
 TEST_CASE("when_quorum handles immediate responses and a quorum of zero or more than all calls") {
   fake_actor actor;
   actor.channel->respond_immediately = true;
-  strings results;
+  text_list results;
   auto first = await_quorum(0, actor.make_calls(2), results);
   actor.start(first);
-  CHECK(results == strings{"-", "-", "end"});
+  CHECK(results == text_list{"-", "-", "end"});
   auto second = await_quorum(1, actor.make_calls(2), results = {});
   actor.start(second);
   actor.run_turns();
-  CHECK(results == strings{"at once", "-", "end"});
+  CHECK(results == text_list{"at once", "-", "end"});
   auto all = await_quorum(9, actor.make_calls(2), results = {});
   actor.start(all);
   actor.run_turns();
-  CHECK(results == strings{"-", "-", "end"});
+  CHECK(results == text_list{"-", "-", "end"});
 }
 
 TEST_CASE("a handler cannot ignore the failure of a call, also inside a combinator") {
@@ -272,7 +272,7 @@ TEST_CASE("a handler cannot ignore the failure of a call, also inside a combinat
 
 TEST_CASE("when_quorum yields the values that make up the quorum, and fails if it has too few calls") {
   fake_actor actor;
-  strings results;
+  text_list results;
   const auto collect = [&](int calls) -> task<> {
     for (const auto& reply : co_await when_quorum(2, actor.make_calls(calls)))
       results.push_back(text_of(reply));
@@ -283,14 +283,14 @@ TEST_CASE("when_quorum yields the values that make up the quorum, and fails if i
   actor.channel->respond(2, "c");
   actor.channel->respond(0, "a");
   actor.run_turns();
-  CHECK(results == strings{"a", "c"});
+  CHECK(results == text_list{"a", "c"});
   actor.start(impossible);
   CHECK(impossible.failure());
 }
 
 TEST_CASE("destroying a handler that waits in when_quorum cancels all of its calls") {
   fake_actor actor;
-  strings results;
+  text_list results;
   {
     auto handler = await_quorum(1, actor.make_calls(3), results);
     actor.start(handler);

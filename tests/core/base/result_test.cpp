@@ -17,6 +17,14 @@ result<int> half_of(int number) {
   return number / 2;
 }
 
+template <class Result>
+concept has_arrow = requires {
+  std::declval<Result>()->size();
+};
+
+static_assert(has_arrow<result<std::string>&> && has_arrow<const result<std::string>&>);
+static_assert(!has_arrow<result<std::string>>, "a loop over a member of a temporary result would dangle");
+
 }  // namespace
 
 TEST_CASE("a result holds either a value or an error") {

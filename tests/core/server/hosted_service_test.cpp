@@ -9,11 +9,9 @@ using namespace troupe::server;
 TEST_CASE("a service report contains the counters and timings and the number of restarts") {
   hosted_service service({.name = "shop.Cart", .interface_id = 7, .config = {.runs_on = placement::thread}});
   time_point now{1000s};
-  service.instances[0].lifecycle.on_launch(now);
-  service.instances[0].lifecycle.on_ready();
-  (void)service.instances[0].lifecycle.on_crash(now);
-  service.admission.lifecycle().on_launch(now);
-  service.admission.lifecycle().on_ready();
+  service.instances[0].backoff.on_launch(now);
+  (void)service.instances[0].backoff.on_crash(now);
+  service.admission.phase = admission::service_phase::serving;
   admission::admission_controller controller(1);
   for (int i = 0; i < 3; ++i) (void)controller.admit(service.admission, {});
   controller.release(service.admission, {.work = 1, .concurrency = 1}, admission::request_outcome::failed);
@@ -30,7 +28,8 @@ TEST_CASE("a service report contains the counters and timings and the number of 
   CHECK(report.limit == 20'000);
   CHECK(report.counters.requests == 3);
   CHECK(report.counters.failed == 1);
-  CHECK(report.counters.total_rejected() == 1);
+  CHECK(report.counters.rejected[static_cast<std::size_t>(admission::reject_reason::in_flight_limit)].count ==
+        1);
   CHECK(report.restarts == 1);
   CHECK(to_millis(report.queue_delay) == doctest::Approx(2).epsilon(.01));
   CHECK(to_millis(report.service_time) == doctest::Approx(30).epsilon(.01));

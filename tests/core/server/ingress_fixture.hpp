@@ -62,7 +62,6 @@ class ingress_fixture {
         std::make_unique<hosted_service>(service_spec{.name = service_name, .authorizer = echo_authorizer()});
     echo = service.get();
     echo->instances[0].queue = std::make_shared<runtime::run_queue>();
-    echo->admission.lifecycle().on_launch(runtime::now());
     services.emplace(wire::service_key_of(service_name), std::move(service));
     io.on_loop([&] {
       dispatcher.open([] {}, [] {});

@@ -57,7 +57,7 @@ TEST_CASE("an incompatible hello gets an error and its connection is closed") {
 
 TEST_CASE("a connection that does not start with a hello is closed without a response") {
   ingress_fixture fixture;
-  fixture.echo->admission.lifecycle().on_ready();
+  fixture.echo->admission.phase = admission::service_phase::serving;
   auto& pending_client = fixture.dial();
   SUBCASE("the first frame is a request") { fixture.send_request(pending_client, 1); }
   SUBCASE("the first frame is a ping") { fixture.send(pending_client, encode(wire::ping{1})); }
@@ -143,7 +143,7 @@ TEST_CASE("a ping gets a pong with the same number") {
 
 TEST_CASE("the response to a load query has the total load and the share of the querying client") {
   ingress_fixture fixture;
-  fixture.echo->admission.lifecycle().on_ready();
+  fixture.echo->admission.phase = admission::service_phase::serving;
   auto& client = fixture.join();
   fixture.send_request(fixture.join(valid_hello(8)), 1);
   fixture.send_request(client, 1);
@@ -170,7 +170,7 @@ TEST_CASE("a load query for an unavailable service gets no response") {
 
 TEST_CASE("a request reaches its service's queue and the response returns on the same connection") {
   ingress_fixture fixture;
-  fixture.echo->admission.lifecycle().on_ready();
+  fixture.echo->admission.phase = admission::service_phase::serving;
   auto& other_client = fixture.join(valid_hello(8));
   auto& client = fixture.join();
   fixture.send_request(client, 5);
@@ -209,7 +209,7 @@ TEST_CASE("a request for an unknown service is rejected and the connection stays
 
 TEST_CASE("a cancel frame affects only the named attempt on its own connection") {
   ingress_fixture fixture;
-  fixture.echo->admission.lifecycle().on_ready();
+  fixture.echo->admission.phase = admission::service_phase::serving;
   auto& client = fixture.join();
   auto& other_client = fixture.join(valid_hello(8));
   fixture.send_request(client, 5);
@@ -228,7 +228,7 @@ TEST_CASE("a cancel frame affects only the named attempt on its own connection")
 
 TEST_CASE("closing a connection cancels all of its requests in flight") {
   ingress_fixture fixture;
-  fixture.echo->admission.lifecycle().on_ready();
+  fixture.echo->admission.phase = admission::service_phase::serving;
   auto& client = fixture.join();
   auto& other_client = fixture.join(valid_hello(8));
   fixture.send_request(client, 5);
@@ -390,7 +390,7 @@ TEST_CASE("the server stops reading from a client until that client reads its re
 
 TEST_CASE("in-process requests and cancellations need no connection") {
   ingress_fixture fixture;
-  fixture.echo->admission.lifecycle().on_ready();
+  fixture.echo->admission.phase = admission::service_phase::serving;
   const auto send_local = [&](const wire::outgoing_message& message) {
     auto frame = wire::copy_to_frame(message);
     REQUIRE(fixture.server_ingress->local_requests()->put(frame));

@@ -7,7 +7,7 @@
 
 #include "server/backpressure_queue.hpp"
 #include "server/caller_metrics.hpp"
-#include "server/peer_table.hpp"
+#include "server/connection_registry.hpp"
 
 using namespace troupe;
 using namespace troupe::server;
@@ -134,32 +134,42 @@ TEST_CASE("waiting producers resume in batches starting with the oldest and poll
   CHECK(queue.next_poll() == never);
 }
 
+namespace {
+
+/// The ids of the connections start at 1.
+auto connect_peer(connection_registry& peers, const std::string& name, const endpoint& source) {
+  return peers.complete_handshake(peers.add(source).value().id, name, source);
+}
+
+}  // namespace
+
 TEST_CASE("a peer and an address may each use half of the connections") {
   const auto address = *parse_endpoint("10.0.0.1:1"), other_address = *parse_endpoint("10.0.0.2:1");
-  peer_table peers({{.max_connections = 200}}, mebibyte, node_of());
-  for (int i = 0; i < 100; ++i) REQUIRE(peers.add_connection("greedy", address));
-  CHECK(peers.add_connection("greedy", other_address).error().message.find("server.max_connections") !=
+  connection_registry peers({{.max_connections = 200}}, mebibyte, 1, node_of());
+  for (int i = 0; i < 100; ++i) REQUIRE(connect_peer(peers, "greedy", address));
+  CHECK(connect_peer(peers, "greedy", other_address).error().message.find("server.max_connections") !=
         std::string::npos);
-  CHECK_FALSE(peers.add_connection(peer_table::name_of(nullptr, {1}, address), address));
-  CHECK(peers.add_connection("late", other_address));
-  peers.remove_connection("greedy", address);
-  CHECK(peers.add_connection("greedy", address));
+  CHECK_FALSE(connect_peer(peers, connection_registry::peer_name(nullptr, {1}, address), address));
+  CHECK(connect_peer(peers, "late", other_address));
+  peers.remove(1, "greedy", address);
+  CHECK(connect_peer(peers, "greedy", address));
 }
 
 TEST_CASE("a peer's budget survives a reconnect and is removed once it is unused") {
   const auto address = *parse_endpoint("10.0.0.1:1");
   const principal certificate{"shop", "client", "ann"};
-  const auto name = peer_table::name_of(&certificate, {1}, address);
-  CHECK(name == peer_table::name_of(&certificate, {2}, *parse_endpoint("10.0.0.2:1")));
-  peer_table peers({}, mebibyte, node_of());
-  auto running = charge_peer(peers.add_connection(name, address).value(), &peer_budget::requests, 5);
-  peers.remove_connection(name, address);
+  const auto name = connection_registry::peer_name(&certificate, {1}, address);
+  CHECK(name == connection_registry::peer_name(&certificate, {2}, *parse_endpoint("10.0.0.2:1")));
+  connection_registry peers({}, mebibyte, 1, node_of());
+  auto running = charge_peer(connect_peer(peers, name, address).value(), &peer_budget::requests, 5);
+  peers.remove(1, name, address);
   peers.prune();
-  CHECK(peers.add_connection(name, address).value()->requests.used() == 5);
-  peers.remove_connection(name, address);
+  const std::weak_ptr<peer_budget> budget = connect_peer(peers, name, address).value();
+  CHECK(budget.lock()->requests.used() == 5);
+  peers.remove(2, name, address);
   running = {};
   peers.prune();
-  CHECK(peers.size() == 0);
+  CHECK(budget.expired());
 }
 
 TEST_CASE("invalid and excess caller names are counted under one shared name") {

@@ -40,8 +40,7 @@ struct dispatcher_fixture {
               .authorizer = std::move(methods),
               .choose_instance = std::move(choose_instance)}) {
     echo.instances[0].queue = std::make_shared<runtime::run_queue>();
-    echo.admission.lifecycle().on_launch(runtime::now());
-    echo.admission.lifecycle().on_ready();
+    echo.admission.phase = admission::service_phase::serving;
     local.caller = std::make_shared<const sender>(sender{{{7}, {1}}, "shop-1"});
     dispatcher.open([] {}, [this] { ++drain_notifications; });
   }
@@ -244,7 +243,9 @@ TEST_CASE("a request that the queue rejects is released and counted by reason") 
   CHECK(fixture.last_reply().load.has(rpc::load_flag::overloaded));
   CHECK(fixture.last_failure().outcome == rpc::attempt_outcome::rejected);
   const auto& counters = fixture.echo.admission.counters();
-  CHECK(counters.total_rejected() == 1);
+  for (std::size_t i = 0; i < counters.rejected.size(); ++i)
+    CHECK(counters.rejected[i].count ==
+          (i == static_cast<std::size_t>(admission::reject_reason::queue_timeout) ? 1 : 0));
   CHECK(counters.expired == 0);
   CHECK(counters.rejected[static_cast<std::size_t>(admission::reject_reason::queue_timeout)].latest.count ==
         12);
@@ -252,7 +253,7 @@ TEST_CASE("a request that the queue rejects is released and counted by reason") 
 
 TEST_CASE("an injected fault delays or fails requests") {
   dispatcher_fixture fixture;
-  fixture.echo.admission.set_fault({.delay = 50ms});
+  fixture.echo.admission.fault = {.delay = 50ms};
   fixture.send();
   CHECK(fixture.take_queued().empty());
   CHECK(fixture.wake_time == fixture.dispatcher.next_delivery());
@@ -265,7 +266,7 @@ TEST_CASE("an injected fault delays or fails requests") {
     REQUIRE(delayed.size() == 1);
     CHECK(delayed[0]->head.as_queued().arrived == delayed[0]->head.arrived + 50ms);
   }
-  fixture.echo.admission.set_fault({.fail_percent = 100});
+  fixture.echo.admission.fault = {.fail_percent = 100};
   fixture.send();
   CHECK(fixture.last_failure().outcome == rpc::attempt_outcome::responded);
   CHECK(fixture.echo.admission.counters().failed == 1);
@@ -273,7 +274,7 @@ TEST_CASE("an injected fault delays or fails requests") {
 
 TEST_CASE("an injected delay is reported as suspension, so that callers learn to avoid the replica") {
   dispatcher_fixture fixture;
-  fixture.echo.admission.set_fault({.delay = 50ms});
+  fixture.echo.admission.fault = {.delay = 50ms};
   fixture.send();
   fixture.dispatcher.deliver_due(fixture.wake_time);
   const auto requests = fixture.take_queued();

@@ -50,7 +50,7 @@ inline std::unique_ptr<incoming_request> make_request(const request_params& para
 /// failed.
 inline wire::failure failure_of(incoming_request& request) {
   const wire::message message(wire::copy_to_frame(request.response.envelope.message()), wire::frame_limits{});
-  auto failed = wire::read_reply(message)->failed.value();
+  auto failed = wire::read_reply(message).value().failed.value();
   failed.message = {};
   return failed;
 }

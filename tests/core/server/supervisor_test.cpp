@@ -22,7 +22,7 @@ namespace {
 
 using namespace troupe;
 using namespace troupe::server;
-using phase = admission::service_lifecycle::phase;
+using phase = admission::service_phase;
 
 constexpr auto echo_name = "test.Echo";
 
@@ -92,9 +92,7 @@ class supervisor_fixture {
     return *start_result;
   }
   phase current_phase() {
-    return run_on_host([&] {
-      return find_service(services().services(), echo_name)->admission.lifecycle().current_phase();
-    });
+    return run_on_host([&] { return find_service(services().services(), echo_name)->admission.phase; });
   }
   /// Crashes the service by throwing from its actor. Returns a lower and an upper bound for the time of the
   /// crash.
@@ -197,12 +195,12 @@ TEST_CASE("a crashed service restarts after 100 ms and the delay doubles with ea
   for (const auto delay : {100ms, 200ms, 400ms}) {
     CAPTURE(delay.count());
     const auto [before, after] = fixture.crash();
-    CHECK(fixture.current_phase() == phase::waiting_to_restart);
+    CHECK(fixture.current_phase() == phase::down);
     const auto due = fixture.next_restart();
     CHECK(due >= before + delay);
     CHECK(due <= after + delay);
     fixture.restart_due(due - 1ns);
-    CHECK(fixture.current_phase() == phase::waiting_to_restart);
+    CHECK(fixture.current_phase() == phase::down);
     fixture.restart_due(due);
     CHECK(fixture.current_phase() == phase::serving);
     CHECK(fixture.next_restart() == never);
@@ -210,6 +208,20 @@ TEST_CASE("a crashed service restarts after 100 ms and the delay doubles with ea
   }
   CHECK(fixture.reports().at(0).restarts == 3);
   CHECK(fixture.constructor_threads.size() == 4);
+}
+
+TEST_CASE("each launch of a service gets its own copy of the constructor's arguments") {
+  supervisor_fixture fixture;
+  auto service = fixture.spec();
+  service.make_handler = [uses = 0](std::size_t) mutable {
+    ++uses;
+    CHECK(uses == 1);
+    return std::make_unique<idle_handler>();
+  };
+  REQUIRE(fixture.start(std::move(service)));
+  fixture.crash();
+  fixture.restart_due(fixture.next_restart());
+  CHECK(fixture.is_running());
 }
 
 TEST_CASE("a service with a dedicated thread keeps that thread across restarts") {
@@ -229,7 +241,7 @@ TEST_CASE("a service whose constructor throws during a restart is restarted agai
   fixture.constructor_throws = true;
   fixture.restart_due(fixture.next_restart());
   REQUIRE(fixture.eventually([&] { return fixture.host.exit_count == 2; }));
-  CHECK(fixture.current_phase() == phase::waiting_to_restart);
+  CHECK(fixture.current_phase() == phase::down);
   fixture.constructor_throws = false;
   fixture.restart_due(fixture.next_restart());
   CHECK(fixture.is_running());
@@ -273,7 +285,7 @@ TEST_CASE("a stopped supervisor stops all services and starts no new ones") {
   REQUIRE(fixture.eventually([&] { return fixture.services().have_all_exited(); }));
   fixture.restart_due(never - 1ns);
   CHECK(fixture.run_on_host([&] { return fixture.services().have_all_exited(); }));
-  CHECK(fixture.current_phase() == phase::stopped);
+  CHECK(fixture.current_phase() == phase::down);
   const auto late = fixture.start(fixture.spec());
   REQUIRE_FALSE(late);
   CHECK(late.error().code == code::unavailable);

@@ -2,15 +2,21 @@
 
 #include <atomic>
 #include <future>
+#include <map>
+#include <mutex>
 #include <utility>
 #include <vector>
 
+#include <caf/actor_addr.hpp>
 #include <caf/actor_registry.hpp>
+#include <caf/exit_reason.hpp>
+#include <caf/fwd.hpp>
 #include <caf/logger.hpp>
+#include <caf/scheduled_actor.hpp>
+#include <caf/send.hpp>
 
 #include <troupe/detail/caf_adapter.hpp>
 
-#include "actors/caf/user_actors.hpp"
 #include "base/os/thread.hpp"
 
 namespace troupe::runtime {
@@ -97,6 +103,45 @@ class executor_actor final : public caf_adapter::bound_actor {
 
 }  // namespace
 
+/// Tracks the CAF actors that an application spawns, so that the node can stop them. Thread-safe.
+///
+/// CAF counts its actors but cannot list them. The worker pool therefore shows this class each job, so that
+/// it sees an actor when the actor is scheduled for the first time. Detached and blocking actors do not run
+/// on the pool, so they are not tracked.
+class user_actors {
+ public:
+  /// Tracks `job` if it is an actor that has not run yet.
+  void observe(caf::resumable& job) {
+    if (!is_tracking.load(std::memory_order_relaxed) || job.subtype() != caf::resumable::scheduled_actor)
+      return;
+    auto& actor = static_cast<caf::scheduled_actor&>(job);
+    // Actors that are not registered are `hidden` ones, which belong to CAF.
+    if (actor.getf(caf::abstract_actor::is_initialized_flag) ||
+        !actor.getf(caf::abstract_actor::is_registered_flag))
+      return;
+    {
+      const std::lock_guard lock(mutex_);
+      actors_.emplace(actor.id(), actor.address());
+    }
+    actor.attach_functor([this, id = actor.id()] {
+      const std::lock_guard lock(mutex_);
+      actors_.erase(id);
+    });
+  }
+
+  /// Returns a copy, because sending to an actor may schedule it or release its last reference.
+  std::map<caf::actor_id, caf::actor_addr> list() {
+    const std::lock_guard lock(mutex_);
+    return actors_;
+  }
+
+  std::atomic<bool> is_tracking{false};
+
+ private:
+  std::mutex mutex_;
+  std::map<caf::actor_id, caf::actor_addr> actors_;  // weak references, so unreachable actors still exit
+};
+
 actor_system::actor_system(std::size_t pool_threads, const configurator& configure)
     : user_actors_(std::make_unique<user_actors>()) {
   constexpr std::size_t helper_threads = 3;  // CAF's clock, printer and logger
@@ -134,17 +179,18 @@ std::function<void()> actor_system::spawn(os::executor& target, std::function<ne
 }
 
 caf::actor_system& actor_system::share() {
-  user_actors_->start_tracking();
+  user_actors_->is_tracking = true;
   return *system_;
 }
 
-bool actor_system::is_shared() const { return user_actors_->is_tracking(); }
+bool actor_system::is_shared() const { return user_actors_->is_tracking; }
 
 void actor_system::stop_user_actors(bool force) {
-  user_actors_->send_exit_to_all(force ? caf::exit_reason::kill : caf::exit_reason::user_shutdown);
+  for (const auto& [id, address] : user_actors_->list())
+    caf::anon_send_exit(address, force ? caf::exit_reason::kill : caf::exit_reason::user_shutdown);
 }
 
-bool actor_system::has_user_actors() const { return !user_actors_->have_all_exited(); }
+bool actor_system::has_user_actors() const { return !user_actors_->list().empty(); }
 
 std::size_t actor_system::running_actors() const { return system_->registry().running(); }
 

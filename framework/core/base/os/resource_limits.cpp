@@ -1,11 +1,14 @@
 #include "base/os/resource_limits.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <fstream>
 #include <string>
 #include <vector>
 
+#include <malloc.h>
 #include <sched.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 namespace troupe::os {
@@ -63,6 +66,25 @@ std::uint64_t usable_memory() {
     for (const auto* const file : {"memory.max", "memory.limit_in_bytes"})
       if (std::uint64_t limit = 0; std::ifstream(directory / file) >> limit) bytes = std::min(bytes, limit);
   return bytes;
+}
+
+duration cpu_time() {
+  rusage usage{};
+  ::getrusage(RUSAGE_SELF, &usage);
+  return std::chrono::seconds(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
+         std::chrono::microseconds(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec);
+}
+
+std::uint64_t resident_bytes() {
+  std::uint64_t virtual_pages = 0, resident_pages = 0;
+  std::ifstream("/proc/self/statm") >> virtual_pages >> resident_pages;
+  return resident_pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+}
+
+void release_free_memory_before_copying(std::size_t bytes) {
+  if (bytes < (1u << 20)) return;
+  static const auto threshold = usable_memory() / 4 * 3;
+  if (resident_bytes() + 2 * bytes > threshold) (void)::malloc_trim(0);
 }
 
 }  // namespace troupe::os

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <stdexcept>
+#include <string>
 #include <system_error>
 #include <thread>
 #include <utility>
@@ -16,7 +17,9 @@ namespace troupe::os {
 class thread_error : public std::runtime_error {
  public:
   using runtime_error::runtime_error;
-  thread_error(const char* name, const std::system_error& cause);
+  thread_error(const char* name, const std::system_error& cause)
+      : std::runtime_error(std::string("cannot start the ") + name + ": " + cause.code().message() +
+                           "; check the limits on threads (ulimit -u, pids.max) and on memory") {}
 };
 
 /// Runs `body` on a new thread. An exception that escapes from `body` is reported and aborts the process.

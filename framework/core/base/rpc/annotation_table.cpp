@@ -1,7 +1,10 @@
 #include "base/rpc/annotation_table.hpp"
 
 #include <array>
+#include <type_traits>
 #include <utility>
+
+#include "base/strings.hpp"
 
 namespace troupe::rpc {
 
@@ -13,155 +16,54 @@ error wrong_type_error() {
       "the annotation's value has the wrong type; check that the schema imports Troupe's annotations.capnp"};
 }
 
-/// Reads `value` into an enum that has `count` values. Returns an error for a higher number, which may come
-/// from a schema that is newer than this program.
-template <class Enum>
-result<void> read_enum(const annotation_value& value, std::int64_t count, Enum& target) {
+/// Reads `value` into `Member`, which holds an enum with `Count` values. Returns an error for a higher
+/// number, which may come from a schema that is newer than this program.
+template <auto Member, class Enum, std::int64_t Count>
+result<void> read_enum(const annotation_value& value, method_traits& traits) {
   const auto* const number = std::get_if<std::int64_t>(&value);
   if (number == nullptr) return wrong_type_error();
-  if (*number < 0 || *number >= count)
+  if (*number < 0 || *number >= Count)
     return error{
         code::invalid_argument,
         "the schema may be newer than this program: unknown enumerant number " + std::to_string(*number)};
-  target = static_cast<Enum>(*number);
+  traits.*Member = static_cast<Enum>(*number);
   return {};
 }
 
-/// Reads a Bool into an enum with the values `off` and `on`.
-template <class Switch>
-result<void> read_switch(const annotation_value& value, Switch& target) {
+/// Reads a Bool into `Member`, which is a `bool` or an enum with the values `off` and `on`.
+template <auto Member>
+result<void> read_switch(const annotation_value& value, method_traits& traits) {
   const auto* const enabled = std::get_if<bool>(&value);
   if (enabled == nullptr) return wrong_type_error();
-  target = *enabled ? Switch::on : Switch::off;
+  traits.*Member = static_cast<std::remove_reference_t<decltype(traits.*Member)>>(*enabled);
   return {};
 }
 
-// --- idempotency ---------------------------------------------------------------------------------------
-
-std::string idempotency_expression(idempotency value) {
-  switch (value) {
-    case idempotency::none:
-      return "::troupe::rpc::idempotency::none";
-    case idempotency::idempotent:
-      return "::troupe::rpc::idempotency::idempotent";
-    case idempotency::read_only:
-      return "::troupe::rpc::idempotency::read_only";
-    case idempotency::exactly_once:  // cannot be declared
-      break;
-  }
-  return "";
+template <auto Member>
+std::string format_enum(const method_traits& traits) {
+  return std::string(to_string(traits.*Member));
 }
 
-constexpr declared_trait idempotency_trait = {
-    .name = "idempotency",
-    .member = "idempotency",
-    .annotation = 0xa3b5c8f1d2e49607,
-    .read = [](const annotation_value& value,
-               method_traits& traits) { return read_enum(value, 3, traits.idempotency); },
-    .format = [](const method_traits& traits) { return std::string(to_string(traits.idempotency)); },
-    .expression = [](const method_traits& traits) { return idempotency_expression(traits.idempotency); },
-};
-
-// --- hedge ---------------------------------------------------------------------------------------------
-
-result<void> read_hedge(const annotation_value& value, method_traits& traits) {
-  return read_switch(value, traits.hedge);
-}
-
-std::string hedge_text(const method_traits& traits) { return traits.hedge == hedging::on ? "on" : "off"; }
-
-constexpr declared_trait hedge_trait = {
-    .name = "hedge",
-    .member = "hedge",
-    .annotation = 0x8f2d6b1e4c7a9503,
-    .read = read_hedge,
-    .format = hedge_text,
-    .expression = [](const method_traits& traits) { return "::troupe::rpc::hedging::" + hedge_text(traits); },
-};
-
-// --- hedgeOnStall --------------------------------------------------------------------------------------
-
-std::string stall_hedge_text(const method_traits& traits) {
-  return traits.hedge_on_stall == stall_hedging::on ? "on" : "off";
-}
-
-constexpr declared_trait stall_hedge_trait = {
-    .name = "hedgeOnStall",
-    .member = "hedge_on_stall",
-    .annotation = 0x9c41e7d2b5a06f83,
-    .read = [](const annotation_value& value,
-               method_traits& traits) { return read_switch(value, traits.hedge_on_stall); },
-    .format = stall_hedge_text,
-    .expression =
-        [](const method_traits& traits) {
-          return "::troupe::rpc::stall_hedging::" + stall_hedge_text(traits);
-        },
-};
-
-// --- longPoll ------------------------------------------------------------------------------------------
-
-result<void> read_long_poll(const annotation_value& value, method_traits& traits) {
-  const auto* const enabled = std::get_if<bool>(&value);
-  if (enabled == nullptr) return wrong_type_error();
-  traits.is_long_poll = *enabled;
-  return {};
-}
+std::string on_or_off(auto value) { return static_cast<bool>(value) ? "on" : "off"; }
 
 std::string long_poll_text(const method_traits& traits) { return traits.is_long_poll ? "true" : "false"; }
 
-constexpr declared_trait long_poll_trait = {
-    .name = "longPoll",
-    .member = "is_long_poll",
-    .annotation = 0xd3a17c5e90b4f268,
-    .read = read_long_poll,
-    .format = long_poll_text,
-    .expression = long_poll_text,
-};
+std::string qualified(const char* type, std::string_view enumerator) {
+  return std::string("::troupe::rpc::") + type + "::" + std::string(enumerator);
+}
 
-// --- criticality ---------------------------------------------------------------------------------------
+std::string idempotency_expression(const method_traits& traits) {
+  return qualified("idempotency",
+                   strings::enum_name(traits.idempotency, {"none", "idempotent", "read_only"}));
+}
 
-result<void> read_criticality(const annotation_value& value, method_traits& traits) {
-  auto parsed = criticality::normal;
-  if (auto status = read_enum(value, criticality_count, parsed); !status) return status;
-  traits.criticality = parsed;
-  return {};
+std::string criticality_text(const method_traits& traits) {
+  return std::string(traits.criticality ? to_string(*traits.criticality) : "-");
 }
 
 std::string criticality_expression(const method_traits& traits) {
-  return traits.criticality ? "::troupe::rpc::criticality::" + std::string(to_string(*traits.criticality))
-                            : "std::nullopt";
+  return traits.criticality ? qualified("criticality", criticality_text(traits)) : "std::nullopt";
 }
-
-constexpr declared_trait criticality_trait = {
-    .name = "criticality",
-    .member = "criticality",
-    .annotation = 0xe6a4d3c2b1f09785,
-    .read = read_criticality,
-    .format =
-        [](const method_traits& traits) {
-          return std::string(traits.criticality ? to_string(*traits.criticality) : "-");
-        },
-    .expression = criticality_expression,
-};
-
-// --- onCallCycle ---------------------------------------------------------------------------------------
-
-std::string call_cycle_text(const method_traits& traits) {
-  return std::string(to_string(traits.on_call_cycle));
-}
-
-constexpr declared_trait call_cycle_trait = {
-    .name = "onCallCycle",
-    .member = "on_call_cycle",
-    .annotation = 0xe90ad4131df3ef30,
-    .read = [](const annotation_value& value,
-               method_traits& traits) { return read_enum(value, 3, traits.on_call_cycle); },
-    .format = call_cycle_text,
-    .expression =
-        [](const method_traits& traits) { return "::troupe::rpc::call_cycle::" + call_cycle_text(traits); },
-};
-
-// --- timeout -------------------------------------------------------------------------------------------
 
 result<void> read_timeout(const annotation_value& value, method_traits& traits) {
   const auto* const text = std::get_if<std::string_view>(&value);
@@ -187,17 +89,6 @@ std::string timeout_expression(const method_traits& traits) {
   return "std::chrono::nanoseconds(" + std::to_string(count) + ")";
 }
 
-constexpr declared_trait timeout_trait = {
-    .name = "timeout",
-    .member = "timeout",
-    .annotation = 0xf4b1ac4fb6a3b2c1,
-    .read = read_timeout,
-    .format = [](const method_traits& traits) { return format_duration(traits.timeout); },
-    .expression = timeout_expression,
-};
-
-// --- streamIdleTimeout ---------------------------------------------------------------------------------
-
 result<void> read_idle_timeout(const annotation_value& value, method_traits& traits) {
   using idle_duration = method_traits::idle_duration;
   const auto* const text = std::get_if<std::string_view>(&value);
@@ -212,25 +103,37 @@ result<void> read_idle_timeout(const annotation_value& value, method_traits& tra
   return {};
 }
 
-constexpr declared_trait idle_timeout_trait = {
-    .name = "streamIdleTimeout",
-    .member = "stream_idle_timeout",
-    .annotation = stream_idle_timeout_annotation,
-    .read = read_idle_timeout,
-    .format =
-        [](const method_traits& traits) {
-          return traits.stream_idle_timeout.count() > 0 ? format_duration(traits.stream_idle_timeout)
-                                                        : std::string("-");
-        },
-    .expression =
-        [](const method_traits& traits) {
-          return "::troupe::rpc::method_traits::idle_duration(" +
-                 std::to_string(traits.stream_idle_timeout.count()) + ")";
-        },
-};
+std::string idle_timeout_text(const method_traits& traits) {
+  return traits.stream_idle_timeout > 0s ? format_duration(traits.stream_idle_timeout) : "-";
+}
 
-constexpr std::array table = {idempotency_trait, hedge_trait,      stall_hedge_trait, long_poll_trait,
-                              criticality_trait, call_cycle_trait, timeout_trait,     idle_timeout_trait};
+std::string idle_timeout_expression(const method_traits& traits) {
+  return qualified("method_traits",
+                   "idle_duration(" + std::to_string(traits.stream_idle_timeout.count()) + ")");
+}
+
+constexpr auto table = std::to_array<declared_trait>({
+    {"idempotency", "idempotency", 0xa3b5c8f1d2e49607, read_enum<&method_traits::idempotency, idempotency, 3>,
+     format_enum<&method_traits::idempotency>, idempotency_expression},
+    {"hedge", "hedge", 0x8f2d6b1e4c7a9503, read_switch<&method_traits::hedge>,
+     [](const auto& traits) { return on_or_off(traits.hedge); },
+     [](const auto& traits) { return qualified("hedging", on_or_off(traits.hedge)); }},
+    {"hedgeOnStall", "hedge_on_stall", 0x9c41e7d2b5a06f83, read_switch<&method_traits::hedge_on_stall>,
+     [](const auto& traits) { return on_or_off(traits.hedge_on_stall); },
+     [](const auto& traits) { return qualified("stall_hedging", on_or_off(traits.hedge_on_stall)); }},
+    {"longPoll", "is_long_poll", 0xd3a17c5e90b4f268, read_switch<&method_traits::is_long_poll>,
+     long_poll_text, long_poll_text},
+    {"criticality", "criticality", 0xe6a4d3c2b1f09785,
+     read_enum<&method_traits::criticality, criticality, criticality_count>, criticality_text,
+     criticality_expression},
+    {"onCallCycle", "on_call_cycle", 0xe90ad4131df3ef30,
+     read_enum<&method_traits::on_call_cycle, call_cycle, 3>, format_enum<&method_traits::on_call_cycle>,
+     [](const auto& traits) { return qualified("call_cycle", to_string(traits.on_call_cycle)); }},
+    {"timeout", "timeout", 0xf4b1ac4fb6a3b2c1, read_timeout,
+     [](const auto& traits) { return format_duration(traits.timeout); }, timeout_expression},
+    {"streamIdleTimeout", "stream_idle_timeout", stream_idle_timeout_annotation, read_idle_timeout,
+     idle_timeout_text, idle_timeout_expression},
+});
 
 }  // namespace
 

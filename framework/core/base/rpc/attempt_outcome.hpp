@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/strings.hpp"
+
 namespace troupe::rpc {
 
 /// The server reports all values except `never_sent`. The numbers are part of the wire format.
@@ -18,6 +20,9 @@ enum class attempt_outcome : std::uint8_t {
 
 constexpr bool may_have_executed(attempt_outcome outcome) { return outcome >= attempt_outcome::lost; }
 
-std::string_view to_string(attempt_outcome value);
+constexpr std::string_view to_string(attempt_outcome value) {
+  return strings::enum_name(value, {"never sent", "redirected, not executed", "rejected, not executed",
+                                    "lost after sending", "responded"});
+}
 
 }  // namespace troupe::rpc

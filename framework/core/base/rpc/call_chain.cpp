@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/strings.hpp"
+
 namespace troupe::rpc {
 
 std::size_t chain_length(std::string_view chain) {
@@ -11,18 +13,11 @@ std::size_t chain_length(std::string_view chain) {
 std::string_view last_in_chain(std::string_view chain) { return chain.substr(chain.rfind(' ') + 1); }
 
 bool is_in_chain(std::string_view service, std::string_view chain) {
-  while (!chain.empty()) {
-    const auto end = std::min(chain.find(' '), chain.size());
-    if (chain.substr(0, end) == service) return true;
-    chain.remove_prefix(std::min(end + 1, chain.size()));
-  }
+  while (!chain.empty())
+    if (strings::take_until(chain, ' ') == service) return true;
   return false;
 }
 
-std::string format_chain(std::string_view chain) {
-  std::string text;
-  for (const char c : chain) c == ' ' ? void(text += " -> ") : text.push_back(c);
-  return text;
-}
+std::string format_chain(std::string_view chain) { return strings::join(strings::split(chain, " "), " -> "); }
 
 }  // namespace troupe::rpc

@@ -1,5 +1,7 @@
 #include "base/rpc/log_context.hpp"
 
+#include "base/strings.hpp"
+
 namespace troupe::rpc {
 
 std::string log_context::display_name() const {
@@ -13,13 +15,8 @@ std::string log_context::logger_name() const {
 }
 
 log_context log_context::parse(std::string_view name) {
-  const auto next_word = [&name] {
-    const auto word = name.substr(0, name.find(' '));
-    name.remove_prefix(word.size() == name.size() ? name.size() : word.size() + 1);
-    return word;
-  };
-  log_context parsed{next_word()};
-  parsed.call = next_word();
+  log_context parsed{strings::take_until(name, ' ')};
+  parsed.call = strings::take_until(name, ' ');
   if (const auto trace = trace_context::parse(name)) parsed.trace = *trace;
   return parsed;
 }

@@ -1,5 +1,7 @@
 #include <troupe/method_traits.hpp>
 
+#include "base/strings.hpp"
+
 namespace troupe::rpc {
 
 result<void> validate(const method_traits& traits) {
@@ -17,6 +19,18 @@ result<void> validate(const method_traits& traits) {
         "$Troupe.hedge conflicts with $Troupe.longPoll, because a long poll is slow on purpose; remove "
         "one of them"};
   return {};
+}
+
+std::string_view to_string(criticality value) {
+  return strings::enum_name(value, {"sheddable", "normal", "critical"});
+}
+
+std::string_view to_string(idempotency value) {
+  return strings::enum_name(value, {"none", "idempotent", "readOnly", "exactlyOnce"});
+}
+
+std::string_view to_string(call_cycle value) {
+  return strings::enum_name(value, {"admit", "queue", "reject"});
 }
 
 }  // namespace troupe::rpc

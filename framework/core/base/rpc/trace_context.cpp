@@ -1,4 +1,3 @@
-#include <charconv>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -6,6 +5,8 @@
 
 #include <troupe/ids.hpp>
 #include <troupe/trace_context.hpp>
+
+#include "base/strings.hpp"
 
 namespace troupe::rpc {
 
@@ -28,18 +29,14 @@ std::optional<trace_context> trace_context::parse(std::string_view traceparent) 
   if (traceparent.size() < min_length || traceparent[2] != '-' || traceparent[35] != '-' ||
       traceparent[52] != '-' || (traceparent.size() > min_length && traceparent[min_length] != '-'))
     return std::nullopt;
-  const auto read_hex = [&](std::size_t offset, std::size_t digits, auto& field) {
-    const auto* const begin = traceparent.data() + offset;
-    const auto [end, failure] = std::from_chars(begin, begin + digits, field, 16);
-    return failure == std::errc{} && end == begin + digits;
-  };
-  std::uint8_t version = 0;
-  trace_context parsed;
-  if (!read_hex(0, 2, version) || version == 255 || !read_hex(3, 16, parsed.high) ||
-      !read_hex(19, 16, parsed.low) || !read_hex(36, 16, parsed.span) || !read_hex(53, 2, parsed.flags) ||
-      !parsed || parsed.span == 0)
-    return std::nullopt;
-  return parsed;
+  const auto version = strings::parse_number<std::uint8_t>(traceparent.substr(0, 2), 16);
+  const auto high = strings::parse_number<std::uint64_t>(traceparent.substr(3, 16), 16);
+  const auto low = strings::parse_number<std::uint64_t>(traceparent.substr(19, 16), 16);
+  const auto span = strings::parse_number<std::uint64_t>(traceparent.substr(36, 16), 16);
+  const auto flags = strings::parse_number<std::uint8_t>(traceparent.substr(53, 2), 16);
+  if (!version || !high || !low || !span || !flags || *version == 255 || *span == 0) return std::nullopt;
+  const trace_context parsed{.high = *high, .low = *low, .span = *span, .flags = *flags};
+  return parsed ? std::optional(parsed) : std::nullopt;
 }
 
 std::uint64_t span_of(attempt_id attempt, const identity& caller) {

@@ -1,6 +1,7 @@
 #include "server/authorization/authorization_policy.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include <troupe/principal.hpp>
@@ -10,6 +11,7 @@
 #include "base/glob.hpp"
 #include "base/method_names.hpp"
 #include "base/name_validation.hpp"
+#include "base/strings.hpp"
 
 namespace troupe::security {
 
@@ -17,11 +19,7 @@ namespace {
 
 constexpr std::string_view role_prefix = "role:", user_prefix = "user:", claim_prefix = "claim:";
 
-std::string trim(std::string_view text) {
-  const auto first = text.find_first_not_of(' ');
-  if (first == std::string_view::npos) return "";
-  return std::string(text.substr(first, text.find_last_not_of(' ') + 1 - first));
-}
+std::string trim(std::string_view text) { return std::string(strings::trim(text, " ")); }
 
 /// Returns NAME if `pattern` is "role:NAME", and an empty string otherwise.
 std::string_view role_name(std::string_view pattern) {
@@ -93,7 +91,7 @@ bool matches_service(std::string_view subject, std::string_view service) {
 }
 
 result<std::vector<std::string>> parse_principals(std::string_view text) {
-  auto patterns = split(text, " ");
+  auto patterns = strings::split(text, " ");
   if (patterns.empty()) return error{code::invalid_argument, "the list of principals is empty"};
   for (const auto& pattern : patterns)
     if (!is_principal_pattern(pattern))
@@ -153,16 +151,6 @@ std::string validate_rule(std::string_view option, std::string_view subject,
 
 }  // namespace
 
-std::vector<std::string> split(std::string_view text, std::string_view separator) {
-  std::vector<std::string> parts;
-  while (!text.empty()) {
-    const auto part = text.substr(0, text.find(separator));
-    text.remove_prefix(std::min(part.size() + separator.size(), text.size()));
-    if (!part.empty()) parts.emplace_back(part);
-  }
-  return parts;
-}
-
 bool principal_list::contains(std::string_view principal) const {
   return std::any_of(patterns.begin(), patterns.end(), [&](const std::string& pattern) {
     return pattern == principal_kind::anonymous || glob_matches(pattern, principal);
@@ -207,7 +195,7 @@ std::set<std::string> method_policy::canonical_rules() const {
 bool method_policy::add_rule_of_replica(const std::string& rule) {
   constexpr std::size_t max_rules = 64;  // bounds the time and memory that other nodes can cause
   if (lists_.size() > max_rules || canonical_rules().contains(rule)) return false;
-  principal_list list{split(rule, " "),
+  principal_list list{strings::split(rule, " "),
                       "the rule '" + summarize_message(trim(rule)) + "' of another replica"};
   std::erase_if(list.patterns, [](const auto& pattern) { return !is_principal_pattern(pattern); });
   if (lists_.size() == max_rules) list = {{}, "the rules of other replicas, of which there are too many"};
@@ -219,18 +207,15 @@ bool method_policy::add_rule_of_replica(const std::string& rule) {
 result<authorization_policy> authorization_policy::parse(const authorization_rules& rules) {
   authorization_policy policy;
   if (const auto added = policy.add_roles(rules.roles); !added) return added.error();
-  auto allow = policy.parse_rules("allow", rules.allow);
-  if (!allow) return allow.error();
-  auto allow_override = policy.parse_rules("allow_override", rules.allow_override);
-  if (!allow_override) return allow_override.error();
-  auto impersonate = policy.parse_rules("impersonate", rules.impersonate);
-  if (!impersonate) return impersonate.error();
-  auto served_by = policy.parse_rules("served_by", rules.served_by);
-  if (!served_by) return served_by.error();
-  policy.allow_ = std::move(*allow);
-  policy.overrides_ = std::move(*allow_override);
-  policy.impersonate_ = std::move(*impersonate);
-  policy.served_by_ = std::move(*served_by);
+  for (const auto& [option, lines, target] :
+       {std::tuple("allow", &rules.allow, &policy.allow_),
+        std::tuple("allow_override", &rules.allow_override, &policy.overrides_),
+        std::tuple("impersonate", &rules.impersonate, &policy.impersonate_),
+        std::tuple("served_by", &rules.served_by, &policy.served_by_)}) {
+    auto parsed = policy.parse_rules(option, *lines);
+    if (!parsed) return parsed.error();
+    *target = std::move(*parsed);
+  }
   return policy;
 }
 
@@ -306,7 +291,7 @@ std::vector<principal_list> authorization_policy::matching_lists(const std::vect
 
 std::vector<principal_list> authorization_policy::parse_annotations(std::string_view annotations) const {
   std::vector<principal_list> lists;
-  for (const auto& annotation : split(annotations, annotation_separator)) {
+  for (const auto& annotation : strings::split(annotations, annotation_separator)) {
     const auto patterns = parse_principals(annotation);
     lists.push_back({patterns ? expand_roles(*patterns) : std::vector<std::string>(),
                      "the annotation $Troupe.allow(\"" + annotation + "\")"});
@@ -349,7 +334,7 @@ std::vector<std::string> authorization_policy::unused_service_subjects(
 
 std::vector<std::string> authorization_policy::undefined_roles(std::string_view annotations) const {
   std::vector<std::string> undefined;
-  for (const auto& pattern : split(annotations, " "))
+  for (const auto& pattern : strings::split(annotations, " "))
     if (const auto role = role_name(pattern); !role.empty() && !roles_.contains(role))
       undefined.emplace_back(role);
   return undefined;

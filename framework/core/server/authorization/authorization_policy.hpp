@@ -34,9 +34,6 @@ namespace troupe::security {
 /// Stands for the principal of a sender that has no certificate, and so cannot prove its name.
 inline constexpr std::string_view uncertified_caller = "a caller without a certificate";
 
-/// Returns the parts of `text` that are not empty.
-std::vector<std::string> split(std::string_view text, std::string_view separator);
-
 /// The unparsed rules. Each field holds the value of the configuration option with the same name.
 struct authorization_rules {
   std::vector<std::string> allow;

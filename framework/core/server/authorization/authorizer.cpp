@@ -6,6 +6,7 @@
 #include <troupe/principal.hpp>
 
 #include "base/admin_services.hpp"
+#include "base/strings.hpp"
 
 namespace troupe::security {
 
@@ -64,10 +65,10 @@ std::set<std::string> authorizer::add_rules_of_replica(const std::string& announ
   for (auto& target : methods_)
     index.insert({{short_name_of(target), &target}, {to_hex(target.key), &target}});
   std::set<std::string> changed;
-  for (const auto& line : split(announcement, "\n")) {
+  for (const auto& line : strings::split(announcement, "\n")) {
     const auto rule_start = std::min(line.find(' '), line.size());
     std::set<method*> targets;
-    for (const auto& name : split(line.substr(0, rule_start), ","))
+    for (const auto& name : strings::split(line.substr(0, rule_start), ","))
       for (auto [match, end] = index.equal_range(name); match != end; ++match) targets.insert(match->second);
     for (auto* const target : targets)
       if (target->policy.add_rule_of_replica(line.substr(rule_start))) changed.insert(short_name_of(*target));

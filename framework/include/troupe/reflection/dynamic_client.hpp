@@ -8,10 +8,8 @@
 //   const auto reply = troupe::reflection::dynamic_client(node).start(*method, params.asReader()).wait();
 #pragma once
 
-#include <concepts>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -78,20 +76,9 @@ class dynamic_client {
   /// Returns the timeout of a call that sets none: that of the service's traffic policy, or else of the IDL.
   duration timeout_of(const method_info& method) const;
 
-  /// Creates a unary call without a schema. `build` fills in the parameters, and `affinity` is the hash of
-  /// the affinity key, if there is one.
-  template <std::invocable<capnp::AnyPointer::Builder> Build>
-  call<capnp::AnyPointer> start(const method_info& method, std::optional<std::uint64_t> affinity,
-                                Build&& build) const {
-    return start_with(method, affinity, [&](auto params) { build(params); });
-  }
-
  private:
-  call<capnp::AnyPointer> start_with(const method_info& method, std::optional<std::uint64_t> affinity,
-                                     detail::write_function write_params) const;
   /// Creates an unsent call of a streaming method, with `params` as its parameters, and sets up its streams.
   detail::call_ptr prepare_streams(const method_view& method, capnp::DynamicStruct::Reader params) const;
-  detail::call_ptr prepare(const method_info& method) const;
   detail::call_ptr prepare(const method_view& method, capnp::DynamicStruct::Reader params) const;
 
   detail::channel_ptr channel_;

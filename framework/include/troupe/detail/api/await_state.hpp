@@ -14,6 +14,7 @@
 #include <stdexcept>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include <troupe/application_error.hpp>
 #include <troupe/task.hpp>
@@ -128,6 +129,28 @@ class lazy_resumable {
 
  private:
   std::shared_ptr<await_state<std::monostate>> await_state_;
+};
+
+/// The scope in which a task is abandoned. A job that the task has started on another thread keeps running,
+/// so the task's locks pass to that job. The task destroys its wait for the job before its earlier locks.
+class abandonment {
+ public:
+  abandonment();
+  abandonment(const abandonment&) = delete;
+  ~abandonment();
+
+  /// A local variable of the task that waits for a job. The job must own a copy of `inherited`.
+  struct job_link {
+    ~job_link();
+    const std::shared_ptr<std::shared_ptr<void>> inherited = std::make_shared<std::shared_ptr<void>>();
+  };
+
+  /// Releases `permit` now, unless a job inherits it.
+  static void release(std::shared_ptr<const void> permit);
+
+ private:
+  abandonment* const outer_;
+  std::shared_ptr<std::vector<std::shared_ptr<const void>>> permits_;  // null until a job is abandoned
 };
 
 /// Throws std::logic_error because two coroutines use one end of a stream at the same time.

@@ -68,17 +68,6 @@ template <class T>
 concept non_generic_struct = generated_struct<T> && requires {
   typename T::Reader;
 };
-/// Returns true, or fails to compile if `T` or its elements have a layout that the next build may change.
-template <class T>
-consteval bool check_storable() {
-  static_assert(
-      !requires { value_traits<T>::is_uncommitted; },
-      "this type's fields can move whenever its .proto file changes, so stored values would be "
-      "misread; run `troupe idl import` on that file, and commit the schema");
-  if constexpr (requires { typename T::mapped_type; }) return check_storable<typename T::mapped_type>();
-  if constexpr (requires { typename T::value_type; }) return check_storable<typename T::value_type>();
-  return true;
-}
 
 template <class T>
 concept scalar = std::is_arithmetic_v<T> || std::is_enum_v<T>;
