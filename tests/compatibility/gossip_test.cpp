@@ -180,7 +180,8 @@ TEST_CASE("recorded gossip packets, syncs and traffic policies have the same fie
           membership::decode_sync(recorded[name], cluster_id()).value() == sample_sync(entry.second), name);
     }
     const auto text =
-        decode_revision(membership::decode_sync(recorded["sync.policies"], cluster_id())->value.entries.at(0))
+        decode_revision(
+            membership::decode_sync(recorded["sync.policies"], cluster_id()).value().value.entries.at(0))
             .value()
             .text;
     const auto table = parse_service_policy("shop.Cart", text, "", unknown_keys::rejected);

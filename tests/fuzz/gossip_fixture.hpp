@@ -56,6 +56,16 @@ class gossip_harness {
     check_invariants();
   }
 
+  /// Adds a first peer through a sync, because the node ignores gossip about other members until then.
+  void join() {
+    const identity peer{{99}, {10}};
+    const membership::update peer_update{
+        .subject = peer, .attributes = membership::make_attributes("node-99", address_of(99))};
+    dial();
+    receive(membership::sync_message{.from = peer, .updates = {peer_update}});
+    close_stream();
+  }
+
   void advance_time(std::uint16_t millis) {
     const auto end_time = now_ + std::chrono::milliseconds(millis);
     while (core_.next_deadline() <= end_time) {

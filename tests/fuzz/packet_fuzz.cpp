@@ -5,6 +5,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace troupe;
   fuzz::gossip_harness harness;
+  harness.join();
   fuzz::for_each_record(std::as_bytes(std::span(data, size)), [&](auto millis, auto bytes) {
     harness.advance_time(millis);
     const auto packet = membership::decode_packet(bytes, fuzz::cluster_id());

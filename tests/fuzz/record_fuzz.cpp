@@ -6,7 +6,7 @@
 #include "virtual_actors/actor_record.hpp"
 #include "virtual_actors/durable_message.hpp"
 #include "virtual_actors/records.hpp"
-#include "virtual_actors/timer_set.hpp"
+#include "virtual_actors/scheduled_timer.hpp"
 #include "wire/kj_errors.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -234,13 +234,9 @@ struct sync_peer {
   explicit sync_peer(const std::vector<membership::update>& updates) {
     core.publish({{"shop.Search", 9, 10}}, "zone-b", now, actions);
     if (updates.empty()) return;
-    core.receive(packet_of_node_3(updates), fuzz::address_of(3), now, actions);
-  }
-  static membership::packet packet_of_node_3(const std::vector<membership::update>& updates) {
-    auto packet = packet_of(membership::packet_kind::gossip, updates);
-    packet.from = {{3}, {10}};
-    packet.from_address = fuzz::address_of(3);
-    return packet;
+    membership::sync_message opening;
+    auto session = core.begin_sync(fuzz::address_of(3), opening);
+    (void)core.receive_sync(session, {.from = {{3}, {10}}, .updates = updates}, now, actions);
   }
 
   time_point now{};

@@ -61,7 +61,7 @@ struct checker_fixture {
   fault_context faults{never, true, 0s};
 };
 
-cluster_options default_options() { return {.mode = *find_mode("troupe"), .seed = 1}; }
+cluster_options default_options() { return {.seed = 1}; }
 
 }  // namespace
 
@@ -179,15 +179,17 @@ TEST_CASE("the checker detects packets that were modified in transit") {
 
 TEST_CASE("the checker detects a partition that never heals and a cluster whose events are missing") {
   const auto parsed = parse_cluster_scenario(R"(
-    nodes = 8
+    # The seeds crash, and each side forgets the other.
+    nodes = 9
     duration = "100s"
     settle = "30s"
-    settings = { partition_healing = 0, digests = 0, push_pull_interval = 3600 }
-    fault = [{ kind = "cut", nodes = [0, 1, 2, 3], at = "1s", duration = "90s" }]
+    settings = { reconnect_timeout = 10 }
+    fault = [{ kind = "crash", nodes = [0, 1, 2], at = "1s" },
+             { kind = "cut", nodes = [3, 4, 5], at = "1s", duration = "90s" }]
   )",
                                              "test.toml");
   REQUIRE_MESSAGE(parsed, (parsed ? "" : parsed.error().message));
-  const auto run_result = run_scenario(parsed->front(), *find_mode("troupe"), 1);
+  const auto run_result = run_scenario(parsed->front(), 1);
   REQUIRE(run_result.first_violation);
   CHECK(run_result.first_violation->invariant == 5);
 

@@ -16,19 +16,17 @@ using namespace troupe;
 using namespace troupe::simulator;
 
 TEST_CASE("the same seed produces the same packet trace") {
-  const auto mode = *find_mode("troupe");
   for (std::uint64_t seed = 31; seed < 36; ++seed) {
     const auto schedule = random_schedule(seed);
-    const auto first_run = run_scenario(schedule, mode, seed);
-    const auto second_run = run_scenario(schedule, mode, seed);
+    const auto first_run = run_scenario(schedule, seed);
+    const auto second_run = run_scenario(schedule, seed);
     CHECK(first_run.trace_hash == second_run.trace_hash);
     CHECK(first_run.metrics == second_run.metrics);
-    CHECK(first_run.trace_hash != run_scenario(schedule, mode, seed + 1000).trace_hash);
+    CHECK(first_run.trace_hash != run_scenario(schedule, seed + 1000).trace_hash);
   }
 }
 
 TEST_CASE("a fault schedule survives a round trip through TOML") {
-  const auto mode = *find_mode("troupe");
   for (std::uint64_t seed = 50; seed < 60; ++seed) {
     const auto schedule = random_schedule(seed);
     const auto parsed = parse_cluster_scenario(to_toml(schedule), "again.toml");
@@ -36,8 +34,7 @@ TEST_CASE("a fault schedule survives a round trip through TOML") {
     REQUIRE(parsed->size() == 1);
     CHECK(parsed->front().seed == seed);
     CHECK(parsed->front().faults == schedule.faults);
-    CHECK(run_scenario(parsed->front(), mode, seed).trace_hash ==
-          run_scenario(schedule, mode, seed).trace_hash);
+    CHECK(run_scenario(parsed->front(), seed).trace_hash == run_scenario(schedule, seed).trace_hash);
   }
 }
 
@@ -85,7 +82,7 @@ TEST_CASE("every built-in membership scenario parses and produces the metrics th
       injected.fault_duration = std::min<duration>(injected.fault_duration, 45s);
       if (injected.until > duration{0}) injected.until = std::min<duration>(injected.until, 50s);
     }
-    auto run_result = run_scenario(shortened, *find_mode("troupe"), 1);
+    auto run_result = run_scenario(shortened, 1);
     add_quantiles(run_result.samples, run_result.metrics);
     for (const auto& metric : shortened.metrics)
       if (!metric.starts_with("sum of")) CHECK_MESSAGE(run_result.metrics.contains(metric), metric);
@@ -99,12 +96,12 @@ TEST_CASE("an invalid membership scenario is rejected with the line and the reas
   };
   CHECK(parse_error_message("nodes = 0")
             .find("mine.toml, line 1: invalid nodes: expected an integer from 1 to") != std::string::npos);
-  CHECK(parse_error_message("nodes = 5\nmodes = [\"theirs\"]").find("unknown mode 'theirs'") !=
-        std::string::npos);
   CHECK(parse_error_message("[[fault]]\nat = \"1s\"").find("is missing the required key 'kind'") !=
         std::string::npos);
   CHECK(parse_error_message("[settings]\nsuspicion_multiplier = 99").find("suspicion_multiplier") !=
         std::string::npos);
+  CHECK(parse_error_message("threshold = [{ metric = 'suspicions', at_most = 1, baseline = 'swim' }]")
+            .find("unknown baseline") != std::string::npos);
   CHECK(parse_error_message("speed = 1").find("unknown key speed") != std::string::npos);
 }
 
@@ -113,7 +110,6 @@ TEST_CASE(
     "thresholds") {
   auto cells = parse_cluster_scenario(R"(
     title = "a crash"
-    modes = ["troupe", "memberlist"]
     metrics = ["gone_all_s_p50"]
     nodes = 12
     duration = "40s"
@@ -127,8 +123,8 @@ TEST_CASE(
   const auto results = run_trials(std::move(*cells), options);
   const auto text = format_comparison(results);
   CAPTURE(text);
-  for (const char* part : {"memberlist", "published", "troupe/published", "  met: troupe", "  missed: troupe",
-                           "crash 2", "somebody"})
+  for (const char* part :
+       {"published", "troupe/published", "  met: troupe", "  missed: troupe", "crash 2", "somebody"})
     CHECK_MESSAGE(text.find(part) != std::string::npos, part);
   CHECK(format_comparison_json(results, options).find("\"by_seed\"") != std::string::npos);
   const auto directory =

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::uint64_t seeds[] = {1, 2, 3, 4, 5};
 
-cluster_options default_options(std::uint64_t seed) { return {.mode = *find_mode("troupe"), .seed = seed}; }
+cluster_options default_options(std::uint64_t seed) { return {.seed = seed}; }
 
 /// A simulated cluster that fails the test on destruction if any invariant was violated.
 class checked_cluster : public cluster {
@@ -155,7 +155,7 @@ TEST_CASE("the local preset detects a crash within a few seconds") {
   for (const auto seed : seeds) {
     CAPTURE(seed);
     auto options = default_options(seed);
-    options.mode.options = membership::options::local();
+    options.protocol = membership::options::local();
     checked_cluster sim(options);
     sim.grow_to(6);
     sim.crash(2);
@@ -184,7 +184,7 @@ TEST_CASE(
   for (const auto seed : seeds) {
     CAPTURE(seed);
     auto options = default_options(seed);
-    options.mode.options.max_members = 1000;
+    options.protocol.max_members = 1000;
     checked_cluster sim(options);
     sim.grow_to(stable_nodes);
     for (std::uint32_t transient = 0; transient < transient_nodes + concurrent_transients; ++transient) {
@@ -192,7 +192,7 @@ TEST_CASE(
       if (transient >= concurrent_transients)
         sim.leave(stable_nodes + transient - concurrent_transients, 500ms);
       sim.run(20ms);
-      REQUIRE(sim.protocol(0).members().size() <= options.mode.options.max_members);
+      REQUIRE(sim.protocol(0).members().size() <= options.protocol.max_members);
     }
     CHECK_MESSAGE(sim.run_until(10s, [&] { return sim.has_converged(); }),
                   sim.checker().describe_disagreement());
@@ -228,9 +228,9 @@ TEST_CASE("a partition into two halves heals without rejoining through a seed") 
     sim.run(180s);
     REQUIRE(sim.checker().observed_state(0, 20) == state::dead);
     REQUIRE(sim.checker().observed_state(20, 0) == state::dead);
+    const auto deaths = sim.event_count(event_kind::died);
     sim.set_faults({});
     CHECK(sim.run_until(20s, [&] { return sim.has_converged(); }));
-    const auto deaths = sim.event_count(event_kind::died);
     sim.run(120s);
     CHECK(sim.event_count(event_kind::died) == deaths);
     CHECK(sim.has_converged());

@@ -7,8 +7,8 @@
 
 #include "simulator/balance/baselines/dynamic_score.hpp"
 #include "simulator/balance/scenario.hpp"
-#include "simulator/membership/modes.hpp"
 #include "simulator/membership/scenario.hpp"
+#include "simulator/membership/settings.hpp"
 
 using namespace troupe;
 using namespace troupe::simulator;
@@ -29,7 +29,7 @@ TEST_CASE("an option is found by any suffix of its dotted name and stored under 
     settings overrides;
     REQUIRE(read_setting(name, "2", overrides));
     CHECK(overrides == settings{{"base_ejection_time", 2.}});
-    CHECK(make_router_options(overrides)->balancing.outlier_detection.base_ejection_time == 2s);
+    CHECK(make_router_options(overrides).value().balancing.outlier_detection.base_ejection_time == 2s);
   }
 }
 
@@ -46,13 +46,11 @@ TEST_CASE("an option value can be a number or a duration or a boolean") {
   CHECK(router_config->retry.max_attempts == 2);
   CHECK(router_config->min_stall_hedge_delay == 50ms);
   settings membership_overrides;
-  REQUIRE(read_membership_setting("partition_healing", "0", membership_overrides));
-  REQUIRE(read_membership_setting("digests", "false", membership_overrides));
+  REQUIRE(read_membership_setting("gossip_fanout", "2", membership_overrides));
   REQUIRE(read_membership_setting("membership.push_pull_interval", "3600", membership_overrides));
   const auto membership_config = with_settings({}, membership_overrides);
   REQUIRE(membership_config);
-  CHECK_FALSE(membership_config->partition_healing);
-  CHECK_FALSE(membership_config->digests);
+  CHECK(membership_config->gossip_fanout == 2);
   CHECK(membership_config->push_pull_interval == 1h);
 }
 
@@ -98,7 +96,7 @@ TEST_CASE("scenario files override options by name and report errors with a line
   CHECK(parse_error_message("[settings]\nload = 99").find("the sum of the balancing.weight options") !=
         std::string::npos);
   const auto cluster =
-      parse_cluster_scenario("[settings]\npartition_healing = 1\npush_pull_interval = '1m'\n", "test.toml");
+      parse_cluster_scenario("[settings]\ngossip_fanout = 1\npush_pull_interval = '1m'\n", "test.toml");
   REQUIRE_MESSAGE(cluster, cluster.error().message);
-  CHECK(cluster->front().settings == settings{{"push_pull_interval", 60.}, {"partition_healing", 1.}});
+  CHECK(cluster->front().settings == settings{{"push_pull_interval", 60.}, {"gossip_fanout", 1.}});
 }

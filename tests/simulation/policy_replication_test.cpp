@@ -15,7 +15,7 @@
 
 namespace troupe::simulator::test::policies {
 
-cluster_options options_for(std::uint64_t seed) { return {.mode = *find_mode("troupe"), .seed = seed}; }
+cluster_options options_for(std::uint64_t seed) { return {.seed = seed}; }
 
 bool has_equal_stores(const cluster& sim) {
   const auto digest_of = [&](std::uint32_t node) { return sim.policies(node).digest(); };

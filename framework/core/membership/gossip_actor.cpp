@@ -8,7 +8,6 @@
 
 #include "actors/clock.hpp"
 #include "membership/codec/gossip_codec.hpp"
-#include "membership/event_log.hpp"
 
 namespace troupe::membership {
 
@@ -18,8 +17,8 @@ constexpr duration lag_check_interval = std::chrono::milliseconds(500);
 /// How long to wait for a seed node's member list, which shows whether this node's name is taken. After the
 /// timeout, the node tries to join anyway.
 constexpr duration join_check_timeout = std::chrono::milliseconds(500);
-/// A node without peers retries one random seed per second, so this covers several attempts at each.
-constexpr duration rejection_lifetime = std::chrono::seconds(15);
+constexpr duration rejection_retry_interval = std::chrono::seconds(5);
+constexpr duration rejection_lifetime = 3 * rejection_retry_interval;
 
 /// Returns the SWIM options, with the packet size limit lowered by the encryption overhead, if any.
 membership::options swim_options(const gossip_options& options) {
@@ -33,6 +32,28 @@ membership::options swim_options(const gossip_options& options) {
 void log_once(const std::string& message, std::string& previous, node_role own_role, spdlog::logger& log) {
   if (message != std::exchange(previous, message))
     log.log(own_role == node_role::observer ? spdlog::level::info : spdlog::level::warn, message);
+}
+
+void log_event(spdlog::logger& log, const event& change) {
+  const auto& subject = change.subject;
+  const auto address = to_string(subject.address);
+  switch (change.kind) {
+    case event_kind::joined:
+      return log.info("node {} at {} has joined", subject.name, address);
+    case event_kind::changed:
+      return log.debug("node {} at {} is {}, with {} services", subject.name, address,
+                       to_string(subject.mode), subject.registration.services.size());
+    case event_kind::suspected:
+      return log.warn("node {} at {} is suspected of having failed", subject.name, address);
+    case event_kind::refuted:
+      return log.info("node {} at {} is alive after all", subject.name, address);
+    case event_kind::died:
+      return log.warn("node {} at {} is dead", subject.name, address);
+    case event_kind::left:
+      return log.info("node {} at {} has left", subject.name, address);
+    case event_kind::forgotten:
+      return log.debug("node {} at {} was removed from the member list", subject.name, address);
+  }
 }
 
 time_point next_resolve(const seed_list& seeds, const gossip_options& options) {
@@ -49,15 +70,14 @@ gossip_actor::gossip_actor(const runtime::node_context& shared, const gossip_opt
       callbacks_(std::move(callbacks)),
       loop_(shared.engine.loop()),
       cluster_name_(shared.cluster),
-      cluster_hash_(membership::cluster_hash(shared.cluster)),
+      cluster_hash_(cluster_hash(shared.cluster)),
       keyring_(shared, options, make_poster()),
       encryption_(keyring_.encryption()),
       swim_(swim_options(options), shared.self, shared.name, shared.address, mix(shared.self.epoch().value),
             runtime::now(), options.value),
-      join_handshake_(shared),
       subscriber_(std::in_place, options.protocol.max_members, shared.seed_for(loop_)),
       inbound_(swim_, encryption_, cluster_hash_),
-      outbound_(shared, encryption_, cluster_hash_, *this),
+      outbound_(shared, swim_, actions_, encryption_, cluster_hash_, *this),
       seeds_(options.seeds, options.resolve, make_poster(),
              [this](const seed_list::resolution& outcome) { on_seeds_resolved(outcome); }) {
   if (options_.role == node_role::member)
@@ -67,8 +87,6 @@ gossip_actor::gossip_actor(const runtime::node_context& shared, const gossip_opt
   if (options_.requires_certificates) swim_.verify_successors();
   timer_ = std::make_unique<net::timer>(loop_, [this] { on_timer(); });
 }
-
-gossip_actor::~gossip_actor() = default;
 
 void gossip_actor::begin() {
   if (socket_) {
@@ -85,11 +103,11 @@ void gossip_actor::begin() {
     seeds_.resolve();
   else if (options_.role == node_role::member)
     join_cluster();
-  flush_actions(runtime::now());
+  flush_actions();
 }
 
 void gossip_actor::turn() {
-  flush_actions(runtime::now());
+  flush_actions();
   loop_.flush();
 }
 
@@ -98,9 +116,9 @@ void gossip_actor::on_packet(std::span<const std::byte> datagram, const endpoint
   const auto decrypted = encryption_.decrypt(datagram, source, now);
   if (!decrypted) {
     send_keyring_updates();
-    return negotiate_key(now);
+    return negotiate_key();
   }
-  auto message = membership::decode_packet(decrypted->packet, cluster_hash_);
+  auto message = decode_packet(decrypted->packet, cluster_hash_);
   if (!message) {
     const auto is_foreign = message.error().code == code::permission_denied;
     // Log only the first invalid packet of each kind, so that a flood of them cannot fill the log.
@@ -114,16 +132,16 @@ void gossip_actor::on_packet(std::span<const std::byte> datagram, const endpoint
   if (decrypted->target == security::target_epoch::earlier) {
     // The packet is for an earlier run of this node and may be a replay. Only acknowledge pings, so that the
     // sender learns the id (epoch) of the current run.
-    if (message->kind != membership::packet_kind::ping) return;
+    if (message->kind != packet_kind::ping) return;
     message->updates.clear();
   }
   swim_.receive(*message, source, now, actions_);
-  flush_actions(now);
+  flush_actions();
 }
 
-void gossip_actor::send_packet(const membership::actions::outgoing_packet& action) {
+void gossip_actor::send_packet(const actions::outgoing_packet& action) {
   if (!socket_) return;
-  auto packet = membership::encode(action.payload, cluster_hash_);
+  auto packet = encode(action.payload, cluster_hash_);
   if (options_.allow_plaintext && encryption_.is_enabled()) socket_->send(packet, action.destination);
   auto encrypted = encryption_.encrypt(std::move(packet), action.payload.receiver);
   if (!encrypted.empty()) socket_->send(std::move(encrypted), action.destination);
@@ -131,7 +149,7 @@ void gossip_actor::send_packet(const membership::actions::outgoing_packet& actio
 
 /// Starts a full state exchange (sync) with a member whose packet used an unknown key. A sync tries every
 /// key, so it can find a shared one even if both sides of a partition have rotated their keys.
-void gossip_actor::negotiate_key(time_point now) {
+void gossip_actor::negotiate_key() {
   const auto sender_address = encryption_.take_unknown_key_sender();
   if (!sender_address) return;
   const auto& members = swim_.members();
@@ -139,7 +157,7 @@ void gossip_actor::negotiate_key(time_point now) {
                    [&](const auto& entry) { return entry.attributes->address == *sender_address; }))
     return;
   actions_.syncs.push_back(*sender_address);
-  flush_actions(now);
+  flush_actions();
 }
 
 /// Queues the keyring updates that gossip encryption has produced, and sends all queued packets.
@@ -150,14 +168,13 @@ void gossip_actor::send_keyring_updates() {
   socket_->flush();
 }
 
-void gossip_actor::perform(membership::actions batch, time_point now,
-                           std::vector<membership::member>& changes) {
+void gossip_actor::perform(actions batch, time_point now, std::vector<member>& changes) {
   if (batch.new_identity) {
     shared_.log->warn(
         "using a new epoch (start time), because peers know a later one or believe that this node left");
     encryption_.set_identity(*batch.new_identity);
     callbacks_.on_new_epoch(batch.new_identity->epoch);
-    inbound_.record(membership::event_kind::changed, batch.new_identity->node);
+    inbound_.record(event_kind::changed, batch.new_identity->node);
   }
   if (!batch.stop_reason.empty()) fail({code::aborted, std::move(batch.stop_reason)});
   for (const auto& packet : batch.packets) send_packet(packet);
@@ -167,23 +184,24 @@ void gossip_actor::perform(membership::actions batch, time_point now,
     const auto reporter = swim_.find(event.subject.reporter);
     history_.record(event, reporter ? reporter->name : std::string(), now);
     inbound_.record(event.kind, event.subject.id.node);
-    if (event.kind != membership::event_kind::forgotten) changes.push_back(event.subject);
+    if (event.kind != event_kind::forgotten) changes.push_back(event.subject);
   }
   for (const auto& ping : batch.tcp_pings) outbound_.start_ping(ping.target, ping.address);
   for (const auto& ping : batch.address_checks) outbound_.start_address_check(ping.target, ping.address);
   for (const auto& peer : batch.syncs) outbound_.start_sync(peer);
 }
 
-void gossip_actor::flush_actions(time_point now) {
-  std::vector<membership::member> changes;
-  if (swim_.members().live_count() > 1 || deadlines_.is_due(deadline::forget_rejection, now)) {
-    deadlines_.clear(deadline::forget_rejection);
-    rejection_.reset();
-  }
+void gossip_actor::flush_actions() {
+  const auto now = runtime::now();
+  std::vector<member> changes;
+  if (deadlines_.take_if_due(deadline::forget_rejection, now)) rejecting_peers_.clear();
+  peak_live_count_ = std::max<std::size_t>(peak_live_count_, swim_.members().live_count());
+  if (peak_live_count_ > rejecting_peers_.size()) rejection_.reset();
   // Loop, because a connection that fails immediately may cause more actions.
   do {
     while (!actions_.empty()) perform(std::exchange(actions_, {}), now, changes);
   } while (!outbound_.set_subscriptions(subscriber_ ? subscriber_->addresses() : std::set<endpoint>()));
+  if (name_check_ == name_check::complete && !awaits_admission()) running_seed_ = {};
   inbound_.flush(has_joined(), now);
   send_keyring_updates();
   if (!changes.empty()) callbacks_.on_members_changed(apply_filter(std::move(changes)));
@@ -215,19 +233,6 @@ void gossip_actor::on_sync_closed(std::uint64_t stream_id) {
   post([this, stream_id] { inbound_.on_closed(stream_id); });
 }
 
-membership::sync_session gossip_actor::begin_sync(endpoint peer, membership::sync_message& opening) {
-  return swim_.begin_sync(peer, opening);
-}
-
-result<std::optional<membership::sync_message>> gossip_actor::receive_sync(
-    membership::sync_session& session, const membership::sync_message& message) {
-  return swim_.receive_sync(session, message, runtime::now(), actions_);
-}
-
-void gossip_actor::end_sync(membership::sync_session& session) { swim_.end_sync(session); }
-
-void gossip_actor::on_sync_not_started() { swim_.sync_failed(); }
-
 void gossip_actor::on_sync_failed(const endpoint& peer, const error& reason) {
   seeds_.record_failure(peer, reason);
   if (has_joined()) return;
@@ -237,35 +242,46 @@ void gossip_actor::on_sync_failed(const endpoint& peer, const error& reason) {
     log_once("cannot join yet: " + problem->message, last_warning_, options_.role, *shared_.log);
   // Keep retrying while a seed node is merely unreachable. Give up if all of them rejected this node.
   if (problem->code != code::unavailable) return fail(*problem);
-  if (join_handshake_.is_fetching() && options_.role == node_role::member) join_cluster();
+  if (name_check_ == name_check::fetching && options_.role == node_role::member) join_cluster();
 }
 
-/// Covers the nodes that `on_sync_failed` treats as joined. A node that is its own seed must not form a
-/// second cluster while another seed has rejected it since it started. Later rejections only cause a warning,
-/// so that a misconfigured new node cannot take a running one out of service.
+/// New nodes with a wrong key must not form a second cluster, either alone or with each other. A starting
+/// node therefore counts as joined only if its cluster has had more members than there are peers that reject
+/// it. Later rejections only cause a warning, so that misconfigured new nodes cannot take a running one out
+/// of service.
 void gossip_actor::on_rejected(const endpoint& peer, const error& reason) {
-  if ((!rejection_ && !has_joined()) || swim_.members().live_count() > 1) return;
+  const bool is_starting = deadlines_.is_set(deadline::forget_rejection);
+  if (is_starting) rejecting_peers_.insert(peer);
+  if (is_starting ? peak_live_count_ > rejecting_peers_.size() : swim_.members().live_count() > 1) return;
   const error rejection{code::unavailable, to_string(peer) + " does not accept this node: " + reason.message};
-  if (!std::exchange(has_logged_rejection_, true)) shared_.log->warn("{}", rejection.message);
-  if (!deadlines_.is_set(deadline::forget_rejection)) return;
+  if ((rejection_ || has_joined()) && !std::exchange(has_logged_rejection_, true))
+    shared_.log->warn("{}", rejection.message);
+  if (!is_starting) return;
+  deadlines_.set_no_later_than(deadline::retry_rejection, runtime::now() + rejection_retry_interval);
   deadlines_.set(deadline::forget_rejection, runtime::now() + rejection_lifetime);
   rejection_ = rejection;
 }
 
-void gossip_actor::on_member_list(const endpoint& peer, const membership::sync_message& message) {
+void gossip_actor::on_member_list(const endpoint& peer, const sync_message& message) {
   if (!subscriber_) return;
   const auto now = runtime::now();
-  std::vector<membership::member> changed;
+  std::vector<member> changed;
   subscriber_->receive(peer, message, now, changed);
   report_observed(std::move(changed), now);
   if (options_.role == node_role::observer) return;
-  // A node that is its own seed counts as joined before its first sync, so it takes the value from here.
+  // A node that is its own seed can count as joined without a sync, so it takes the value from here.
   swim_.merge_value(message.value.entries, now, actions_);
   if (!subscriber_->view().is_initialized()) return;
-  const auto duplicate = join_handshake_.find_duplicate(subscriber_->view());
-  if (!duplicate) return join_cluster();
+  running_seed_ = peer;
+  const auto& members = subscriber_->view().members();
+  const auto duplicate = members.find(shared_.self.node());
+  if (duplicate == members.end() || !is_live(duplicate->second.state) ||
+      duplicate->second.address == shared_.address)
+    return join_cluster();
+  name_check_ = name_check::pinging;
+  duplicate_address_ = duplicate->second.address;
+  actions_.tcp_pings.push_back({duplicate->second.id, duplicate_address_});
   subscriber_.reset();
-  actions_.tcp_pings.push_back({duplicate->id, duplicate->address, 0});
 }
 
 void gossip_actor::on_subscription_ended(const endpoint& peer, const error& reason) {
@@ -275,7 +291,7 @@ void gossip_actor::on_subscription_ended(const endpoint& peer, const error& reas
 }
 
 /// Passes the changes of an observer's member list to the history and the router.
-void gossip_actor::report_observed(std::vector<membership::member> changed, time_point now) {
+void gossip_actor::report_observed(std::vector<member> changed, time_point now) {
   if (changed.empty() || options_.role != node_role::observer) return;
   const auto& members = subscriber_->view().members();
   for (const auto& member : changed) {
@@ -288,22 +304,21 @@ void gossip_actor::report_observed(std::vector<membership::member> changed, time
 void gossip_actor::on_handshake(const std::string& cluster) {
   if (!cluster_name_.empty() || cluster.empty()) return;
   cluster_name_ = cluster;
-  cluster_hash_ = membership::cluster_hash(cluster);
+  cluster_hash_ = cluster_hash(cluster);
   encryption_.set_cluster_name(cluster);
 }
 
-membership::sync_message gossip_actor::make_ping(identity peer) { return swim_.make_tcp_ping(peer); }
-
-void gossip_actor::on_ping_result(identity peer, ping_result outcome) {
-  const bool is_acked = outcome == ping_result::acked;
+void gossip_actor::on_ping_result(identity peer, bool is_acked) {
   if (peer.node != shared_.self.node()) {
     if (is_acked) swim_.on_tcp_ping_ack(peer, runtime::now(), actions_);
     return;
   }
   swim_.on_successor_pinged(peer, is_acked, runtime::now(), actions_);
-  if (!join_handshake_.is_pinging()) return;
+  if (name_check_ != name_check::pinging) return;
   if (is_acked) {
-    fail(join_handshake_.name_taken_error());
+    fail({code::already_exists, "a node named '" + shared_.name + "' is already running in cluster " +
+                                    shared_.cluster + " at " + to_string(duplicate_address_) +
+                                    "; choose another name, or stop that node first"});
   } else {
     // The silent member with this node's name is an earlier run of this node. Supersede its start time.
     swim_.advance_epoch_past(peer.epoch, runtime::now(), actions_);
@@ -322,12 +337,10 @@ void gossip_actor::check_address(identity target, std::function<void(bool)> on_r
   });
 }
 
-void gossip_actor::on_address_checked(identity peer, ping_result outcome) {
-  while (const auto check = address_checks_.extract(peer)) check.mapped()(outcome == ping_result::acked);
-  inbound_.on_address_checked(peer, outcome == ping_result::acked, runtime::now(), actions_);
+void gossip_actor::on_address_checked(identity peer, bool is_acked) {
+  while (const auto check = address_checks_.extract(peer)) check.mapped()(is_acked);
+  inbound_.on_address_checked(peer, is_acked, runtime::now(), actions_);
 }
-
-void gossip_actor::flush_actions() { flush_actions(runtime::now()); }
 
 void gossip_actor::start_join_check(time_point now) {
   deadlines_.set_no_later_than(deadline::join_cluster, now + join_check_timeout);
@@ -338,14 +351,18 @@ void gossip_actor::start_join_check(time_point now) {
 }
 
 void gossip_actor::join_cluster() {
-  join_handshake_.complete();
+  name_check_ = name_check::complete;
   subscriber_.reset();
   deadlines_.clear(deadline::join_cluster);
   swim_.join(seeds_.addresses(), runtime::now(), actions_);
+  // `join` skips the seeds if a peer has found this node first, but `on_rejected` needs their responses.
+  if (swim_.members().live_count() > 1)
+    for (const auto& seed : seeds_.addresses())
+      if (seed != shared_.address) actions_.syncs.push_back(seed);
 }
 
 void gossip_actor::fail(error reason) {
-  if (join_handshake_.fail(std::move(reason))) callbacks_.on_fatal_error(join_handshake_.failure()->message);
+  if (!fatal_error_) callbacks_.on_fatal_error(fatal_error_.emplace(std::move(reason)).message);
 }
 
 void gossip_actor::join(std::vector<std::string> seeds) {
@@ -362,15 +379,15 @@ void gossip_actor::on_seeds_resolved(const seed_list::resolution& outcome) {
   if (seeds_.has_names()) seeds_.schedule.lookup_finished(has_joined(), now);
   if (options_.role == node_role::observer) {
     if (outcome.changed) subscriber_->set_seeds(seeds_.addresses(), now);
-  } else if (join_handshake_.is_complete() && !seeds_.addresses().empty()) {
+  } else if (name_check_ == name_check::complete && !seeds_.addresses().empty()) {
     // After an explicit `join`, exchange state with the new seeds even if joined, to merge the clusters.
     for (const auto& seed : outcome.added)
       if (seed != shared_.address) actions_.syncs.push_back(seed);
     swim_.join(seeds_.addresses(), now, actions_);
-  } else if (outcome.changed && join_handshake_.is_fetching()) {
+  } else if (outcome.changed && name_check_ == name_check::fetching) {
     start_join_check(now);
   }
-  flush_actions(now);
+  flush_actions();
 }
 
 void gossip_actor::set_mode(mode new_mode) {
@@ -394,22 +411,27 @@ void gossip_actor::leave(std::function<void()> on_left) {
   post([this, on_left = std::move(on_left)]() mutable {
     if (options_.role == node_role::observer) return on_left();
     on_left_ = std::move(on_left);
-    const auto now = runtime::now();
-    swim_.leave(now, actions_);
-    flush_actions(now);
+    swim_.leave(runtime::now(), actions_);
+    flush_actions();
   });
 }
 
-std::vector<membership::member> gossip_actor::apply_filter(std::vector<membership::member> members) const {
+std::vector<member> gossip_actor::apply_filter(std::vector<member> members) const {
   if (callbacks_.filter_services)
     for (auto& member : members) callbacks_.filter_services(member);
   return members;
 }
 
+/// A node that is its own seed may start a cluster, but not while a running seed is still checking its
+/// address.
+bool gossip_actor::awaits_admission() const {
+  return swim_.members().live_count() == 1 && outbound_.awaits_sync_response(running_seed_);
+}
+
 /// `swim_.has_joined()` is not enough here, as it is true even before any seed node's name has resolved.
 bool gossip_actor::has_joined() const {
   if (options_.role == node_role::observer) return subscriber_->view().is_initialized();
-  return join_handshake_.is_complete() && swim_.has_joined() && !rejection_ &&
+  return name_check_ == name_check::complete && swim_.has_joined() && !rejection_ && !awaits_admission() &&
          (seeds_.empty() || !seeds_.addresses().empty());
 }
 
@@ -418,13 +440,17 @@ void gossip_actor::on_timer() {
   if (options_.role == node_role::member) swim_.tick(now, actions_);
   outbound_.tick(now);
   if (deadlines_.is_due(deadline::check_lag, now)) check_loop_lag(now);
-  keyring_.expire_keys();
+  encryption_.expire_keys(runtime::wall_seconds());
   if (next_resolve(seeds_, options_) <= now) seeds_.resolve();
-  if (deadlines_.take_if_due(deadline::join_cluster, now) && join_handshake_.is_fetching()) join_cluster();
-  std::vector<membership::member> changed;
+  if (deadlines_.take_if_due(deadline::join_cluster, now) && name_check_ == name_check::fetching)
+    join_cluster();
+  if (deadlines_.take_if_due(deadline::retry_rejection, now) && rejection_)
+    for (const auto& seed : seeds_.addresses())
+      if (rejecting_peers_.contains(seed)) actions_.syncs.push_back(seed);
+  std::vector<member> changed;
   if (subscriber_) subscriber_->tick(now, changed);
   report_observed(std::move(changed), now);
-  flush_actions(now);
+  flush_actions();
 }
 
 /// Records the longest delay of any event loop, for `report::loop_lag`. The delay of this actor's own loop is
@@ -446,7 +472,7 @@ void gossip_actor::arm_timer() {
 
 // --- Registration --------------------------------------------------------------------------------------
 
-void gossip_actor::publish(std::vector<membership::service_entry> services) {
+void gossip_actor::publish(std::vector<service_entry> services) {
   post([this, services = std::move(services)]() mutable {
     if (options_.role != node_role::member) return;
     swim_.publish(std::move(services), shared_.zone, runtime::now(), actions_);
@@ -527,7 +553,7 @@ void gossip_actor::inspect(std::function<void(report)> on_result) {
     if (options_.role == node_role::observer)
       for (const auto& [id, entry] : subscriber_->view().members()) status.members.push_back(entry);
     else
-      swim_.for_each([&](const membership::member& entry) { status.members.push_back(entry); });
+      swim_.for_each([&](const member& entry) { status.members.push_back(entry); });
     std::sort(status.members.begin(), status.members.end(),
               [](const auto& a, const auto& b) { return a.id.node < b.id.node; });
     status.members = apply_filter(std::move(status.members));
@@ -536,10 +562,10 @@ void gossip_actor::inspect(std::function<void(report)> on_result) {
     status.cluster = cluster_name_;
     status.seed_failures = seeds_.failures();
     if (!status.joined)
-      status.join_error = join_handshake_.failure() ? join_handshake_.failure()
-                          : swim_.address_error()   ? swim_.address_error()
-                          : rejection_              ? rejection_
-                                                    : seeds_.join_error();
+      status.join_error = fatal_error_            ? fatal_error_
+                          : swim_.address_error() ? swim_.address_error()
+                          : seeds_.join_error()   ? seeds_.join_error()
+                                                  : rejection_;
     recent_loop_lags_.for_each([&](duration lag) { status.loop_lag = std::max(status.loop_lag, lag); });
     status.counters = collect_counters();
     on_result(std::move(status));
@@ -549,7 +575,7 @@ void gossip_actor::inspect(std::function<void(report)> on_result) {
 void gossip_actor::run_keyring_command(std::vector<std::byte> command,
                                        std::function<void(result<std::string>)> on_result) {
   post([this, command = std::move(command), on_result = std::move(on_result)] {
-    on_result(keyring_.run_command(command));
+    on_result(encryption_.run_command(command, runtime::wall_seconds()));
   });
 }
 

@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,7 +22,6 @@
 #include "base/ring_buffer.hpp"
 #include "membership/gossip_options.hpp"
 #include "membership/inbound_streams.hpp"
-#include "membership/join_handshake.hpp"
 #include "membership/keyring_manager.hpp"
 #include "membership/outbound_streams.hpp"
 #include "membership/seed_list.hpp"
@@ -38,25 +38,24 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   /// Callbacks into the rest of the node. All of them run on the event loop thread.
   struct collaborators {
     /// Receives the current state of each member that has changed.
-    std::function<void(std::vector<membership::member>)> on_members_changed;
+    std::function<void(std::vector<member>)> on_members_changed;
     /// Reports that this node has switched to a new epoch (the number that tells its restarts apart).
     std::function<void(epoch)> on_new_epoch;
     /// Reports that this node cannot be a member of the cluster and must stop.
     std::function<void(const std::string& reason)> on_fatal_error;
     /// Removes the services that a member is not authorized to host, before the rest of this node sees the
     /// member. May be unset.
-    std::function<void(membership::member&)> filter_services;
+    std::function<void(member&)> filter_services;
     /// Called once, after `on_members_changed`, when this node has first joined its cluster. May be unset.
     std::function<void()> on_joined{};
   };
 
   gossip_actor(const runtime::node_context& shared, const gossip_options& options, net::owned_fd udp_fd,
                collaborators callbacks);
-  ~gossip_actor() override;
 
   /// Replaces the list of services that this node advertises. Does nothing if this node only observes the
   /// cluster without being a member.
-  void publish(std::vector<membership::service_entry> services);
+  void publish(std::vector<service_entry> services);
   /// Advertises the application's version.
   void set_version_label(std::string label);
   void set_mode(mode new_mode);
@@ -83,7 +82,7 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
                        std::vector<std::byte> message, inbound_streams::responder respond);
   void on_sync_closed(std::uint64_t stream_id);
   struct report {
-    std::vector<membership::member> members;
+    std::vector<member> members;
     bool joined = false;
     bool isolated = false;  // True if this node reaches so few members that it suspects its own network.
     std::optional<error> join_error;          // Why this node has not joined, if a cause is known.
@@ -97,12 +96,11 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   /// The result of `history`: the membership events whose sequence number is above its argument `after`, and
   /// the sequence number of the newest event.
   struct event_page {
-    std::vector<membership::past_event> events;
+    std::vector<past_event> events;
     std::uint64_t last_sequence = 0;
   };
   void history(std::uint64_t after, std::function<void(event_page)> on_result);
-  /// Decrypts and runs an operator's command to change the cluster keys. See
-  /// net/security/keyring_command.hpp.
+  /// Decrypts and runs an operator's command to change the cluster keys. See net/security/keyring.hpp.
   void run_keyring_command(std::vector<std::byte> command,
                            std::function<void(result<std::string>)> on_result);
   void inspect_keyring(std::function<void(keyring_manager::report)> on_result);
@@ -112,37 +110,35 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   void turn() override;
 
  private:
-  enum class deadline { check_lag, join_cluster, forget_rejection, count };
+  enum class deadline { check_lag, join_cluster, retry_rejection, forget_rejection, count };
+  /// Before a node joins, it fetches a member list without announcing itself. If a live member at another
+  /// address has its name, the node pings that member, and does not join if the member responds. Two
+  /// processes with one name would otherwise displace each other repeatedly.
+  enum class name_check : std::uint8_t { fetching, pinging, complete };
 
-  membership::sync_session begin_sync(endpoint peer, membership::sync_message& opening) override;
-  result<std::optional<membership::sync_message>> receive_sync(
-      membership::sync_session& session, const membership::sync_message& message) override;
-  void end_sync(membership::sync_session& session) override;
-  void on_sync_not_started() override;
   void on_sync_failed(const endpoint& peer, const error& reason) override;
   void on_rejected(const endpoint& peer, const error& reason) override;
   void on_handshake(const std::string& cluster) override;
-  membership::sync_message make_ping(identity peer) override;
-  void on_ping_result(identity peer, ping_result outcome) override;
-  void on_address_checked(identity peer, ping_result outcome) override;
+  void on_ping_result(identity peer, bool is_acked) override;
+  void on_address_checked(identity peer, bool is_acked) override;
   void on_key_missing(identity peer) override { inbound_.on_key_missing(peer); }
-  void on_member_list(const endpoint& peer, const membership::sync_message& message) override;
+  void on_member_list(const endpoint& peer, const sync_message& message) override;
   void on_subscription_ended(const endpoint& peer, const error& reason) override;
   void flush_actions() override;
 
   void on_packet(std::span<const std::byte> datagram, const endpoint& source);
-  void send_packet(const membership::actions::outgoing_packet& action);
+  void send_packet(const actions::outgoing_packet& action);
   void send_keyring_updates();
-  void negotiate_key(time_point now);
-  void report_observed(std::vector<membership::member> changed, time_point now);
+  void negotiate_key();
+  void report_observed(std::vector<member> changed, time_point now);
   void start_join_check(time_point now);
   void join_cluster();
   void fail(error reason);
   void on_seeds_resolved(const seed_list::resolution& outcome);
-  void flush_actions(time_point now);
-  void perform(membership::actions batch, time_point now, std::vector<membership::member>& changes);
+  void perform(actions batch, time_point now, std::vector<member>& changes);
   /// Applies `collaborators::filter_services` to each of `members`.
-  std::vector<membership::member> apply_filter(std::vector<membership::member> members) const;
+  std::vector<member> apply_filter(std::vector<member> members) const;
+  bool awaits_admission() const;
   bool has_joined() const;
   metric_list collect_counters() const;
   void check_loop_lag(time_point now);
@@ -157,23 +153,28 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   std::uint64_t cluster_hash_;
   keyring_manager keyring_;
   security::gossip_encryption& encryption_;
-  membership::swim swim_;
+  swim swim_;
   std::unique_ptr<net::datagram_socket> socket_;
   std::unique_ptr<net::timer> timer_;
-  membership::actions actions_;
-  join_handshake join_handshake_;
+  actions actions_;
+  name_check name_check_ = name_check::fetching;
+  endpoint duplicate_address_;  // of the member that has this node's name
+  endpoint running_seed_;       // the seed that has sent its list, until it accepts or rejects this node
+  std::optional<error> fatal_error_;
   /// An observer subscribes to the member list for its whole lifetime, and a member only until it joins.
   std::optional<subscriber> subscriber_;
   inbound_streams inbound_;
   outbound_streams outbound_;
   seed_list seeds_;
-  membership::event_history history_;
+  event_history history_;
   std::function<void()> on_left_;
   std::multimap<identity, std::function<void(bool)>> address_checks_;  // the callbacks of `check_address`
   ring_buffer<duration> recent_loop_lags_{10};                         // one for each check
   bool ready_log_pending_ = false;  // The node is ready, but has not logged that yet.
   std::string last_warning_;
   std::optional<error> rejection_;  // See `on_rejected`.
+  std::set<endpoint> rejecting_peers_;
+  std::size_t peak_live_count_ = 1;
   bool has_logged_rejection_ = false;
   deadline_set<deadline> deadlines_;
   struct {

@@ -31,7 +31,7 @@ keyring_manager::keyring_manager(const runtime::node_context& shared, const goss
                   *this) {
   if (options.allow_plaintext) encryption_.allow_plaintext();
   if (options.requires_certificates) encryption_.disable_keyring_exchange();
-  expire_keys();
+  encryption_.expire_keys(runtime::wall_seconds());
 }
 
 void keyring_manager::log_security_status() const {
@@ -46,17 +46,8 @@ void keyring_manager::log_security_status() const {
   shared_.log->info("connections and gossip are encrypted; keys: {}", describe_keys(encryption_.keys()));
 }
 
-result<std::string> keyring_manager::run_command(security::bytes_view command) {
-  return encryption_.run_command(command, runtime::wall_seconds());
-}
-
-void keyring_manager::expire_keys() { encryption_.expire_keys(runtime::wall_seconds()); }
-
 void keyring_manager::on_notice(severity notice_severity, const std::string& text) {
-  const auto level = notice_severity == severity::error     ? spdlog::level::err
-                     : notice_severity == severity::warning ? spdlog::level::warn
-                                                            : spdlog::level::info;
-  shared_.log->log(level, "{}", text);
+  shared_.log->log(notice_severity == severity::error ? spdlog::level::err : spdlog::level::warn, "{}", text);
 }
 
 void keyring_manager::on_keyring_changed(const security::keyring& keys) {
@@ -65,8 +56,7 @@ void keyring_manager::on_keyring_changed(const security::keyring& keys) {
   if (keys.primary() == nullptr)
     shared_.log->error(
         "all cluster keys were retired as compromised, so this node is disconnected until you give it a new "
-        "key "
-        "manually");
+        "key manually");
   save();
 }
 

@@ -1,5 +1,5 @@
 // Owns a node's gossip encryption state and performs I/O on its behalf. `security::gossip_encryption`
-// implements the key rotation protocol. This class supplies the wall clock, logs keyring changes, and saves
+// implements the key rotation protocol. This class logs keyring changes, and saves
 // the keyring to a file on a background thread.
 //
 // Not thread-safe: only the gossip actor uses it.
@@ -25,14 +25,9 @@ class keyring_manager final : private security::gossip_encryption::owner {
   keyring_manager(const runtime::node_context& shared, const gossip_options& options, runtime::poster post);
 
   security::gossip_encryption& encryption() { return encryption_; }
-  const security::gossip_encryption& encryption() const { return encryption_; }
   /// Logs that traffic is encrypted, or warns if the node is unencrypted and listens on a non-loopback
   /// address.
   void log_security_status() const;
-  /// Runs an encrypted keyring command. See `security::gossip_encryption::run_command`.
-  result<std::string> run_command(security::bytes_view command);
-  /// Erases retired keys whose grace period has ended. Call this periodically.
-  void expire_keys();
 
   struct report {
     std::vector<security::keyring_entry> keys;  // Key metadata only, without the secret key material.

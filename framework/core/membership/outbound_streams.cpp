@@ -36,10 +36,12 @@ error no_response_error(bool is_silent_after_handshake, const std::string& reaso
 
 }  // namespace
 
-outbound_streams::outbound_streams(const runtime::node_context& shared,
+outbound_streams::outbound_streams(const runtime::node_context& shared, swim& protocol, actions& out,
                                    security::gossip_encryption& encryption, const std::uint64_t& cluster,
                                    delegate& handler)
     : shared_(shared),
+      swim_(protocol),
+      actions_(out),
       encryption_(encryption),
       cluster_hash_(cluster),
       delegate_(handler),
@@ -50,20 +52,23 @@ outbound_streams::outbound_streams(const runtime::node_context& shared,
 void outbound_streams::start_sync(endpoint address) {
   // An unresponsive seed node is retried every second. Allow only one unanswered sync per address, so that
   // the retries cannot use up `max_outbound_syncs`.
-  const auto is_pending = [&](const auto& entry) {
-    return entry.second.kind == purpose::sync && !entry.second.has_responded &&
-           entry.second.address == address;
-  };
-  if (std::ranges::any_of(outbound_, is_pending)) return;
+  if (awaits_sync_response(address)) return;
   if (count(purpose::sync) < max_outbound_syncs) return dial(purpose::sync, address);
   ++failures_.syncs;
-  delegate_.on_sync_not_started();
+  swim_.sync_failed();
+}
+
+bool outbound_streams::awaits_sync_response(const endpoint& address) const {
+  return std::ranges::any_of(outbound_, [&](const auto& entry) {
+    return entry.second.kind == purpose::sync && !entry.second.has_responded &&
+           entry.second.address == address;
+  });
 }
 
 void outbound_streams::start_ping(identity target, endpoint address) {
   if (count(purpose::ping) < max_outbound_pings) return dial(purpose::ping, address, target);
   ++failures_.pings;
-  delegate_.on_ping_result(target, delegate::ping_result::failed);
+  delegate_.on_ping_result(target, false);
 }
 
 bool outbound_streams::set_subscriptions(const std::set<endpoint>& addresses) {
@@ -90,7 +95,7 @@ void outbound_streams::dial(purpose kind, endpoint address, identity ping_target
   outbound_stream stream{.kind = kind, .address = address, .ping_target = ping_target};
   auto connection = shared_.connector_for(loop_).dial(address, *this);
   if (!connection) {
-    if (kind == purpose::sync) delegate_.on_sync_not_started();
+    if (kind == purpose::sync) swim_.sync_failed();
     return report_failure(stream, connection.error());
   }
   stream.deadline = runtime::now() + (kind == purpose::ping            ? ping_timeout
@@ -153,7 +158,7 @@ void outbound_streams::read_welcome(outbound_stream& stream, const wire::message
     if (const auto* key = encryption_.keys().primary();
         key != nullptr && stream.kind == purpose::address_check && !encryption_.exchanges_keyrings())
       stream.encryption.used_key = key->id;
-    (void)send(stream, delegate_.make_ping(stream.ping_target));
+    (void)send(stream, swim_.make_tcp_ping(stream.ping_target));
     return;
   }
   const auto is_syncing = [](const auto& entry) { return entry.second.session.has_value(); };
@@ -161,13 +166,13 @@ void outbound_streams::read_welcome(outbound_stream& stream, const wire::message
       std::cmp_greater_equal(std::ranges::count_if(outbound_, is_syncing), max_established_syncs);
   if (stream.is_busy) return stream.connection->close("enough other membership exchanges are in flight");
   stream.deadline = runtime::now() + sync_timeout;
-  membership::sync_message opening;
-  stream.session.emplace(delegate_.begin_sync(stream.address, opening));
+  sync_message opening;
+  stream.session.emplace(swim_.begin_sync(stream.address, opening));
   (void)send(stream, opening);
 }
 
-bool outbound_streams::send(outbound_stream& stream, const membership::sync_message& message) {
-  const auto bytes = encryption_.encrypt(stream.encryption, membership::encode(message, cluster_hash_));
+bool outbound_streams::send(outbound_stream& stream, const sync_message& message) {
+  const auto bytes = encryption_.encrypt(stream.encryption, encode(message, cluster_hash_));
   auto& connection = *stream.connection;  // Remains valid even if closing it destroys `stream`.
   if (bytes.empty()) {
     connection.close("no cluster key is available to encrypt the message");
@@ -179,27 +184,27 @@ bool outbound_streams::send(outbound_stream& stream, const membership::sync_mess
 
 void outbound_streams::request_members(outbound_stream& stream) {
   stream.deadline = runtime::now() + subscription_timeout;
-  (void)send(stream, {.kind = membership::sync_kind::subscribe});
+  (void)send(stream, {.kind = sync_kind::subscribe});
 }
 
 void outbound_streams::handle_message(outbound_stream& stream, std::span<const std::byte> bytes) {
   stream.has_responded = true;
   std::vector<std::byte> unused_response;
   const auto plaintext = encryption_.decrypt(stream.encryption, bytes, unused_response);
-  const auto message = plaintext ? membership::decode_sync(*plaintext, cluster_hash_) : plaintext.error();
+  const auto message = plaintext ? decode_sync(*plaintext, cluster_hash_) : plaintext.error();
   if (!message) {
     ++failures_.malformed_messages;
     stream.rejection = message.error();
     return stream.connection->close(message.error().message);
   }
   if (stream.ping_target.node) {
-    stream.succeeded = message->kind == membership::sync_kind::pong && message->from == stream.ping_target;
-    if (stream.succeeded) report_ping(stream, delegate::ping_result::acked);
+    stream.succeeded = message->kind == sync_kind::pong && message->from == stream.ping_target;
+    if (stream.succeeded) report_ping(stream, true);
     return stream.connection->close(stream.succeeded ? "ping acknowledged"
                                                      : "a different process is listening at this address");
   }
   if (stream.kind == purpose::sync) return continue_sync(stream, *message);
-  if (message->kind != membership::sync_kind::list && message->kind != membership::sync_kind::changes) {
+  if (message->kind != sync_kind::list && message->kind != sync_kind::changes) {
     ++failures_.malformed_messages;
     return stream.connection->close("the peer responded to a subscription with another kind of message");
   }
@@ -207,8 +212,8 @@ void outbound_streams::handle_message(outbound_stream& stream, std::span<const s
   request_members(stream);
 }
 
-void outbound_streams::continue_sync(outbound_stream& stream, const membership::sync_message& message) {
-  const auto response = delegate_.receive_sync(*stream.session, message);
+void outbound_streams::continue_sync(outbound_stream& stream, const sync_message& message) {
+  const auto response = swim_.receive_sync(*stream.session, message, runtime::now(), actions_);
   if (!response) {
     ++failures_.malformed_messages;
     return stream.connection->close(response.error().message);
@@ -232,9 +237,9 @@ void outbound_streams::on_closed(net::connection& connection, const std::string&
   const bool should_try_next_key =
       encryption_.finish_stream(stream.encryption) || rejection == net::auth_rejection::this_credential;
   if (stream.session)
-    delegate_.end_sync(*stream.session);
+    swim_.end_sync(*stream.session);
   else if (stream.kind == purpose::sync)
-    delegate_.on_sync_not_started();
+    swim_.sync_failed();
   if (should_try_next_key && stream.kind != purpose::ping)
     dial(stream.kind, stream.address, stream.ping_target);
   else if (stream.is_busy)
@@ -247,9 +252,10 @@ void outbound_streams::on_closed(net::connection& connection, const std::string&
   delegate_.flush_actions();
 }
 
-void outbound_streams::report_ping(const outbound_stream& stream, delegate::ping_result outcome) {
-  if (stream.kind == purpose::address_check) return delegate_.on_address_checked(stream.ping_target, outcome);
-  delegate_.on_ping_result(stream.ping_target, outcome);
+void outbound_streams::report_ping(const outbound_stream& stream, bool is_acked) {
+  if (stream.kind == purpose::address_check)
+    return delegate_.on_address_checked(stream.ping_target, is_acked);
+  delegate_.on_ping_result(stream.ping_target, is_acked);
 }
 
 void outbound_streams::report_failure(const outbound_stream& stream, const error& reason) {
@@ -258,25 +264,18 @@ void outbound_streams::report_failure(const outbound_stream& stream, const error
   const bool is_unanswered = stream.encryption.last_sent && !stream.has_responded;
   if (is_unanswered && stream.kind == purpose::address_check)
     return delegate_.on_key_missing(stream.ping_target);
-  if (!stream.ping_target.node &&
-      (reason.code == code::unauthenticated || (is_unanswered && stream.kind == purpose::sync)))
+  if (stream.ping_target.node) return report_ping(stream, false);
+  if (reason.code == code::unauthenticated || (is_unanswered && stream.kind == purpose::sync))
     delegate_.on_rejected(stream.address, reason);
-  switch (stream.kind) {
-    case purpose::sync:
-      return delegate_.on_sync_failed(stream.address, reason);
-    case purpose::ping:
-    case purpose::address_check:
-      return report_ping(stream, delegate::ping_result::failed);
-    case purpose::subscription:
-      return delegate_.on_subscription_ended(stream.address, reason);
-  }
+  if (stream.kind == purpose::sync) return delegate_.on_sync_failed(stream.address, reason);
+  delegate_.on_subscription_ended(stream.address, reason);
 }
 
-void outbound_streams::tick(time_point now) {
+void outbound_streams::close_expired(time_point now, const std::string& reason) {
   std::vector<net::connection*> overdue;
   for (auto& [stream_id, stream] : outbound_)
     if (now >= stream.deadline) overdue.push_back(stream.connection.get());
-  for (auto* connection : overdue) connection->close("timed out");
+  for (auto* connection : overdue) connection->close(reason);
 }
 
 time_point outbound_streams::next_deadline() const {
@@ -287,9 +286,7 @@ time_point outbound_streams::next_deadline() const {
 
 void outbound_streams::close_all(const std::string& reason) {
   is_closed_ = true;  // Set first, because closing a connection may trigger a retry.
-  std::vector<net::connection*> connections;
-  for (auto& [stream_id, stream] : outbound_) connections.push_back(stream.connection.get());
-  for (auto* connection : connections) connection->close(reason);
+  close_expired(never, reason);
 }
 
 }  // namespace troupe::membership

@@ -1,6 +1,5 @@
 // The membership connections that this node dials: push-pull syncs (anti-entropy), TCP pings and
-// subscriptions to the member list. The `delegate` implements the protocols. inbound_streams.hpp is the
-// accepting side.
+// subscriptions to the member list. inbound_streams.hpp is the accepting side.
 //
 // The two sides take turns sending messages. Each message is encrypted and carried in an `Item` frame
 // (idl/troupe/call.capnp).
@@ -26,7 +25,7 @@
 
 #include "actors/node_context.hpp"
 #include "membership/encryption/gossip_encryption.hpp"
-#include "membership/swim/sync.hpp"
+#include "membership/swim/swim.hpp"
 #include "net/connection.hpp"
 #include "wire/frame.hpp"
 #include "wire/message.hpp"
@@ -35,17 +34,10 @@ namespace troupe::membership {
 
 class outbound_streams final : public net::connection::owner {
  public:
-  /// Implements the protocols; see membership/swim/sync.hpp and membership/swim/subscriber.hpp.
+  /// Receives the results that concern more than the SWIM state machine.
   class delegate {
    public:
     virtual ~delegate() = default;
-    virtual membership::sync_session begin_sync(endpoint peer, membership::sync_message& opening) = 0;
-    virtual result<std::optional<membership::sync_message>> receive_sync(
-        membership::sync_session& session, const membership::sync_message& message) = 0;
-    virtual void end_sync(membership::sync_session& session) = 0;
-    /// Called if a state exchange (sync) that this node requested never started, because the connection or
-    /// its handshake failed.
-    virtual void on_sync_not_started() = 0;
     /// Reports why a full state exchange (sync) that this node started with `peer` failed. `reason` is
     /// `unavailable` if the peer did not respond, or else the error with which the peer rejected this node.
     virtual void on_sync_failed(const endpoint& peer, const error& reason) = 0;
@@ -54,16 +46,14 @@ class outbound_streams final : public net::connection::owner {
     virtual void on_rejected(const endpoint& peer, const error& reason) = 0;
     /// Called when an outbound handshake completes, with the cluster name that the peer reported.
     virtual void on_handshake(const std::string& cluster) = 0;
-    virtual membership::sync_message make_ping(identity peer) = 0;
-    enum class ping_result : bool { failed, acked };
     /// Called with the outcome of `start_ping`.
-    virtual void on_ping_result(identity peer, ping_result outcome) = 0;
+    virtual void on_ping_result(identity peer, bool is_acked) = 0;
     /// Called with the outcome of `start_address_check`.
-    virtual void on_address_checked(identity peer, ping_result outcome) = 0;
+    virtual void on_address_checked(identity peer, bool is_acked) = 0;
     /// Replaces `on_address_checked` if the peer was reached, but could not decrypt the ping.
     virtual void on_key_missing(identity peer) = 0;
     /// Called with each `list` or `changes` message of the subscription to `peer`.
-    virtual void on_member_list(const endpoint& peer, const membership::sync_message& message) = 0;
+    virtual void on_member_list(const endpoint& peer, const sync_message& message) = 0;
     /// Reports that the subscription to `peer` has failed or ended. `reason` is as in `on_sync_failed`.
     virtual void on_subscription_ended(const endpoint& peer, const error& reason) = 0;
     /// Called after a batch of the callbacks above, so that the delegate can perform the actions they queued.
@@ -72,10 +62,12 @@ class outbound_streams final : public net::connection::owner {
 
   /// All arguments must outlive this object. `cluster` is the hash of the cluster name. It is held by
   /// reference because a client that starts without the name learns it later, from a handshake.
-  outbound_streams(const runtime::node_context& shared, security::gossip_encryption& encryption,
-                   const std::uint64_t& cluster, delegate& handler);
+  outbound_streams(const runtime::node_context& shared, swim& protocol, actions& out,
+                   security::gossip_encryption& encryption, const std::uint64_t& cluster, delegate& handler);
 
   void start_sync(endpoint address);
+  /// Returns true if `address` has not responded yet to a sync that is in flight.
+  bool awaits_sync_response(const endpoint& address) const;
   void start_ping(identity target, endpoint address);
   /// Pings a joining node. Unlike `start_ping`, it waits for 5 s and tries all keys, because a false failure
   /// would keep the node out. The caller limits the number of checks.
@@ -87,7 +79,7 @@ class outbound_streams final : public net::connection::owner {
   bool set_subscriptions(const std::set<endpoint>& addresses);
 
   /// Closes the streams that have timed out.
-  void tick(time_point now);
+  void tick(time_point now) { close_expired(now, "timed out"); }
   time_point next_deadline() const;
   /// Closes all outbound connections and prevents new ones.
   void close_all(const std::string& reason);
@@ -111,7 +103,7 @@ class outbound_streams final : public net::connection::owner {
     bool is_busy = false;    // This node or the peer declined the sync, which is not a fault of the peer.
     std::optional<error> rejection;  // Set if the handshake failed or a message from the peer was invalid.
     security::gossip_encryption::stream_state encryption;
-    std::optional<membership::sync_session> session;
+    std::optional<sync_session> session;
   };
 
   void on_open(net::connection& connection) override;
@@ -119,21 +111,24 @@ class outbound_streams final : public net::connection::owner {
   void on_closed(net::connection& connection, const std::string& reason) override;
   void on_congestion(net::connection&, congestion) override {}
 
+  void close_expired(time_point now, const std::string& reason);
   std::size_t count(purpose kind) const;
   void dial(purpose kind, endpoint address, identity ping_target = {});
-  void report_ping(const outbound_stream& stream, delegate::ping_result outcome);
+  void report_ping(const outbound_stream& stream, bool is_acked);
   void report_failure(const outbound_stream& stream, const error& reason);
   /// Handles one frame on an outbound stream. Returns an error if the connection must be closed.
   result<void> read_frame(outbound_stream& stream, wire::frame frame);
   void read_welcome(outbound_stream& stream, const wire::message& response);
   void handle_message(outbound_stream& stream, std::span<const std::byte> bytes);
-  void continue_sync(outbound_stream& stream, const membership::sync_message& message);
+  void continue_sync(outbound_stream& stream, const sync_message& message);
   void request_members(outbound_stream& stream);
   /// Encrypts `message` and sends it on `stream`. Returns false if the connection was closed, in which case
   /// `stream` has been destroyed.
-  bool send(outbound_stream& stream, const membership::sync_message& message);
+  bool send(outbound_stream& stream, const sync_message& message);
 
   const runtime::node_context& shared_;
+  swim& swim_;
+  actions& actions_;
   security::gossip_encryption& encryption_;
   const std::uint64_t& cluster_hash_;
   delegate& delegate_;

@@ -16,6 +16,8 @@ constexpr std::size_t max_read_bytes_per_event = 64u << 10;
 // After this many chunks without a small message, the connection is assumed to be carrying only bulk data. It
 // then writes several chunks at a time, which wakes the peer less often.
 constexpr std::size_t bulk_mode_chunks = 64;
+// If small messages keep the output buffer from ever draining, a chunk joins them after this many bytes.
+constexpr std::size_t max_bytes_between_chunks = 4 * wire::chunk_bytes;
 // Up to this many bytes of incomplete frames are not reported through `owner::on_partial_input`, because
 // every connection needs a buffer of this size.
 constexpr std::size_t max_unreported_input_bytes = 64u << 10;
@@ -41,7 +43,6 @@ connection::connection(event_loop& loop, owned_fd fd, std::unique_ptr<transport_
                        const endpoint& peer, owner& event_owner, const connection_limits& limits,
                        wire::frame_splitter::sender sender_state)
     : watched_fd(loop, std::move(fd)),
-      loop_(loop),
       transport_(std::move(transport)),
       peer_(peer),
       owner_(event_owner),
@@ -59,10 +60,8 @@ void connection::handle_event(readiness event) {
   } else if (phase_ == phase::opening) {
     continue_establishing();
   } else if (event == readiness::readable) {
-    if (std::exchange(write_wants_read_, false)) flush();
     read_some();
   } else {
-    if (std::exchange(read_wants_write_, false)) read_some();
     flush();
   }
   loop_.flush();
@@ -104,10 +103,8 @@ void connection::read_some() {
     const auto read_result = transport_->read(space);
     switch (read_result.outcome) {
       case io_result::status::want_read:
-        return;
       case io_result::status::want_write:
-        read_wants_write_ = true;
-        return update_watched_events();
+        return;
       case io_result::status::closed:
         if (loop_.has_faults() && loop_.faults().hold_eof(*this)) return;
         return close("the peer closed the connection");
@@ -214,13 +211,16 @@ io_result connection::write_some() {
     schedule_.chunks_since_small += batch.chunk_count();
     if (write_result.outcome == io_result::status::ok) write_result = write_buffer();
   }
+  if (has_chunks() && sent_bytes_ - schedule_.last_chunk_at >= max_bytes_between_chunks) {
+    wire::write_batch batch(1);
+    (void)write_chunks(batch);
+  }
   if (output_.empty()) {
     if (output_.capacity() > max_retained_output_bytes) output_.shrink_to_fit();
   } else if (written_ > limits_.low_watermark) {
     output_.erase(output_.begin(), output_.begin() + static_cast<std::ptrdiff_t>(written_));
     written_ = 0;
   }
-  write_wants_read_ = write_result.outcome == io_result::status::want_read;
   update_watched_events();
   return write_result;
 }
@@ -257,7 +257,8 @@ bool connection::write_in_place(const wire::outgoing_message& message) {
 io_result connection::write_chunks(wire::write_batch& batch) {
   const auto write_from = [&](auto& source) {
     source.fill(batch);
-    const auto write_result = write(batch.pieces());
+    const auto write_result = output_.empty() ? write(batch.pieces()) : io_result{};
+    schedule_.last_chunk_at = sent_bytes_;
     batch.trim_to_written(write_result.bytes, output_);
     source.consume(batch);
     return write_result;
@@ -310,8 +311,8 @@ void connection::report_output_held() {
 
 void connection::update_watched_events() {
   if (phase_ != phase::open) return;
-  watch(readiness::readable, (reading_ && !read_wants_write_) || write_wants_read_);
-  watch(readiness::writable, (queued_bytes() > 0 && !write_wants_read_) || read_wants_write_);
+  watch(readiness::readable, reading_);
+  watch(readiness::writable, queued_bytes() > 0);
 }
 
 void connection::pause_reading() {

@@ -155,12 +155,11 @@ class connection final : public watched_fd {
   bool write_in_place(const wire::outgoing_message& message);
   bool has_chunks() const { return !large_messages_.empty() || !streams_.empty(); }
   /// Writes chunks of a large message or of a stream to the socket. If the socket accepts only part of a
-  /// chunk, the rest is copied to `output_`, so that the memory that the chunk came from can be released.
+  /// chunk, the rest is copied to `output_`, so that the memory that the chunk came from can be released. If
+  /// `output_` is not empty, a whole chunk is copied there.
   io_result write_chunks(wire::write_batch& batch);
   io_result write(std::span<const wire::write_batch::piece> parts);
   void schedule_deferred_io();
-  /// Updates the events that the socket is watched for. With TLS, a write can need the socket to be readable,
-  /// and a read can need it to be writable.
   void update_watched_events();
   /// The number of unsent bytes in `output_`, which excludes queued chunks.
   std::size_t buffered_bytes() const { return output_.size() - written_; }
@@ -168,23 +167,21 @@ class connection final : public watched_fd {
   void report_partial_input();
   void report_output_held();
   /// Returns true if a write must wait for the socket to become ready.
-  bool is_write_blocked() const { return is_watched(readiness::writable) || write_wants_read_; }
+  bool is_write_blocked() const { return is_watched(readiness::writable); }
 
   /// State for interleaving the chunks of large messages and streams.
   struct chunk_schedule {
     bool streams_are_next = false;
     std::size_t chunks_since_small = 0;  // Chunks written since the last unchunked message.
+    std::uint64_t last_chunk_at = 0;     // `sent_bytes_` when a chunk last had its turn.
   };
 
-  event_loop& loop_;
   std::unique_ptr<transport_socket> transport_;
   endpoint peer_;
   owner& owner_;
   connection_limits limits_;
   phase phase_ = phase::opening;
   bool reading_ = false;
-  bool read_wants_write_ = false;
-  bool write_wants_read_ = false;
   bool congested_ = false;
   bool is_io_scheduled_ = false;
   bool failed_to_open_ = false;

@@ -9,7 +9,7 @@
 namespace troupe::net {
 
 datagram_socket::datagram_socket(event_loop& loop, owned_fd fd, receiver on_packet)
-    : watched_fd(loop, std::move(fd)), loop_(loop), on_packet_(std::move(on_packet)) {}
+    : watched_fd(loop, std::move(fd)), on_packet_(std::move(on_packet)) {}
 
 void datagram_socket::stop() {
   watched_fd::stop();

@@ -55,7 +55,6 @@ class datagram_socket final : public watched_fd {
     socket_address destination;
   };
 
-  event_loop& loop_;
   receiver on_packet_;
   std::vector<outgoing_packet> outgoing_;  // At most `batch_size` packets.
   counters stats_;

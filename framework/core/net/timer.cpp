@@ -8,9 +8,7 @@
 namespace troupe::net {
 
 timer::timer(event_loop& loop, std::function<void()> on_expiry)
-    : watched_fd(loop, os_interface::current().create_timer()),
-      loop_(loop),
-      on_expiry_(std::move(on_expiry)) {
+    : watched_fd(loop, os_interface::current().create_timer()), on_expiry_(std::move(on_expiry)) {
   if (fd() < 0)
     throw os::thread_error("cannot create a timer: " + describe_errno(errno) +
                            "; check the limit on open files (ulimit -n)");

@@ -25,7 +25,6 @@ class timer final : public watched_fd {
   void handle_event(readiness event) override;
 
  private:
-  event_loop& loop_;
   std::function<void()> on_expiry_;
   time_point deadline_ = never;
 };

@@ -6,7 +6,6 @@
 #include <string_view>
 #include <utility>
 
-#include <openssl/bio.h>
 #include <openssl/ssl.h>
 
 #include "net/connector.hpp"
@@ -26,28 +25,18 @@ constexpr std::size_t max_tracked_peers = 1024;
 
 }  // namespace
 
-void tls::deleter::operator()(ssl_ctx_st* ssl_context) const { SSL_CTX_free(ssl_context); }
-void tls::deleter::operator()(bio_method_st* method) const { BIO_meth_free(method); }
-
 tls::tls(const security::keyring& keys, std::optional<security::credentials> credentials, tls_mode mode)
     : credentials_(std::move(credentials)),
       mode_(mode),
       context_(make_context()),
-      bio_method_(BIO_meth_new(BIO_TYPE_SOURCE_SINK, "link")),
       is_enabled_(!keys.empty() || credentials_) {
-  TROUPE_INVARIANT(bio_method_ != nullptr);
-  BIO_meth_set_write(bio_method_.get(), tls_transport_socket::on_bio_write);
-  BIO_meth_set_read(bio_method_.get(), tls_transport_socket::on_bio_read);
-  // OpenSSL requires a flush to succeed, although this BIO has nothing to flush. Other BIO commands fail.
-  BIO_meth_set_ctrl(bio_method_.get(),
-                    [](BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1L : 0L; });
   set_keyring(keys, 0);
   if (credentials_)
     for (const auto& root : credentials_->roots) trust_anchors_[trust_anchor_of(*root)] = INT64_MAX;
 }
 
-std::unique_ptr<SSL_CTX, tls::deleter> tls::make_context() const {
-  std::unique_ptr<SSL_CTX, deleter> owned_context(SSL_CTX_new(TLS_method()));
+std::shared_ptr<SSL_CTX> tls::make_context() const {
+  std::shared_ptr<SSL_CTX> owned_context(SSL_CTX_new(TLS_method()), SSL_CTX_free);
   auto* const context = owned_context.get();
   // These calls fail only if memory is exhausted or OpenSSL lacks the algorithms. Neither is recoverable.
   TROUPE_INVARIANT(context != nullptr);
@@ -72,8 +61,6 @@ std::unique_ptr<SSL_CTX, tls::deleter> tls::make_context() const {
   }
   return owned_context;
 }
-
-tls::~tls() = default;
 
 void tls::set_keyring(const security::keyring& keys, std::int64_t now) {
   std::vector<pre_shared_key> next;

@@ -34,8 +34,7 @@
 #include "net/security/keyring.hpp"
 #include "net/transport_socket.hpp"
 
-struct ssl_ctx_st;     // OpenSSL's SSL_CTX.
-struct bio_method_st;  // OpenSSL's BIO_METHOD.
+struct ssl_ctx_st;  // OpenSSL's SSL_CTX.
 
 namespace troupe::net {
 
@@ -49,7 +48,6 @@ class tls {
                tls_mode mode = tls_mode::strict);
   tls(const tls&) = delete;
   tls& operator=(const tls&) = delete;
-  ~tls();
 
   /// How long a connection stays open after its key is retired or its peer's CA is removed. The caller uses
   /// this time to learn of the change, to finish its calls, and to move its streams to a new connection.
@@ -99,8 +97,6 @@ class tls {
   /// key again.
   void on_accepted_by(const endpoint& peer) { next_key_index_.erase(peer); }
   ssl_ctx_st& context() const { return *context_; }
-  /// The BIO method through which OpenSSL reads from and writes to a `tls_transport_socket`.
-  const bio_method_st& bio_method() const { return *bio_method_; }
   /// Returns a permit for one connection to keep its buffers between messages, or null if all are taken.
   /// Other connections allocate buffers for each message, so that thousands of idle ones hold little memory.
   std::shared_ptr<const void> acquire_buffer_permit() const {
@@ -110,17 +106,11 @@ class tls {
   static constexpr long max_buffer_permits = 32;
 
  private:
-  struct deleter {
-    void operator()(ssl_ctx_st* ssl_context) const;
-    void operator()(bio_method_st* method) const;
-  };
-
-  std::unique_ptr<ssl_ctx_st, deleter> make_context() const;
+  std::shared_ptr<ssl_ctx_st> make_context() const;
 
   std::optional<security::credentials> credentials_;
   tls_mode mode_;
-  std::unique_ptr<ssl_ctx_st, deleter> context_;
-  std::unique_ptr<bio_method_st, deleter> bio_method_;
+  std::shared_ptr<ssl_ctx_st> context_;
   security::cipher key_deriver_;
   bool is_enabled_;
   std::vector<pre_shared_key> keys_;                   // In keyring order.

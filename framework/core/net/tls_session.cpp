@@ -20,45 +20,52 @@ std::shared_ptr<SSL_CTX> make_tls_context(side role) {
   return context;
 }
 
-tls_session::tls_session(std::shared_ptr<SSL_CTX> context, side role)
-    : context_(std::move(context)), session_(SSL_new(context_.get()), SSL_free) {
-  TROUPE_INVARIANT(session_ != nullptr);
-  attach_buffers();
-  role == side::dialing ? SSL_set_connect_state(session_.get()) : SSL_set_accept_state(session_.get());
+const BIO_METHOD& make_bio_method(int (*read)(BIO*, char*, int), int (*write)(BIO*, const char*, int)) {
+  auto* const method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "troupe");
+  TROUPE_INVARIANT(method != nullptr);
+  BIO_meth_set_read(method, read);
+  BIO_meth_set_write(method, write);
+  // OpenSSL requires a flush to succeed, although there is nothing to flush. Other commands fail.
+  BIO_meth_set_ctrl(method, [](BIO*, int command, long, void*) { return long{command == BIO_CTRL_FLUSH}; });
+  return *method;
 }
 
-void tls_session::attach_buffers() {
-  static const BIO_METHOD* const method = [] {
-    auto* const functions = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "buffers");
-    TROUPE_INVARIANT(functions != nullptr);
-    BIO_meth_set_write(functions, [](BIO* bio, const char* data, int size) {
-      auto& output = static_cast<buffers*>(BIO_get_data(bio))->output;
-      const auto* const bytes = reinterpret_cast<const std::byte*>(data);
-      output.insert(output.end(), bytes, bytes + size);
-      return size;
-    });
-    BIO_meth_set_read(functions, [](BIO* bio, char* data, int capacity) {
-      auto& [input, output, consumed] = *static_cast<buffers*>(BIO_get_data(bio));
-      BIO_clear_retry_flags(bio);
-      if (input.empty()) return BIO_set_retry_read(bio), -1;
-      const auto size = std::min(input.size() - consumed, static_cast<std::size_t>(capacity));
-      std::memcpy(data, &input[consumed], size);
-      consumed += size;
-      if (consumed == input.size()) {
-        std::vector<std::byte>().swap(input);
-        consumed = 0;
-      }
-      return static_cast<int>(size);
-    });
-    BIO_meth_set_ctrl(functions,
-                      [](BIO*, int command, long, void*) { return long{command == BIO_CTRL_FLUSH}; });
-    return functions;
-  }();
-  auto* const bio = BIO_new(method);
-  TROUPE_INVARIANT(bio != nullptr);
-  BIO_set_data(bio, buffers_.get());
+ssl_ptr make_ssl(SSL_CTX& context, side role, const BIO_METHOD& method, void* bio_data) {
+  ssl_ptr session(SSL_new(&context), SSL_free);
+  auto* const bio = BIO_new(&method);
+  TROUPE_INVARIANT(session != nullptr && bio != nullptr);
+  BIO_set_data(bio, bio_data);
   BIO_set_init(bio, 1);
-  SSL_set_bio(session_.get(), bio, bio);
+  SSL_set_bio(session.get(), bio, bio);
+  role == side::dialing ? SSL_set_connect_state(session.get()) : SSL_set_accept_state(session.get());
+  return session;
+}
+
+tls_session::tls_session(std::shared_ptr<SSL_CTX> context, side role)
+    : context_(std::move(context)), session_(make_ssl(*context_, role, buffer_method(), buffers_.get())) {}
+
+const BIO_METHOD& tls_session::buffer_method() {
+  const auto read_input = [](BIO* bio, char* data, int capacity) {
+    auto& [input, output, consumed] = *static_cast<buffers*>(BIO_get_data(bio));
+    BIO_clear_retry_flags(bio);
+    if (input.empty()) return BIO_set_retry_read(bio), -1;
+    const auto size = std::min(input.size() - consumed, static_cast<std::size_t>(capacity));
+    std::memcpy(data, &input[consumed], size);
+    consumed += size;
+    if (consumed == input.size()) {
+      std::vector<std::byte>().swap(input);
+      consumed = 0;
+    }
+    return static_cast<int>(size);
+  };
+  const auto write_output = [](BIO* bio, const char* data, int size) {
+    auto& output = static_cast<buffers*>(BIO_get_data(bio))->output;
+    const auto* const bytes = reinterpret_cast<const std::byte*>(data);
+    output.insert(output.end(), bytes, bytes + size);
+    return size;
+  };
+  static const auto& method = make_bio_method(read_input, write_output);
+  return method;
 }
 
 void tls_session::receive(std::span<const std::byte> encrypted) {

@@ -11,10 +11,20 @@
 #include "net/tls_certificates.hpp"
 #include "net/transport_socket.hpp"
 
+struct bio_st;         // OpenSSL's BIO.
+struct bio_method_st;  // OpenSSL's BIO_METHOD.
+
 namespace troupe::net {
 
 /// Returns an OpenSSL context that allows TLS 1.3, and TLS 1.2 with forward-secret AEAD cipher suites.
 std::shared_ptr<ssl_ctx_st> make_tls_context(side role);
+
+/// Returns a kind of BIO that does its I/O with these functions. It is never freed, so create each kind once.
+const bio_method_st& make_bio_method(int (*read)(bio_st*, char*, int),
+                                     int (*write)(bio_st*, const char*, int));
+using ssl_ptr = std::unique_ptr<ssl_st, void (*)(ssl_st*)>;
+/// Returns an OpenSSL connection with a BIO of the kind `method`, whose functions can access `bio_data`.
+ssl_ptr make_ssl(ssl_ctx_st& context, side role, const bio_method_st& method, void* bio_data);
 
 /// After every call, the caller must send the bytes from `take_output`, in order. Not thread-safe.
 class tls_session {
@@ -50,13 +60,13 @@ class tls_session {
     std::size_t consumed_input = 0;
   };
 
-  void attach_buffers();
+  static const bio_method_st& buffer_method();
 
   std::unique_ptr<buffers> buffers_ = std::make_unique<buffers>();
   /// OpenSSL counts references too, but ThreadSanitizer cannot see that, and would report the last release as
   /// a race.
   std::shared_ptr<ssl_ctx_st> context_;
-  std::unique_ptr<ssl_st, void (*)(ssl_st*)> session_;
+  ssl_ptr session_;
 };
 
 }  // namespace troupe::net

@@ -88,13 +88,9 @@ class piece_reader {
 
 }  // namespace
 
-void tls_transport_socket::session_deleter::operator()(ssl_st* ssl) const { SSL_free(ssl); }
-
 tls_transport_socket::tls_transport_socket(tls& shared_tls, std::unique_ptr<transport_socket> inner,
                                            side role, const endpoint& peer)
     : tls_(shared_tls), inner_(std::move(inner)), role_(role), peer_(peer) {}
-
-tls_transport_socket::~tls_transport_socket() = default;
 
 // --- Establishing --------------------------------------------------------------------------------------
 
@@ -143,19 +139,11 @@ io_result tls_transport_socket::detect_protocol() {
 
 void tls_transport_socket::begin_handshake() {
   phase_ = phase::handshaking;
-  session_.reset(SSL_new(&tls_.context()));
+  static const auto& bio_method = make_bio_method(on_bio_read, on_bio_write);
+  session_ = make_ssl(tls_.context(), role_, bio_method, this);
   own_chain_expiry_ = tls_.own_chain_expiry();
   generation_ = tls_.generation();
-  auto* const bio = BIO_new(&tls_.bio_method());
-  TROUPE_INVARIANT(session_ != nullptr && bio != nullptr);
-  BIO_set_data(bio, this);
-  BIO_set_init(bio, 1);
-  SSL_set_bio(session_.get(), bio, bio);
   SSL_set_app_data(session_.get(), this);
-  if (role_ == side::accepting)
-    SSL_set_accept_state(session_.get());
-  else
-    SSL_set_connect_state(session_.get());
 }
 
 io_result tls_transport_socket::continue_handshake() {
@@ -386,15 +374,9 @@ io_result tls_transport_socket::fail(std::string reason) {
 }
 
 io_result tls_transport_socket::to_io_result(int result) {
-  switch (SSL_get_error(session_.get(), result)) {
-    case SSL_ERROR_WANT_READ:
-      return {status::want_read};
-    case SSL_ERROR_ZERO_RETURN:
-      return {status::closed};
-    default:
-      break;
-  }
-  if (inner_read_status_ == status::closed) return {status::closed};
+  const auto failure = SSL_get_error(session_.get(), result);
+  if (failure == SSL_ERROR_WANT_READ) return {status::want_read};
+  if (failure == SSL_ERROR_ZERO_RETURN || inner_read_status_ == status::closed) return {status::closed};
   if (inner_read_status_ == status::failed) return {status::failed};
   return fail(describe_last_error());
 }
@@ -435,8 +417,7 @@ std::string tls_transport_socket::describe_certificate_error(int reason, const s
              security::describe_verify_error(SSL_get_verify_result(session_.get()));
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
       return "the peer has no certificate, and this node's 'tls' option does not allow authentication by "
-             "cluster key; "
-             "set the peer's 'certificate' option";
+             "cluster key; set the peer's 'certificate' option";
     case alert_offset + SSL_AD_BAD_CERTIFICATE:
     case alert_offset + SSL_AD_UNSUPPORTED_CERTIFICATE:
     case alert_offset + SSL_AD_CERTIFICATE_REVOKED:

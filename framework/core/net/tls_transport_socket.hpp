@@ -12,11 +12,9 @@
 #include <vector>
 
 #include "net/tls.hpp"
-#include "net/tls_certificates.hpp"
+#include "net/tls_session.hpp"
 
-struct ssl_st;          // OpenSSL's SSL.
 struct ssl_session_st;  // OpenSSL's SSL_SESSION.
-struct bio_st;          // OpenSSL's BIO.
 struct evp_md_st;       // OpenSSL's EVP_MD.
 
 namespace troupe::net {
@@ -26,7 +24,6 @@ class tls_transport_socket final : public transport_socket {
   /// `shared_tls` must outlive this object. `inner` carries the encrypted bytes.
   tls_transport_socket(tls& shared_tls, std::unique_ptr<transport_socket> inner, side role,
                        const endpoint& peer);
-  ~tls_transport_socket() override;
 
   io_result establish() override;
   io_result read(std::span<std::byte> buffer) override;
@@ -52,9 +49,6 @@ class tls_transport_socket final : public transport_socket {
 
  private:
   enum class phase : std::uint8_t { connecting, detecting, handshaking, open, plaintext };
-  struct session_deleter {
-    void operator()(ssl_st* ssl) const;
-  };
 
   io_result detect_protocol();
   void begin_handshake();
@@ -111,7 +105,7 @@ class tls_transport_socket final : public transport_socket {
   bool has_received_data_ = false;
   bool has_pending_input_ = false;
   std::vector<std::byte> peeked_;  // Bytes that were read to detect TLS and have not been consumed.
-  std::unique_ptr<ssl_st, session_deleter> session_;
+  ssl_ptr session_{nullptr, nullptr};
   /// The pre-shared key of this connection: the one that this node offered if it dialed, or the one that the
   /// peer asked for if this node accepted.
   std::optional<tls::pre_shared_key> psk_;

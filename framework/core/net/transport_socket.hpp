@@ -1,9 +1,9 @@
 // The non-blocking byte stream underneath a `connection`, comparable to Envoy's transport socket.
 //
 // The implementations are plaintext (tcp_transport_socket.hpp) and TLS (tls_transport_socket.hpp). A
-// transport may need several steps to become established, may need to read before it can write or vice versa,
-// and may buffer input that it has taken from the kernel. It never blocks. Instead, it reports which socket
-// event it needs, and the connection waits for that event.
+// transport may need several steps to become established, and may buffer input that it has taken from the
+// kernel. It never blocks. Instead, it reports which socket event it needs. Once it is established, a read
+// waits only for input, and a write only for space.
 #pragma once
 
 #include <cstddef>

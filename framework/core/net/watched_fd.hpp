@@ -18,20 +18,20 @@ class watched_fd {
   virtual ~watched_fd() { os_interface::current().close(fd_); }
 
   int fd() const { return fd_; }
-  event_loop& watching_loop() const { return watching_loop_; }
+  event_loop& watching_loop() const { return loop_; }
   interest watched_events() const { return watched_; }
   /// Called in each iteration of the loop for as long as the descriptor is in the state `event`.
   virtual void handle_event(readiness event) = 0;
 
  protected:
-  watched_fd(event_loop& loop, owned_fd fd) : watching_loop_(loop), fd_(fd.release()) {}
+  watched_fd(event_loop& loop, owned_fd fd) : loop_(loop), fd_(fd.release()) {}
 
   /// REQUIRES: `event` is `readable` or `writable`. Failures are reported while either is watched.
   void watch(readiness event, bool enabled) {
     if (enabled == is_watched(event)) return;
     const auto previous = watched_;
     (event == readiness::readable ? watched_.readable : watched_.writable) = enabled;
-    watching_loop_.backend().update(*this, previous);
+    loop_.backend().update(*this, previous);
   }
   bool is_watched(readiness event) const {
     return event == readiness::readable ? watched_.readable : watched_.writable;
@@ -46,8 +46,9 @@ class watched_fd {
   }
   bool is_stopped() const { return is_stopped_; }
 
+  event_loop& loop_;
+
  private:
-  event_loop& watching_loop_;
   const int fd_;
   interest watched_;
   bool is_stopped_ = false;

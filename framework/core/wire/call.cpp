@@ -8,7 +8,6 @@
 #include <troupe/ids.hpp>
 
 #include "wire/kj_errors.hpp"
-#include "wire/load.hpp"
 #include "wire/streaming/flow_control.hpp"
 #include "wire/text.hpp"
 
@@ -19,12 +18,18 @@ namespace {
 /// Received timeouts are capped at this value, so that adding one to a time point cannot overflow.
 constexpr std::uint64_t max_remaining_micros = to_micros(max_timeout);
 constexpr std::uint64_t max_client_micros = 366 * max_remaining_micros;
-constexpr std::uint64_t max_chain_age_micros = ~std::uint32_t{0};
 
 /// Decodes a stream's initial flow-control credit. A value of 0 means the default window size.
 std::uint32_t credit_or_default(std::uint32_t wire_credit) {
   return wire_credit != 0 ? wire_credit : streaming::stream_window::default_initial_size;
 }
+
+std::uint32_t saturated_micros(duration value) {
+  return static_cast<std::uint32_t>(std::min<std::uint64_t>(to_micros(value), UINT32_MAX));
+}
+
+/// Returns a count that a peer has sent, within a range in which arithmetic on it is safe.
+float bounded_count(float count) { return count > 0 ? std::min(count, 1e9f) : 0; }
 
 void fill_entries(capnp::List<idl::Entry>::Builder list,
                   std::span<const std::pair<std::string, std::string>> entries) {
@@ -210,8 +215,7 @@ void request_envelope::stamp(const attempt_head& head, const rpc::trace_context&
   header_.remaining_micros = std::max<std::uint64_t>(to_micros(head.remaining), 1);
   header_.stream_credit = head.stream_credit;
   header_.sent_micros = head.sent_micros;
-  header_.chain_age_micros =
-      static_cast<std::uint32_t>(std::min(to_micros(head.chain_age), max_chain_age_micros));
+  header_.chain_age_micros = saturated_micros(head.chain_age);
   header_.trace_high = trace.high;
   header_.trace_low = trace.low;
   header_.span = trace.span;
@@ -219,10 +223,7 @@ void request_envelope::stamp(const attempt_head& head, const rpc::trace_context&
 }
 
 result<request_head> read_request(const message& source) {
-  request_head head;
-  const auto status = catch_kj_errors("malformed request", [&] { head = read_request_head(source); });
-  if (!status) return status.error();
-  return head;
+  return try_read<request_head>("malformed request", [&] { return read_request_head(source); });
 }
 
 request_head read_request_head(const message& source) {
@@ -258,11 +259,9 @@ request_head read_request_head(const message& source) {
 }
 
 result<end_user> read_user(const message& source) {
-  std::optional<end_user> user;
-  auto status = catch_kj_errors("malformed end user", [&] { user = read(extension_of(source).getUser()); });
-  if (status) status = user->validate();
-  if (!status) return status.error();
-  return *std::move(user);
+  auto user = try_read<end_user>("malformed end user", [&] { return read(extension_of(source).getUser()); });
+  if (const auto status = user ? user->validate() : result<void>(); !status) return status.error();
+  return user;
 }
 
 std::string_view read_origin_identity(const message& source) {
@@ -371,6 +370,37 @@ error_details details_of(const failure& source) {
   return decoded ? *std::move(decoded) : error_details();
 }
 
+void write_load(reply_header& header, const rpc::load_report& report) {
+  header.in_flight = static_cast<float>(report.in_flight);
+  header.connection_in_flight = static_cast<float>(report.caller_in_flight);
+  header.workers = report.workers;
+  header.load_flags = static_cast<std::uint32_t>(report.flags);
+  header.queue_micros = saturated_micros(report.recent.queue_delay);
+  header.service_micros = saturated_micros(report.recent.service_time);
+  header.service_age_micros = saturated_micros(report.recent.age);
+  header.concurrency = report.recent.concurrency;
+  header.request_queue_micros = saturated_micros(report.spent.queued);
+  header.request_execution_micros = saturated_micros(report.spent.executing);
+  header.request_suspended_micros = saturated_micros(report.spent.suspended);
+}
+
+rpc::load_report read_load(const reply_header& header, std::string_view metrics) {
+  using std::chrono::microseconds;
+  constexpr auto known_flags = static_cast<std::uint32_t>(rpc::load_flag::overloaded_and_draining);
+  return {.in_flight = bounded_count(header.in_flight),
+          .caller_in_flight = bounded_count(header.connection_in_flight),
+          .workers = header.workers,
+          .recent = {.queue_delay = microseconds(header.queue_micros),
+                     .service_time = microseconds(header.service_micros),
+                     .concurrency = bounded_count(header.concurrency),
+                     .age = microseconds(header.service_age_micros)},
+          .flags = static_cast<rpc::load_flag>(header.load_flags & known_flags),
+          .spent = {.queued = microseconds(header.request_queue_micros),
+                    .executing = microseconds(header.request_execution_micros),
+                    .suspended = microseconds(header.request_suspended_micros)},
+          .metrics = metrics};
+}
+
 void reply_envelope::set_load(const rpc::load_report& report) {
   write_load(header_, report);
   if (report.metrics != load_metrics_) load_metrics_ = report.metrics;
@@ -430,12 +460,9 @@ void append_headers_frame(std::vector<std::byte>& output, attempt_id attempt, co
 }
 
 result<metadata_list> read_headers_frame(const message& source) {
-  metadata_list headers;
-  const auto status = catch_kj_errors("malformed stream headers", [&] {
-    headers = read_response_entries(source.extension().getAs<idl::ReplyExtension>().getHeaders());
+  return try_read<metadata_list>("malformed stream headers", [&] {
+    return read_response_entries(source.extension().getAs<idl::ReplyExtension>().getHeaders());
   });
-  if (!status) return status.error();
-  return headers;
 }
 
 }  // namespace troupe::wire

@@ -234,6 +234,12 @@ struct reply {
   capnp::AnyPointer::Reader results;  // Read in place. Throws `kj::Exception` if malformed.
 };
 
+/// The codec for the load report in the header of replies and load responses.
+/// Durations are written in microseconds and saturate at 2^32 - 1. The age of the report itself is not
+/// transmitted. The load metrics are the text of the message.
+void write_load(reply_header& header, const rpc::load_report& report);
+rpc::load_report read_load(const reply_header& header, std::string_view metrics);
+
 /// Builds an outgoing reply.
 class reply_envelope {
  public:

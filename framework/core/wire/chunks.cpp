@@ -11,6 +11,12 @@ namespace troupe::wire {
 
 // --- Writing -------------------------------------------------------------------------------------------
 
+void append_abort_chunk(std::vector<std::byte>& output, std::uint32_t number) {
+  const std::array<std::uint32_t, 4> abort_chunk = {1, chunk_magic, number, 0};
+  const auto bytes = std::as_bytes(std::span(abort_chunk));
+  output.insert(output.end(), bytes.begin(), bytes.end());
+}
+
 void chunk_writer::add(const outgoing_message& message, std::shared_ptr<const void> keepalive,
                        std::uint64_t tag) {
   auto entry = std::make_unique<queued_message>();
@@ -24,14 +30,15 @@ void chunk_writer::add(const outgoing_message& message, std::shared_ptr<const vo
   for (const auto& piece : entry->pieces) entry->bytes += piece.size();
   entry->words = static_cast<std::uint32_t>(entry->bytes / sizeof(capnp::word));
   bytes_ += entry->bytes;
-  waiting_.emplace(entry->bytes, std::move(entry));
+  entry->finish = share_ + entry->bytes;
+  waiting_.emplace(entry->finish, std::move(entry));
 }
 
 bool chunk_writer::cancel(std::uint64_t tag, std::vector<std::byte>& output) {
   const auto waiting = std::find_if(waiting_.begin(), waiting_.end(),
                                     [tag](const auto& queued) { return queued.second->tag == tag; });
   if (waiting != waiting_.end()) {
-    bytes_ -= waiting->first;
+    bytes_ -= waiting->second->bytes;
     waiting_.erase(waiting);
     return true;
   }
@@ -41,24 +48,22 @@ bool chunk_writer::cancel(std::uint64_t tag, std::vector<std::byte>& output) {
   const auto cancelled = std::move(*found);
   started_.erase(found);
   bytes_ -= cancelled->bytes;
-  const std::array<std::uint32_t, 4> abort_chunk = {1, chunk_magic, cancelled->number, 0};
-  const auto bytes = std::as_bytes(std::span(abort_chunk));
-  output.insert(output.end(), bytes.begin(), bytes.end());
+  append_abort_chunk(output, cancelled->number);
   return true;
 }
 
-std::vector<chunk_writer::queued_ptr>::iterator chunk_writer::select_message() {
-  const auto shortest = std::min_element(started_.begin(), started_.end(),
-                                         [](const auto& a, const auto& b) { return a->bytes < b->bytes; });
-  const bool can_start = !waiting_.empty() && started_.size() < max_chunked_messages - max_chunked_items;
-  if (!can_start || (shortest != started_.end() && (*shortest)->bytes <= waiting_.begin()->first))
-    return shortest;
-  started_.push_back(std::move(waiting_.extract(waiting_.begin()).mapped()));
-  return started_.end() - 1;
+/// A message interrupts only one with more unsent bytes. The peer's partial messages are then together
+/// smaller than the largest of them.
+bool chunk_writer::should_start_next() const {
+  if (started_.empty()) return true;
+  if (waiting_.empty() || started_.size() == max_chunked_messages - max_chunked_items) return false;
+  const auto& next = *waiting_.begin()->second;
+  return next.finish < started_.back()->finish && next.bytes < started_.back()->bytes;
 }
 
 void chunk_writer::fill(write_batch& batch) {
-  const auto& message = **select_message();
+  if (should_start_next()) started_.push_back(std::move(waiting_.extract(waiting_.begin()).mapped()));
+  const auto& message = *started_.back();
   auto next = message.next_piece;
   auto piece = message.pieces[next];
   for (auto remaining = message.bytes; remaining > 0 && batch.can_add_chunk();) {
@@ -75,14 +80,12 @@ void chunk_writer::fill(write_batch& batch) {
 }
 
 void chunk_writer::consume(const write_batch& batch) {
-  // `select_message` returns the message from which `fill` built `batch`, because the queue has not changed
-  // since.
-  const auto chosen = select_message();
-  auto& message = **chosen;
+  auto& message = *started_.back();
   auto sent_bytes = batch.bytes();
+  share_ += sent_bytes / (2 * (started_.size() + waiting_.size())) + 1;
   bytes_ -= sent_bytes;
   message.bytes -= sent_bytes;
-  if (message.bytes == 0) return void(started_.erase(chosen));
+  if (message.bytes == 0) return started_.pop_back();
   while (sent_bytes >= message.pieces[message.next_piece].size())
     sent_bytes -= message.pieces[message.next_piece++].size();
   message.pieces[message.next_piece] = message.pieces[message.next_piece].subspan(sent_bytes);

@@ -1,8 +1,12 @@
 // Splits large messages into chunks and reassembles them, so that they do not cause head-of-line blocking for
 // small messages. idl/troupe/call.capnp is the specification.
 //
-// The writer sends chunks directly from the message's segments, and serves the message with the fewest
-// remaining bytes first. The reader reassembles each message in a buffer of its exact size.
+// The writer sends chunks directly from the message's segments. The reader reassembles each message in a
+// buffer of its exact size.
+//
+// The writer sends one message after another, in the order in which they would finish if they took turns. A
+// small message thus overtakes large ones, but a series of small ones cannot starve them. Source: Friedman
+// and Henderson, "Fairness and efficiency in web server protocols" (SIGMETRICS 2003).
 #pragma once
 
 #include <cstddef>
@@ -40,6 +44,9 @@ inline constexpr std::size_t max_chunked_messages = 8;
 /// How many of the `max_chunked_messages` are reserved for large stream items (stream_scheduler.hpp).
 inline constexpr std::size_t max_chunked_items = 1;
 
+/// Appends a chunk that tells the peer to discard the part of message `number` that it has received.
+void append_abort_chunk(std::vector<std::byte>& output, std::uint32_t number);
+
 /// Queues outgoing large messages and splits them into chunks.
 class chunk_writer {
  public:
@@ -54,7 +61,7 @@ class chunk_writer {
   /// The number of unsent bytes.
   std::size_t bytes() const { return bytes_; }
 
-  /// Chooses the message with the fewest unsent bytes, and adds its next chunks to `batch`. REQUIRES: The
+  /// Chooses the next message, and adds its next chunks to `batch`. REQUIRES: The
   /// writer is not empty, and `consume` is the next function that is called on it.
   void fill(write_batch& batch);
   /// Marks the chunks in `batch` as sent; call `batch.trim_to_written` first. May free the chunks' memory.
@@ -70,16 +77,18 @@ class chunk_writer {
     std::vector<std::byte> head;                     // Everything before the segments of the payload.
     std::vector<std::span<const std::byte>> pieces;  // The data. Pieces before `next_piece` are already sent.
     std::size_t next_piece = 0;
+    std::uint64_t finish = 0;  // The value of `share_` at its arrival, plus its size.
   };
   using queued_ptr = std::unique_ptr<queued_message>;
 
-  /// Returns the message to send next, which is the one with the fewest unsent bytes. A message in `waiting_`
-  /// is considered only if `started_` has space, and is moved there if it is chosen.
-  std::vector<queued_ptr>::iterator select_message();
+  bool should_start_next() const;
 
-  /// The messages whose sending has begun. At most `max_chunked_messages - max_chunked_items`.
+  /// The messages whose sending has begun. Each has interrupted the one before it.
   std::vector<queued_ptr> started_;
-  std::multimap<std::size_t, queued_ptr> waiting_;  // Ordered by size, and then by arrival.
+  std::multimap<std::uint64_t, queued_ptr> waiting_;  // Ordered by `finish`, and then by arrival.
+  /// The bytes that a message would have sent so far if all messages took turns on half of the bandwidth. The
+  /// other half lets small messages overtake even a long queue.
+  std::uint64_t share_ = 0;
   std::uint32_t last_number_ = 0;
   std::size_t bytes_ = 0;
 };

@@ -1,6 +1,6 @@
 #include "wire/control_frames.hpp"
 
-#include "wire/load.hpp"
+#include "wire/call.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::wire {

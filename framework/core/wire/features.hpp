@@ -5,10 +5,10 @@
 // framework/docs/internals/wire-format.md.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <initializer_list>
 #include <string>
-#include <string_view>
 
 namespace troupe::wire {
 
@@ -16,9 +16,9 @@ namespace troupe::wire {
 enum class feature : std::uint16_t {
   test = 0,  // Has no effect. It lets tests exercise the negotiation.
 };
-inline constexpr std::uint16_t feature_count = 1;
-
-std::string_view to_string(feature value);
+/// The name of each feature, by its number.
+inline constexpr std::array feature_names{"test"};
+inline constexpr std::uint16_t feature_count = feature_names.size();
 
 /// A set of features. `a & b` is the intersection of two sets.
 class feature_set {
@@ -28,7 +28,7 @@ class feature_set {
     for (const feature value : features) bits_ |= bit(value);
   }
   /// The features that this release supports.
-  static constexpr feature_set all() { return {feature::test}; }
+  static constexpr feature_set all() { return feature_set((std::uint64_t{1} << feature_count) - 1); }
 
   constexpr bool has(feature value) const { return (bits_ & bit(value)) != 0; }
   constexpr feature_set with(feature value) const { return feature_set(bits_ | bit(value)); }
@@ -47,6 +47,12 @@ class feature_set {
 };
 
 /// Returns the features' names separated by commas, or "none" for the empty set.
-std::string to_string(feature_set features);
+inline std::string to_string(feature_set features) {
+  std::string text;
+  for (std::uint16_t number = 0; number < feature_count; ++number)
+    if (features.has(static_cast<feature>(number)))
+      text.append(text.empty() ? "" : ", ").append(feature_names[number]);
+  return text.empty() ? "none" : text;
+}
 
 }  // namespace troupe::wire

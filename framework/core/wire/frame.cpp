@@ -24,11 +24,7 @@ constexpr std::size_t slab_bytes = max_unchunked_bytes;
 constexpr std::size_t min_read_bytes = 4 << 10;
 // Receive buffers (slabs) are not reused under ThreadSanitizer, which does not understand memory fences and
 // would report the reuse as a data race.
-#if TROUPE_HAS_TSAN
-constexpr bool slabs_are_reused = false;
-#else
-constexpr bool slabs_are_reused = true;
-#endif
+constexpr bool slabs_are_reused = !TROUPE_HAS_TSAN;
 // Frames up to this size are copied into memory from `pool_allocator`.
 constexpr std::size_t max_pooled_frame_bytes = 1984;
 

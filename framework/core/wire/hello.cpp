@@ -7,6 +7,7 @@
 
 #include <troupe/call.capnp.h>
 
+#include "base/name_validation.hpp"
 #include "base/same_cluster.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/text.hpp"
@@ -18,71 +19,46 @@ namespace {
 static_assert(protocol_version == idl::PROTOCOL_VERSION);
 static_assert(static_cast<std::uint16_t>(feature::test) == static_cast<std::uint16_t>(idl::Feature::TEST));
 
-void write(idl::Identity::Builder builder, const identity& id) {
-  builder.setNode(id.node.value);
-  builder.setEpoch(id.epoch.value);
+error invalid_name_error(const std::string& label, std::size_t max_bytes) {
+  return protocol_error(label + " must consist of 1 to " + std::to_string(max_bytes) + " characters from " +
+                        std::string(name_characters));
 }
 
-identity read(idl::Identity::Reader reader) { return {node_id{reader.getNode()}, epoch{reader.getEpoch()}}; }
-
-template <class Struct>
-void write_features(Struct builder, feature_set features) {
-  std::vector<idl::Feature> wire_features;
+/// Writes a hello or a welcome, which have the same fields.
+void write_greeting(auto fields, const auto& greeting) {
+  fields.setMaxMessageSize(greeting.max_message_size);
+  fields.setVersion(greeting.version);
+  fill(fields.initCluster(size_of(greeting.cluster)), greeting.cluster);
+  fill(fields.initName(size_of(greeting.name)), greeting.name);
+  fields.getFrom().setNode(greeting.from.node.value);
+  fields.getFrom().setEpoch(greeting.from.epoch.value);
+  std::vector<idl::Feature> features;
   for (std::uint16_t number = 0; number < feature_count; ++number)
-    if (features.has(static_cast<feature>(number)))
-      wire_features.push_back(static_cast<idl::Feature>(number));
-  auto list = builder.initFeatures(static_cast<capnp::uint>(wire_features.size()));
-  for (capnp::uint i = 0; i < list.size(); ++i) list.set(i, wire_features[i]);
+    if (greeting.features.has(static_cast<feature>(number)))
+      features.push_back(static_cast<idl::Feature>(number));
+  fields.setFeatures(kj::arrayPtr(features.data(), features.size()));
 }
 
-template <class Struct>
-feature_set read_features(Struct reader) {
-  feature_set features;
-  for (const auto wire_feature : reader.getFeatures()) {
-    const auto number = static_cast<std::uint16_t>(wire_feature);
-    if (number < feature_count) features = features.with(static_cast<feature>(number));
-  }
-  return features;
-}
-
-result<std::string> read_cluster(capnp::Text::Reader reader) {
-  if (reader.size() == 0) return std::string();
-  return read_name(reader, max_cluster_name_bytes, "the cluster name");
-}
-
-result<hello> read(idl::Hello::Reader reader) {
-  hello parsed;
-  parsed.version = reader.getVersion();
+/// Reads a hello or a welcome. `label` names it in errors.
+template <class Greeting>
+result<Greeting> read_greeting(auto reader, const std::string& label) {
+  Greeting parsed{.version = reader.getVersion()};
   if (parsed.version != protocol_version) return parsed;
-  auto cluster = read_cluster(reader.getCluster());
-  if (!cluster) return cluster.error();
-  auto name = read_name(reader.getName(), max_node_name_bytes, "the node name");
-  if (!name) return name.error();
-  parsed.cluster = std::move(*cluster);
-  parsed.name = std::move(*name);
-  parsed.from = read(reader.getFrom());
-  if (!parsed.from.node) return protocol_error("the handshake request has no node id");
+  parsed.cluster = text_of(reader.getCluster());
+  parsed.name = text_of(reader.getName());
+  if (!parsed.cluster.empty() && !is_valid_name(parsed.cluster, max_cluster_name_bytes))
+    return invalid_name_error("the cluster name", max_cluster_name_bytes);
+  if (!is_valid_name(parsed.name, max_node_name_bytes))
+    return invalid_name_error("the node name", max_node_name_bytes);
+  parsed.from = {node_id{reader.getFrom().getNode()}, epoch{reader.getFrom().getEpoch()}};
+  if (!parsed.from.node) return protocol_error(label + " has no node id");
   constexpr std::uint64_t min_message_size = 1024;  // the lowest value of the option, which fits any error
   if (reader.getMaxMessageSize() > 0)
     parsed.max_message_size = std::max(reader.getMaxMessageSize(), min_message_size);
-  parsed.features = read_features(reader);
-  return parsed;
-}
-
-result<welcome> read(idl::Welcome::Reader reader) {
-  welcome parsed;
-  parsed.version = reader.getVersion();
-  if (parsed.version != protocol_version) return parsed;
-  auto cluster = read_cluster(reader.getCluster());
-  if (!cluster) return cluster.error();
-  auto name = read_name(reader.getName(), max_node_name_bytes, "the node name");
-  if (!name) return name.error();
-  parsed.cluster = std::move(*cluster);
-  parsed.name = std::move(*name);
-  parsed.from = read(reader.getFrom());
-  if (!parsed.from.node) return protocol_error("the handshake response has no node id");
-  parsed.features = read_features(reader);
-  parsed.max_message_size = reader.getMaxMessageSize();
+  parsed.features = {};
+  for (const auto listed : reader.getFeatures())
+    if (static_cast<std::uint16_t>(listed) < feature_count)
+      parsed.features = parsed.features.with(static_cast<feature>(listed));
   return parsed;
 }
 
@@ -126,33 +102,19 @@ std::optional<error> check_certified_identity(const principal& certified, const 
 }  // namespace
 
 handshake_frame::handshake_frame(const hello& payload) : kind_(frame_kind::hello) {
-  auto fields = payload_.initRoot<idl::Hello>();
-  fields.setMaxMessageSize(payload.max_message_size);
-  fields.setVersion(payload.version);
-  fill(fields.initCluster(size_of(payload.cluster)), payload.cluster);
-  fill(fields.initName(size_of(payload.name)), payload.name);
-  write(fields.getFrom(), payload.from);
-  write_features(fields, payload.features);
+  write_greeting(payload_.initRoot<idl::Hello>(), payload);
 }
 
 result<hello> read_hello(const message& source) {
   if (source.kind() != frame_kind::hello)
     return protocol_error("the peer did not begin with a hello (the first handshake message)");
-  result<hello> outcome{hello{}};
-  const auto status =
-      catch_kj_errors("malformed hello", [&] { outcome = read(source.payload().getAs<idl::Hello>()); });
-  if (!status) return status.error();
-  return outcome;
+  return try_read<hello>("malformed hello", [&] {
+    return read_greeting<hello>(source.payload().getAs<idl::Hello>(), "the handshake request");
+  });
 }
 
 handshake_frame::handshake_frame(const welcome& payload) : kind_(frame_kind::welcome) {
-  auto fields = payload_.initRoot<idl::Welcome>();
-  fields.setMaxMessageSize(payload.max_message_size);
-  fields.setVersion(payload.version);
-  fill(fields.initCluster(size_of(payload.cluster)), payload.cluster);
-  fill(fields.initName(size_of(payload.name)), payload.name);
-  write(fields.getFrom(), payload.from);
-  write_features(fields, payload.features);
+  write_greeting(payload_.initRoot<idl::Welcome>(), payload);
 }
 
 handshake_frame::handshake_frame(const rejection& payload) : kind_(frame_kind::rejection) {
@@ -162,13 +124,12 @@ handshake_frame::handshake_frame(const rejection& payload) : kind_(frame_kind::r
 }
 
 result<welcome> read_welcome(const message& source) {
-  result<welcome> outcome{protocol_error("the peer's first frame is not a handshake response")};
-  const auto status = catch_kj_errors("malformed handshake response", [&] {
-    if (source.kind() == frame_kind::rejection) outcome = read(source.payload().getAs<idl::Rejection>());
-    if (source.kind() == frame_kind::welcome) outcome = read(source.payload().getAs<idl::Welcome>());
+  return try_read<welcome>("malformed handshake response", [&]() -> result<welcome> {
+    if (source.kind() == frame_kind::rejection) return read(source.payload().getAs<idl::Rejection>());
+    if (source.kind() != frame_kind::welcome)
+      return protocol_error("the peer's first frame is not a handshake response");
+    return read_greeting<welcome>(source.payload().getAs<idl::Welcome>(), "the handshake response");
   });
-  if (!status) return status.error();
-  return outcome;
 }
 
 node_id observer_id_of(std::string_view cluster, std::string_view name, const principal* certified) {

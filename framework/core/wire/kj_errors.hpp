@@ -29,4 +29,14 @@ result<void> catch_kj_errors(std::string_view context, Read&& read) {
   }
 }
 
+/// Like `catch_kj_errors`, but also returns the result of `read`, which is a `Value` or a `result<Value>`.
+template <class Value, class Read>
+result<Value> try_read(std::string_view context, Read&& read) {
+  try {
+    return std::forward<Read>(read)();
+  } catch (const kj::Exception& exception) {
+    return error_of(context, exception);
+  }
+}
+
 }  // namespace troupe::wire

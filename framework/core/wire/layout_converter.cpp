@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/values.hpp>
+
 #include "wire/protobuf_record.hpp"
 #include "wire/stream.hpp"
 #include "wire/text.hpp"
@@ -15,6 +17,8 @@
 namespace troupe::wire {
 
 namespace {
+
+using detail::pointer_at;
 
 // A conversion may take a fixed number of steps and bytes, plus a multiple of its input.
 constexpr std::size_t base_budget = 256u << 10, min_growth_factor = 64, max_growth_bytes = 64u << 20;
@@ -51,11 +55,6 @@ void store_bits(kj::ArrayPtr<kj::byte> data, std::size_t index, unsigned bits, s
   if (bits > 1) return void(std::memcpy(data.begin() + index * bits / 8, &value, bits / 8));
   const auto mask = 1u << (index % 8);
   data[index / 8] = static_cast<kj::byte>(value != 0 ? data[index / 8] | mask : data[index / 8] & ~mask);
-}
-
-capnp::AnyPointer::Reader pointer_at(capnp::AnyStruct::Reader parent, std::uint32_t index) {
-  const auto pointers = parent.getPointerSection();
-  return index < pointers.size() ? pointers[index] : capnp::AnyPointer::Reader();
 }
 
 capnp::List<capnp::AnyStruct>::Reader structs_of(capnp::AnyPointer::Reader list) {

@@ -20,16 +20,23 @@ struct protobuf_record {
   std::string_view whole{};
 };
 
+/// Removes a tag or a length from `input`. Throws `kj::Exception` if it exceeds 32 bits or 5 bytes, because
+/// other parsers would cut it and see another field, or would reject a message that contains it.
+inline std::uint32_t take_varint32(std::string_view& input) {
+  const auto size = input.size();
+  const auto value = take_varint(input);
+  KJ_REQUIRE(value >> 32 == 0 && size - input.size() <= 5, "a field has an invalid tag or length");
+  return static_cast<std::uint32_t>(value);
+}
+
 /// Removes a record from `input`, which is at the nesting `level`. `group` is the number of the group that
 /// may end here. Throws `kj::Exception` if the record is malformed.
 inline protobuf_record take_record(std::string_view& input, int level, std::uint32_t group = 0) {
   KJ_REQUIRE(level <= max_message_levels, "the message is nested too deeply");
   const auto start = input;
-  const auto tag = take_varint(input);
-  protobuf_record taken{static_cast<std::uint32_t>(tag >> 3), static_cast<wire_type>(tag & 7), input};
-  // Some parsers cut a tag to 32 bits, and would see another field.
-  KJ_REQUIRE(tag >> 32 == 0 && taken.number != 0 && taken.type <= wire_type::fixed32,
-             "a field has an invalid tag");
+  const auto tag = take_varint32(input);
+  protobuf_record taken{tag >> 3, static_cast<wire_type>(tag & 7), input};
+  KJ_REQUIRE(taken.number != 0 && taken.type <= wire_type::fixed32, "a field has an invalid tag");
   KJ_REQUIRE(taken.type != wire_type::end_group || taken.number == group, "a group ends that has not begun");
   if (taken.type == wire_type::varint) take_varint(input);
   if (taken.type == wire_type::fixed32) take_bytes(input, 4);
@@ -37,7 +44,7 @@ inline protobuf_record take_record(std::string_view& input, int level, std::uint
   if (taken.type == wire_type::start_group)
     while (take_record(input, level + 1, taken.number).type != wire_type::end_group) continue;
   taken.payload.remove_suffix(input.size());
-  if (taken.type == wire_type::delimited) taken.payload = take_bytes(input, take_varint(input));
+  if (taken.type == wire_type::delimited) taken.payload = take_bytes(input, take_varint32(input));
   taken.whole = start.substr(0, start.size() - input.size());
   return taken;
 }

@@ -1,6 +1,5 @@
 #include "wire/stream_scheduler.hpp"
 
-#include <array>
 #include <span>
 #include <utility>
 
@@ -26,11 +25,9 @@ void stream_scheduler::drop(std::uint64_t stream, std::vector<std::byte>& output
   if (found == queues_.end()) return;
   bytes_ += found->second.sent_bytes;
   for (const auto& frames : found->second.waiting) bytes_ -= frames.size();
-  if (is_chunking_ && chunking_stream_ == stream) {
-    is_chunking_ = false;
-    const std::array<std::uint32_t, 4> abort_chunk = {1, chunk_magic, first_number + last_number_, 0};
-    const auto bytes = std::as_bytes(std::span(abort_chunk));
-    output.insert(output.end(), bytes.begin(), bytes.end());
+  if (chunking_stream_ == stream) {
+    chunking_stream_.reset();
+    append_abort_chunk(output, first_number + last_number_);
   }
   rotation_.erase(found->second.position);
   queues_.erase(found);
@@ -39,7 +36,7 @@ void stream_scheduler::drop(std::uint64_t stream, std::vector<std::byte>& output
 /// Returns true if the stream must wait because its next frame is large and another stream's large frame is
 /// partially sent. Only one stream item can be sent in chunks at a time.
 bool stream_scheduler::is_blocked(std::uint64_t stream) const {
-  return is_chunking_ && chunking_stream_ != stream &&
+  return chunking_stream_ && chunking_stream_ != stream &&
          queues_.at(stream).waiting.front().size() > max_unchunked_bytes;
 }
 
@@ -66,7 +63,6 @@ void stream_scheduler::add_chunks(std::uint64_t stream, stream_queue& queue, wri
     bytes_ -= header_bytes;
     ++last_number_;
     chunking_stream_ = stream;
-    is_chunking_ = true;
   }
   const auto words = static_cast<std::uint32_t>((large_frame.size() - header_bytes) / sizeof(capnp::word));
   for (auto remaining = large_frame.subspan(queue.sent_bytes); !remaining.empty() && can_add_chunk(batch);) {
@@ -85,7 +81,7 @@ void stream_scheduler::consume(const write_batch& batch) {
   for (; !queue.waiting.empty() && queue.sent_bytes >= queue.waiting.front().size();
        queue.waiting.pop_front()) {
     queue.sent_bytes -= queue.waiting.front().size();
-    if (chunking_stream_ == stream) is_chunking_ = false;
+    if (chunking_stream_ == stream) chunking_stream_.reset();
   }
   if (!queue.waiting.empty()) return rotation_.splice(rotation_.end(), rotation_, rotation_.begin());
   rotation_.pop_front();

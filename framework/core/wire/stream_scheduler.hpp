@@ -10,6 +10,7 @@
 #include <deque>
 #include <list>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "wire/chunks.hpp"
@@ -31,7 +32,7 @@ class stream_scheduler {
   std::size_t bytes() const { return bytes_; }
   /// The number of bytes held in memory: the unsent bytes, plus the sent part of a partially sent item.
   std::size_t held_bytes() const {
-    return bytes_ + (is_chunking_ ? queues_.at(chunking_stream_).sent_bytes : 0);
+    return bytes_ + (chunking_stream_ ? queues_.at(*chunking_stream_).sent_bytes : 0);
   }
 
   /// Adds to `batch` one chunk of the stream that is next in round-robin order, or several chunks if no other
@@ -57,8 +58,8 @@ class stream_scheduler {
   // An ordered map, because the peer chooses the stream ids and could flood a hash table with collisions.
   std::map<std::uint64_t, stream_queue> queues_;  // Only streams that have data to send.
   std::list<std::uint64_t> rotation_;             // The keys of `queues_`, in round-robin order.
-  std::uint64_t chunking_stream_ = 0;  // The stream whose item is being chunked. There is at most one.
-  bool is_chunking_ = false;
+  std::optional<std::uint64_t>
+      chunking_stream_;  // The stream whose item is being chunked. There is at most one.
   std::uint32_t last_number_ = 0;
   std::size_t bytes_ = 0;
 };

@@ -1,4 +1,4 @@
-// Conversions between Cap'n Proto `Text` and standard strings, and helpers for validating received strings.
+// Conversions between Cap'n Proto `Text` and standard strings.
 #pragma once
 
 #include <algorithm>
@@ -9,8 +9,6 @@
 #include <capnp/blob.h>
 
 #include <troupe/result.hpp>
-
-#include "base/name_validation.hpp"
 
 namespace troupe::wire {
 
@@ -31,14 +29,6 @@ inline std::string_view read_reason(capnp::Text::Reader text) {
 }
 
 inline error protocol_error(std::string text) { return {code::invalid_argument, std::move(text)}; }
-
-/// Reads and validates a name, which must be safe to print in logs and terminals. `label` describes the field
-/// in the error, for example "the node name".
-inline result<std::string> read_name(capnp::Text::Reader text, std::size_t max_bytes, const char* label) {
-  if (is_valid_name(view_of(text), max_bytes)) return text_of(text);
-  return protocol_error(std::string(label) + " must consist of 1 to " + std::to_string(max_bytes) +
-                        " characters from " + std::string(name_characters));
-}
 
 /// Returns the length of `text` as the integer type that Cap'n Proto expects. To set a `Text` field from a
 /// string view, write `fill(builder.initName(size_of(name)), name)`.

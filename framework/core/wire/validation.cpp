@@ -173,23 +173,12 @@ std::string_view describe(message_defect defect) {
       return "the message contains a pointer that is malformed or out of bounds";
     case message_defect::aliased:
       return "the message expands to more than its size on the wire because several pointers refer to the "
-             "same data; give each pointer its own copy of an "
-             "object";
+             "same data; give each pointer its own copy of an object";
     case message_defect::empty_elements:
       return "the message has far more zero-sized list elements than bytes; send a count instead of such a "
              "list";
   }
   return "the message is invalid";
-}
-
-message_defect validate(capnp::MessageReader& message, int max_nesting_depth) {
-  std::vector<segment_words> segments;
-  while (segments.size() < max_segments) {
-    const auto next = message.getSegment(static_cast<capnp::uint>(segments.size()));
-    if (next.begin() == nullptr) break;
-    segments.emplace_back(next.begin(), next.size());
-  }
-  return pointer_walk(segments).run(max_nesting_depth);
 }
 
 message_defect validate(std::span<const capnp::word> framed, int max_nesting_depth) {
@@ -201,7 +190,10 @@ message_defect validate(std::span<const capnp::word> framed, int max_nesting_dep
   const auto segments = std::size_t{last_segment} + 1;
   KJ_REQUIRE(segments <= max_segments, "the message has too many segments", segments, max_segments);
   capnp::FlatArrayMessageReader message(kj::arrayPtr(framed.data(), framed.size()));
-  return validate(message, max_nesting_depth);
+  std::vector<segment_words> table;
+  for (capnp::uint i = 0; i < segments; ++i)
+    table.emplace_back(message.getSegment(i).begin(), message.getSegment(i).size());
+  return pointer_walk(table).run(max_nesting_depth);
 }
 
 }  // namespace troupe::wire

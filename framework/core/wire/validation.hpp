@@ -39,10 +39,6 @@ enum class message_defect : std::uint8_t {
 /// Returns an error message for the defect. The string has static storage duration.
 std::string_view describe(message_defect defect);
 
-/// Validates a message by following every pointer that a reader with this nesting limit can reach. The time
-/// is linear in the number of pointers and does not depend on the amount of other data. Thread-safe.
-message_defect validate(capnp::MessageReader& message, int max_nesting_depth);
-
 /// Returns the segment of a message in the standard stream framing, if it has exactly one and is complete.
 /// REQUIRES: `framed` is not empty.
 inline std::optional<std::span<const capnp::word>> only_segment_of(std::span<const capnp::word> framed) {
@@ -52,7 +48,9 @@ inline std::optional<std::span<const capnp::word>> only_segment_of(std::span<con
   return framed.subspan(1, table[1]);
 }
 
-/// Validates a message in the standard stream framing. Does not allocate if the message has one segment.
+/// Validates a message in the standard stream framing, by following every pointer that a reader with this
+/// nesting limit can reach. The time is linear in the number of pointers. Thread-safe, and does not allocate
+/// if the message has one segment.
 /// Throws `kj::Exception` if the segment table is invalid or has more than `max_segments` entries.
 message_defect validate(std::span<const capnp::word> framed, int max_nesting_depth);
 

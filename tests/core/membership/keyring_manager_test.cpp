@@ -54,9 +54,11 @@ TEST_CASE("a member persists keyring changes to its file but an observer does no
       });
       const auto send_command = [&](const std::string& text) {
         security::packet_aead sender_aead(cluster, security::generate_salt(), 1);
-        REQUIRE(manager.run_command(sender_aead.seal(
-            *keys.primary(), security::content_type::command, security::recipient::for_node(context.self), 0,
-            {reinterpret_cast<const std::byte*>(text.data()), text.size()})));
+        REQUIRE(manager.encryption().run_command(
+            sender_aead.seal(*keys.primary(), security::content_type::command,
+                             security::recipient::for_node(context.self), 0,
+                             {reinterpret_cast<const std::byte*>(text.data()), text.size()}),
+            0));
       };
       send_command("install " + key_of(2).to_text());
       send_command("use " + id_of(2));  // arrives while the first change is being written
@@ -69,12 +71,12 @@ TEST_CASE("a member persists keyring changes to its file but an observer does no
           ready.swap(posted);
         }
         for (const auto& command : ready) command();
-        if (security::read_keyring_file(file)->primary()->id == key_of(2).id()) break;
+        if (security::read_keyring_file(file).value().primary()->id == key_of(2).id()) break;
         ::usleep(5000);
       }
       CHECK(manager.inspect().write_error.empty());
     }
-    CHECK(security::read_keyring_file(file)->primary()->id ==
+    CHECK(security::read_keyring_file(file).value().primary()->id ==
           key_of(role == node_role::member ? std::uint8_t{2} : std::uint8_t{1}).id());
   }
   std::remove(file.c_str());

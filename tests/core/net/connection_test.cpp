@@ -208,6 +208,27 @@ TEST_CASE("connections that start together open in batches and a closed one is s
   fixture.on_loop([] {});
 }
 
+TEST_CASE("a large message is sent although small ones keep the connection saturated") {
+  loop_fixture fixture;
+  connection_pair pair(fixture);
+  REQUIRE(fixture.eventually([&] { return pair.a_events.opened == 1 && pair.b_events.opened == 1; }));
+  const auto large = std::make_shared<test_item>(300'000, 2);
+  const auto& received = pair.b_events.received;
+  constexpr std::size_t max_frames = 1000;
+  std::size_t large_position = 0;
+  fixture.on_loop([&] {
+    for (int i = 0; i < 200; ++i) (void)send_bytes(*pair.a, 10'000, 1);
+    (void)pair.a->send_chunked(*large, large, 1);
+    pair.b_events.on_frame = [&](connection&) {
+      if (item_size(received.back(), 2) == 300'000) large_position = received.size();
+      if (large_position == 0 && received.size() < max_frames) (void)send_bytes(*pair.a, 10'000, 1);
+    };
+  });
+  CHECK(fixture.eventually([&] { return large_position > 0; }));
+  fixture.on_loop([&] { pair.b_events.on_frame = nullptr; });
+  CHECK(large_position < max_frames);
+}
+
 TEST_CASE("an HTTP request gets an HTTP error response and the close reason mentions HTTP") {
   loop_fixture fixture;
   auto [local_fd, remote_fd] = connected_pair();

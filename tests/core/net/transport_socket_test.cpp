@@ -1,6 +1,5 @@
 // Tests that `connection` relies only on the contract in transport_socket.hpp. The fake transports transfer
-// one byte at a time, or behave like TLS: they need a handshake, buffer input, and may have to read in order
-// to write.
+// one byte at a time, or behave like TLS: they need a handshake and buffer input.
 #include "net/transport_socket.hpp"
 
 #include <algorithm>
@@ -106,38 +105,6 @@ connector::transport_factory xor_cipher_factory() {
   return [](int fd, side, const endpoint&) {
     return std::make_unique<xor_cipher_socket>(fd, std::byte(0x55 + fd));
   };
-}
-
-/// A transport whose first write waits until the peer sends a one-byte permission, and whose first read waits
-/// until the socket is writable. TLS can likewise need to read in order to write, and vice versa.
-class cross_blocking_socket final : public transport_socket {
- public:
-  explicit cross_blocking_socket(int fd) : inner_(fd, tcp_transport_socket::state::connected) {}
-
-  io_result establish() override { return inner_.establish(); }
-  io_result read(std::span<std::byte> buffer) override {
-    if (!std::exchange(waited_for_write_, true)) return {status::want_write};
-    return inner_.read(buffer);
-  }
-  io_result write(std::span<const iovec> pieces) override {
-    if (!may_write_) {
-      std::byte permission{};
-      const auto received = inner_.read({&permission, 1});
-      if (received.outcome != status::ok) return received;
-      may_write_ = true;
-    }
-    return inner_.write(pieces);
-  }
-  std::string failure_reason() const override { return inner_.failure_reason(); }
-
- private:
-  tcp_transport_socket inner_;
-  bool waited_for_write_ = false, may_write_ = false;
-};
-
-bool is_readable(int fd) {
-  pollfd query{fd, POLLIN, 0};
-  return ::poll(&query, 1, 0) == 1;
 }
 
 }  // namespace
@@ -285,32 +252,6 @@ TEST_CASE("input that the transport has buffered is delivered when reading resum
   pair.b_events.on_frame = nullptr;
   fixture.on_loop([&] { pair.b->resume_reading(); });
   CHECK(fixture.eventually([&] { return pair.b_events.received.size() == 10; }));
-}
-
-TEST_CASE("a write can wait for readability and a read can wait for writability") {
-  loop_fixture fixture;
-  auto [local_fd, remote_fd] = connected_pair();
-  connection_recorder events;
-  auto conn = connector(fixture.loop(), {}, [](int fd, side, const endpoint&) {
-                return std::make_unique<cross_blocking_socket>(fd);
-              }).adopt(std::move(local_fd), {}, events);
-  fixture.on_loop([&] { conn->start(); });
-  CHECK(fixture.on_loop([&] { return send_bytes(*conn, 10, 1); }) == connection::send_result::queued);
-  CHECK(fixture.on_loop([&] { return conn->queued_bytes(); }) > 0);
-  CHECK_FALSE(is_readable(remote_fd.get()));
-  const char permission = 1;
-  REQUIRE(::write(remote_fd.get(), &permission, 1) == 1);
-  REQUIRE(fixture.eventually([&] { return conn->queued_bytes() == 0; }));
-  CHECK(is_readable(remote_fd.get()));
-  // The transport has consumed the byte that unblocked its write. Later bytes must be parsed as frames.
-  const auto bytes = wire::test::serialize(test_item(30, 2));
-  REQUIRE(::write(remote_fd.get(), bytes.data(), bytes.size()) == static_cast<ssize_t>(bytes.size()));
-  CHECK(fixture.eventually([&] { return events.received.size() == 1; }));
-  fixture.on_loop([&] {
-    conn->close("the test is over");
-    fixture.loop().dispose(std::move(conn));
-  });
-  fixture.on_loop([] {});
 }
 
 }  // namespace troupe::net

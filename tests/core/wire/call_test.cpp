@@ -222,7 +222,7 @@ TEST_CASE("a request has an extension only if a rare field is set, and a copy ha
 
 TEST_CASE("the rare fields of a request without an extension are empty") {
   const auto message = request_with(typical_attempt());
-  CHECK_FALSE(read_request(*message)->has_user);
+  CHECK_FALSE(read_request(*message).value().has_user);
   CHECK_FALSE(read_user(*message));
   CHECK_FALSE(read_deduplication(*message).has_value());
   CHECK(read_origin_identity(*message).empty());
@@ -234,7 +234,7 @@ TEST_CASE("the remaining time of an outgoing request is at least one microsecond
   for (const duration remaining : {duration{-5}, duration{0}, duration{999}}) {
     auto attempt = typical_attempt();
     attempt.remaining = remaining;
-    CHECK(read_request(*request_with(attempt))->attempt.remaining == 1us);
+    CHECK(read_request(*request_with(attempt)).value().attempt.remaining == 1us);
   }
 }
 
@@ -284,7 +284,7 @@ TEST_CASE("each load flag is encoded independently") {
   for (const auto flag : {rpc::load_flag::none, rpc::load_flag::overloaded, rpc::load_flag::draining}) {
     reply_envelope envelope;
     envelope.set_load({.flags = flag});
-    CHECK(read_reply(*round_trip(envelope.message()))->load.flags == flag);
+    CHECK(read_reply(*round_trip(envelope.message())).value().load.flags == flag);
   }
 }
 

@@ -115,6 +115,26 @@ TEST_CASE("the message with the fewest unsent bytes goes first and small frames 
   }
 }
 
+TEST_CASE("an endless series of smaller messages does not starve a large one") {
+  chunk_writer writer;
+  const test_message large(1'000'000, 1), smaller(100'000, 2);
+  writer.add(*large.message, large.message, 1);
+  for (std::vector<std::byte> stream; stream.size() < 8'000'000; append_next(writer, stream))
+    while (smaller.message.use_count() <= 2) writer.add(*smaller.message, smaller.message, 2);
+  CHECK(large.message.use_count() == 1);  // The writer has released it.
+}
+
+TEST_CASE("a smaller message overtakes a standing queue of large ones") {
+  chunk_writer writer;
+  const test_message large(1'000'000, 1), smaller(100'000, 2);
+  std::vector<std::byte> stream;
+  for (; stream.size() < 8'200'000; append_next(writer, stream))
+    while (large.message.use_count() <= 4) writer.add(*large.message, large.message, 1);
+  writer.add(*smaller.message, smaller.message, 2);
+  for (int chunks = 0; chunks < 2; ++chunks) append_next(writer, stream);
+  CHECK(smaller.message.use_count() == 1);
+}
+
 TEST_CASE("the total size of a sender's partial messages stays below that of its largest message") {
   chunk_writer writer;
   chunk_receiver receiver;

@@ -41,7 +41,7 @@ TEST_CASE("a hostile replica cannot send reserved, malformed or excessive metada
                                 {"kept", "1"}};
   reply_envelope envelope;
   envelope.set_metadata(forged, metadata_list(10'000, {"a", ""}));
-  const auto metadata = read_reply(*round_trip(envelope.message()))->metadata;
+  const auto metadata = read_reply(*round_trip(envelope.message())).value().metadata;
   CHECK(metadata.headers == metadata_list{{"kept", "1"}});
   CHECK(metadata.trailers.size() == rpc::max_response_metadata_bytes / rpc::entry_bytes("a", ""));
 }

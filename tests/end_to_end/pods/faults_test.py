@@ -62,6 +62,41 @@ class Joining(unittest.TestCase):
         pod = start_greeter(Pod("wrong"), f"--advertise={endpoint_of(gone)}")
         self.check_rejection(pod, endpoint_of(gone))
 
+    def test_pods_with_a_wrong_key_do_not_become_ready_as_a_second_cluster(self):
+        old = start_greeter(Pod("old"))
+        self.wait_until_joined(old)
+        wrong = [Pod(f"wrong-{n}") for n in range(2)]
+        dns.addresses = [pod.address for pod in [self.seed, old, *wrong]]
+        subprocess.run(["troupe", "keyring", "new", SCRATCH / "wrong"], check=True)
+        for pod in wrong:
+            start_greeter(pod, f"--keyring={SCRATCH / 'wrong'}")
+        for pod in wrong:
+            wait_until(lambda: "has joined" in pod.log(), "the pods with the wrong key find each other")
+            wait_until(lambda: "does not accept this node" in pod.log(), "the log states the rejection")
+            wait_until(lambda: pod.request(METRICS_PORT, "/ready")[0] == 503, f"{pod.name} is not ready")
+        self.wait_until_joined(old, start_greeter(Pod("right")))
+
+    def test_a_pod_that_replaces_the_only_member_stays_ready_next_to_one_with_a_wrong_key(self):
+        wrong, new = Pod("wrong"), Pod("new")
+        subprocess.run(["troupe", "keyring", "new", SCRATCH / "other"], check=True)
+        start_greeter(wrong, f"--keyring={SCRATCH / 'other'}", join=None)
+        wait_until(lambda: wrong.request(METRICS_PORT, "/ready")[0] == 200, "the pod with the wrong key has started")
+        # The seed finds the new pod, so that all of that pod's own attempts go to the one with the wrong key.
+        start_greeter(new, join=f"{endpoint_of(new)},{endpoint_of(wrong)}")
+        wait_until(lambda: "does not accept this node" in new.log(), "the log states the rejection")
+        subprocess.run(["troupe", "join", endpoint_of(new), f"--address={endpoint_of(self.seed)}"], check=True)
+        self.wait_until_joined(new)
+        self.seed.process.terminate()
+        wait_until(lambda: "has left" in new.log(), "the seed has left")
+
+        def read_failed_syncs():
+            lines = new.request(METRICS_PORT, "/metrics")[1].splitlines()
+            return [line for line in lines if "gossip_failed_syncs" in line]
+
+        earlier = read_failed_syncs()
+        wait_until(lambda: read_failed_syncs() != earlier, "the new pod is rejected again")
+        self.assertEqual(new.request(METRICS_PORT, "/ready")[0], 200)
+
     def test_stale_dns_records_do_not_block_joining(self):
         # These addresses are lower than the seed's and closer to the new pod's, so they stay first after any sorting.
         stale = [Pod(f"stale-{n}") for n in range(12)]

@@ -10,7 +10,7 @@
 
 #include "balance/baselines/dynamic_score.hpp"
 #include "balance/comparison.hpp"
-#include "membership/modes.hpp"
+#include "membership/settings.hpp"
 #include "membership/trial.hpp"
 #include "scenario_files.hpp"
 #include "text_table.hpp"
@@ -126,7 +126,6 @@ void run_random_schedules(const sim_args& args) {
 void run_membership_command(const sim_args& args) {
   if (args.random_runs > 0) return run_random_schedules(args);
   trial_options options;
-  options.modes = args.columns;
   options.settings = parse_setting_args(args.settings, read_membership_setting);
   options.threads = args.threads;
   options.seeds = selected_seeds(args);
@@ -205,11 +204,6 @@ void add_membership_command(CLI::App& parent) {
   command
       ->add_option("scenarios", args->scenarios, "scenario names or files (default: all built-in scenarios)")
       ->type_name("SCENARIO");
-  command->add_option("--modes", args->columns, "run only these protocol variants: troupe, memberlist, swim")
-      ->delimiter(',')
-      ->allow_extra_args(false)
-      ->check(CLI::IsMember({"troupe", "memberlist", "swim"}))
-      ->type_name("NAME");
   add_common_options(command, args);
   command->add_flag("--quick", args->quick, "run one seed, and skip clusters of more than 200 nodes");
   command
@@ -218,16 +212,12 @@ void add_membership_command(CLI::App& parent) {
                    "first schedule that violates an invariant is minimized and printed as a scenario")
       ->check(CLI::Range(1, 100'000'000))
       ->type_name("COUNT");
-  command
-      ->add_option("--set", args->settings,
-                   "override a membership option, such as suspicion_multiplier=3 (see "
-                   "framework/docs/reference/options.md; internal options are accepted too)")
+  command->add_option("--set", args->settings, "override a membership option, such as suspicion_multiplier=3")
       ->allow_extra_args(false)
       ->type_name("NAME=VALUE");
   command->footer(
       "Examples:\n"
-      "  tools/dev/bench sim membership --table                       compare Troupe with SWIM and "
-      "memberlist\n"
+      "  tools/dev/bench sim membership --table                       run all scenarios\n"
       "  tools/dev/bench sim membership split --seed 3                reproduce one run\n"
       "  tools/dev/bench sim membership --schedules 10000             run 10,000 random fault schedules\n"
       "  tools/dev/bench sim membership custom.toml --chart-dir out   run your own scenario and write "

@@ -12,7 +12,7 @@ class section;
 
 namespace troupe::simulator {
 
-/// A bound on one metric of `subject`, which names a simulated policy or a membership protocol variant:
+/// A bound on one metric of `subject`, which names a simulated policy, or is "troupe" for membership:
 ///
 ///   at_most:  metric(subject) <= factor * metric(baseline) + margin
 ///   at_least: metric(subject) >= factor * metric(baseline) - margin

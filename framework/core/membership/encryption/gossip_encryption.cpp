@@ -4,9 +4,6 @@
 #include <cstring>
 #include <utility>
 
-#include "membership/encryption/little_endian.hpp"
-#include "net/security/keyring_command.hpp"
-
 namespace troupe::security {
 
 namespace {
@@ -25,12 +22,43 @@ constexpr std::size_t max_tracked_peers = 256;
 /// update packet.
 constexpr std::size_t sender_id_bytes = 16;
 
-bytes_view to_bytes(std::string_view text) {
-  return {reinterpret_cast<const std::byte*>(text.data()), text.size()};
-}
+bytes_view to_bytes(std::string_view text) { return std::as_bytes(std::span(text)); }
 
 std::string_view to_string_view(bytes_view bytes) {
   return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
+}
+
+std::string key_id_string(bytes_view message) {
+  return to_string(key_id{load_le<std::uint32_t>(message.data() + 4)});
+}
+
+/// Explains why `message` was rejected and, if possible, how to fix the cause.
+std::string describe_decrypt_error(decrypt_status status, bytes_view message) {
+  switch (status) {
+    case decrypt_status::plaintext:
+      return "the message is not encrypted, but this node requires encryption; give the sender the cluster "
+             "key";
+    case decrypt_status::malformed:
+      return "the encrypted message is malformed or uses an unsupported format version";
+    case decrypt_status::unknown_key:
+      return "the message is encrypted with key " + key_id_string(message) +
+             ", which this node does not have; give the sender a key of this cluster manually (see 'troupe "
+             "keyring')";
+    case decrypt_status::forgotten_key:
+      return "the message is encrypted with key " + key_id_string(message) +
+             ", which was retired and erased; give the sender the current key manually (see 'troupe "
+             "keyring')";
+    case decrypt_status::misdirected:
+      return "the message is addressed to another process";
+    case decrypt_status::replayed:
+      return "the message is a replay, or is older than the replay window";
+    case decrypt_status::forged:
+      return "the message failed authentication; it was modified in transit, or belongs to another cluster "
+             "that uses the same key";
+    case decrypt_status::accepted:
+      break;
+  }
+  TROUPE_INVARIANT(false);
 }
 
 }  // namespace
@@ -165,7 +193,7 @@ void gossip_encryption::record_retired_key(key_id id, const std::string& source)
 void gossip_encryption::record_rejection(decrypt_status status, const std::string& source,
                                          bytes_view message) {
   // Log each reason only once, so that a flood of invalid messages cannot fill the log.
-  if (!decrypt_errors_.record(status) || status == decrypt_status::replayed) return;
+  if (++rejections_[status] > 1 || status == decrypt_status::replayed) return;
   owner_.on_notice(owner::severity::warning,
                    is_enabled()
                        ? "ignored a message from " + source + ": " + describe_decrypt_error(status, message)
@@ -297,11 +325,22 @@ void gossip_encryption::expire_keys(std::uint64_t now) {
 }
 
 void gossip_encryption::append_counters(metric_list& counts) const {
-  decrypt_errors_.append_counters(counts);
+  const auto count_of = [&](decrypt_status status) {
+    return rejections_.contains(status) ? rejections_.at(status) : 0;
+  };
+  using enum decrypt_status;
   using enum metric_kind;
   counts.insert(
       counts.end(),
-      {{counter, "gossip_plaintext_accepted", plaintext_packets_, "Unencrypted messages accepted"},
+      {{counter, "gossip_plaintext_rejected", count_of(plaintext), "Unencrypted messages rejected"},
+       {counter, "gossip_malformed_ciphertexts", count_of(malformed),
+        "Messages that were too short or had an invalid header"},
+       {counter, "gossip_unknown_keys", count_of(unknown_key), "Messages with an unknown key"},
+       {counter, "gossip_forgotten_keys", count_of(forgotten_key), "Messages with an erased key"},
+       {counter, "gossip_misdirected", count_of(misdirected), "Messages for another process"},
+       {counter, "gossip_replayed", count_of(replayed), "Repeated or outdated messages"},
+       {counter, "gossip_forged", count_of(forged), "Messages that failed authentication"},
+       {counter, "gossip_plaintext_accepted", plaintext_packets_, "Unencrypted messages accepted"},
        {counter, "gossip_retired_key_messages", retired_key_messages_, "Messages with a retired key"},
        {counter, "gossip_unencryptable_messages", unencryptable_messages_,
         "Messages not sent because no key was usable or the recipient was unknown"},

@@ -15,7 +15,6 @@
 // all of this off: the node neither sends nor accepts keyrings, and only `run_command` changes its keys.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -31,7 +30,6 @@
 #include <troupe/time.hpp>
 
 #include "base/metric.hpp"
-#include "membership/encryption/decrypt_errors.hpp"
 #include "membership/encryption/packet_aead.hpp"
 #include "net/security/keyring.hpp"
 
@@ -42,7 +40,7 @@ class gossip_encryption {
   class owner {
    public:
     virtual ~owner() = default;
-    enum class severity : std::uint8_t { info, warning, error };
+    enum class severity : std::uint8_t { warning, error };
     virtual void on_notice(severity notice_severity, const std::string& text) = 0;
     virtual void on_keyring_changed(const keyring& keys) = 0;
   };
@@ -142,7 +140,7 @@ class gossip_encryption {
 
   // --- Keys ---
 
-  /// Decrypts and runs a keyring command (see keyring_command.hpp), and returns a description of the result.
+  /// Decrypts and runs a keyring command (see keyring.hpp), and returns a description of the result.
   /// `now` is Unix time in seconds. Errors: failed_precondition if encryption is disabled; unauthenticated
   /// unless the command is encrypted with a key that is in the keyring and not retired; any error from
   /// `apply_keyring_command`.
@@ -180,7 +178,7 @@ class gossip_encryption {
   std::uint32_t keyring_update_budget_ = 0;
   time_point budget_window_start_ = time_point::min();
 
-  decrypt_errors decrypt_errors_;
+  std::map<decrypt_status, std::uint64_t> rejections_;
   std::uint64_t plaintext_packets_ = 0, unencryptable_messages_ = 0, keyring_updates_sent_ = 0,
                 keyring_updates_withheld_ = 0, keyring_updates_received_ = 0, retired_key_messages_ = 0;
 };

@@ -1,10 +1,7 @@
 #include "membership/encryption/packet_aead.hpp"
 
 #include <algorithm>
-#include <cstring>
 #include <utility>
-
-#include "membership/encryption/little_endian.hpp"
 
 namespace troupe::security {
 
@@ -82,14 +79,6 @@ packet_aead::packet_aead(std::string cluster, const salt& initial_salt, std::siz
     : cluster_(std::move(cluster)),
       max_senders_(std::max<std::size_t>(max_senders, 1)),
       salt_(initial_salt) {}
-
-std::size_t packet_aead::salt_hash::operator()(const salt& sender_salt) const noexcept {
-  // Use the salt's first bytes as its hash. Salts are random, and an attacker without a key cannot insert
-  // chosen ones into the table.
-  std::size_t value;
-  std::memcpy(&value, sender_salt.data(), sizeof value);
-  return value;
-}
 
 key packet_aead::derive(const keyring_entry& entry, const salt& sender_salt) {
   TROUPE_INVARIANT(entry.secret);
@@ -169,10 +158,8 @@ void packet_aead::record_message(std::optional<sender_list::iterator> existing, 
                                  std::uint64_t sequence) {
   if (existing) {
     senders_.splice(senders_.begin(), senders_, *existing);
-    if (senders_.front().used_key != sender.used_key) {
-      senders_.front().used_key = sender.used_key;
-      senders_.front().derived_key = sender.derived_key;
-    }
+    senders_.front().used_key = sender.used_key;
+    senders_.front().derived_key = sender.derived_key;
   } else {
     if (senders_.size() >= max_senders_) {
       ++evicted_;

@@ -50,9 +50,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <list>
+#include <map>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include <troupe/ids.hpp>
@@ -65,6 +65,19 @@ namespace troupe::security {
 
 /// The number of bytes that encryption adds to a message.
 inline constexpr std::size_t sealed_overhead_bytes = 64;
+
+/// Writes `value` to the first `sizeof value` bytes of `output`, in little-endian order.
+template <class Number>
+void store_le(std::byte* output, Number value) {
+  for (std::size_t i = 0; i < sizeof value; ++i) output[i] = static_cast<std::byte>(value >> 8 * i);
+}
+
+template <class Number>
+Number load_le(const std::byte* input) {
+  Number value = 0;
+  for (std::size_t i = 0; i < sizeof value; ++i) value |= std::to_integer<Number>(input[i]) << 8 * i;
+  return value;
+}
 
 using salt = std::array<std::byte, 16>;
 salt generate_salt();
@@ -151,9 +164,6 @@ class packet_aead {
     key derived_key;
     replay_window window;
   };
-  struct salt_hash {
-    std::size_t operator()(const salt& sender_salt) const noexcept;
-  };
   using sender_list = std::list<sender_state>;
 
   key derive(const keyring_entry& entry, const salt& sender_salt);
@@ -173,7 +183,7 @@ class packet_aead {
   std::optional<std::pair<key_id, key>> sealing_key_;
 
   sender_list senders_;  // In LRU order, most recently seen first.
-  std::unordered_map<salt, sender_list::iterator, salt_hash> senders_by_salt_;
+  std::map<salt, sender_list::iterator> senders_by_salt_;
   std::uint64_t evicted_ = 0;
 };
 

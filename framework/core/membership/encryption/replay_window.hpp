@@ -4,8 +4,8 @@
 // last `width` numbers individually, and treats anything older as a replay.
 #pragma once
 
-#include <array>
-#include <cstddef>
+#include <algorithm>
+#include <bitset>
 #include <cstdint>
 
 namespace troupe::security {
@@ -18,31 +18,19 @@ class replay_window {
 
   bool is_replay(std::uint64_t sequence) const {
     if (sequence >= end_) return false;
-    return end_ - sequence > width || (bits_[word_index(sequence)] & bit_mask(sequence)) != 0;
+    return end_ - sequence > width || seen_[sequence % width];
   }
 
   void record(std::uint64_t sequence) {
-    if (sequence >= end_) {
-      if (sequence - end_ >= width)
-        bits_.fill(0);
-      else
-        for (auto skipped = end_; skipped < sequence; ++skipped)
-          bits_[word_index(skipped)] &= ~bit_mask(skipped);
-      end_ = sequence + 1;
-    }
-    bits_[word_index(sequence)] |= bit_mask(sequence);
+    for (auto skipped = end_; skipped < sequence && skipped - end_ < width; ++skipped)
+      seen_.reset(skipped % width);
+    end_ = std::max(end_, sequence + 1);
+    seen_.set(sequence % width);
   }
 
  private:
-  static constexpr std::size_t word_index(std::uint64_t sequence) {
-    return static_cast<std::size_t>(sequence % width / 64);
-  }
-  static constexpr std::uint64_t bit_mask(std::uint64_t sequence) {
-    return std::uint64_t{1} << (sequence % 64);
-  }
-
   std::uint64_t end_ = 0;  // One past the highest sequence number seen.
-  std::array<std::uint64_t, width / 64> bits_{};
+  std::bitset<width> seen_;
 };
 
 }  // namespace troupe::security

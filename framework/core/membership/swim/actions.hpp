@@ -22,7 +22,6 @@ struct actions {
   struct tcp_ping {
     identity target;
     endpoint address;
-    std::uint64_t sequence;
   };
   /// Pings to send over TCP. If the target responds, the caller reports it with `swim::on_tcp_ping_ack`.
   std::vector<tcp_ping> tcp_pings;
@@ -40,16 +39,7 @@ struct actions {
     return packets.empty() && tcp_pings.empty() && address_checks.empty() && syncs.empty() &&
            events.empty() && warnings.empty() && !new_identity && stop_reason.empty();
   }
-  void clear() {
-    packets.clear();
-    tcp_pings.clear();
-    address_checks.clear();
-    syncs.clear();
-    events.clear();
-    warnings.clear();
-    new_identity.reset();
-    stop_reason.clear();
-  }
+  void clear() { *this = {}; }
 };
 
 /// Cumulative statistics since the state machine was constructed.

@@ -15,17 +15,8 @@ constexpr int max_skipped = 64;
 /// Returns how many times a newly queued update is treated as having been sent already. The least-sent
 /// updates are gossiped first, so a higher number delays the update.
 constexpr int transmit_penalty(broadcast_priority priority) {
-  switch (priority) {
-    case broadcast_priority::refutation:
-    case broadcast_priority::failure:
-      return 0;
-    case broadcast_priority::join:
-    case broadcast_priority::registration:
-      return 1;
-    case broadcast_priority::incarnation:
-      return 3;
-  }
-  return 0;
+  if (priority <= broadcast_priority::failure) return 0;
+  return priority == broadcast_priority::incarnation ? 3 : 1;
 }
 
 }  // namespace
@@ -85,10 +76,10 @@ void dissemination::append_pending(std::size_t available_bytes, node_id receiver
     }
     // The update has reached its retransmit limit. Keep it so that it can be sent again to peers whose member
     // list hash differs from this node's. Suspicions are not kept, because they do not affect that hash.
-    if (sent.payload.state != state::suspect)
-      retired_.push_front({std::move(sent.payload), sent.transmit_limit});
-    if (retired_.size() > max_retired) retired_.pop_back();
     bytes_ -= sent.bytes;
+    sent.transmits_left = sent.transmit_limit;
+    if (sent.payload.state != state::suspect) retired_.push_front(std::move(sent));
+    if (retired_.size() > max_retired) retired_.pop_back();
     entries_.erase(subject);
   }
 }
@@ -96,20 +87,16 @@ void dissemination::append_pending(std::size_t available_bytes, node_id receiver
 void dissemination::append_retired(std::size_t available_bytes, node_id receiver,
                                    std::vector<update>& updates) {
   for (auto& retired : retired_) {
-    const auto update_bytes = size_bound(retired.payload);
-    if (retired.transmits_left <= 0 || update_bytes > available_bytes ||
-        retired.payload.subject.node == receiver)
-      continue;
-    available_bytes -= update_bytes;
+    if (retired.bytes > available_bytes || retired.payload.subject.node == receiver) continue;
+    available_bytes -= retired.bytes;
     --retired.transmits_left;
     updates.push_back(retired.payload);
   }
-  std::erase_if(retired_, [](const retired_entry& retired) { return retired.transmits_left <= 0; });
+  std::erase_if(retired_, [](const entry& retired) { return retired.transmits_left <= 0; });
 }
 
 void dissemination::remove(node_id subject) {
-  std::erase_if(retired_,
-                [&](const retired_entry& retired) { return retired.payload.subject.node == subject; });
+  std::erase_if(retired_, [&](const entry& retired) { return retired.payload.subject.node == subject; });
   const auto found = entries_.find(subject);
   if (found == entries_.end()) return;
   order_.erase(found->second.position);

@@ -88,11 +88,7 @@ class dissemination {
 
   std::map<node_id, entry> entries_;
   std::set<rank> order_;
-  struct retired_entry {
-    update payload;
-    int transmits_left;
-  };
-  std::deque<retired_entry> retired_;  // updates no longer queued in `entries_`, newest first
+  std::deque<entry> retired_;  // updates no longer queued in `entries_`, newest first
   std::uint64_t next_age_ = ~std::uint64_t{0};
 };
 

@@ -6,12 +6,10 @@
 // while further deaths are likely, so that ten simultaneous crashes reach the router as one or two changes.
 #pragma once
 
-#include <cstdint>
 #include <vector>
 
 #include <troupe/time.hpp>
 
-#include "base/deadline_set.hpp"
 #include "membership/swim/member.hpp"
 #include "membership/swim/open_suspicions.hpp"
 #include "membership/swim/options.hpp"
@@ -35,18 +33,14 @@ class event_batch {
                std::vector<event>& events);
   /// Appends all pending events to `events`, whether or not they are due.
   void release_all(time_point now, std::vector<event>& events);
-  time_point next_deadline() const { return alarms_.next(); }
+  time_point next_deadline() const { return next_release_; }
 
  private:
-  enum class alarm : std::uint8_t { release, count };
-
-  bool has_only_deaths() const;
-
   std::vector<event> pending_;
   time_point last_release_;
   /// The latest time to release a batch of only death events; `never` if no such batch is waiting.
   time_point death_batch_deadline_ = never;
-  deadline_set<alarm> alarms_;
+  time_point next_release_ = never;
 };
 
 }  // namespace troupe::membership

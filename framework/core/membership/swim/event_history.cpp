@@ -5,7 +5,7 @@
 
 namespace troupe::membership {
 
-void event_history::record(const membership::event& new_event, std::string reporter_name, time_point now) {
+void event_history::record(const event& new_event, std::string reporter_name, time_point now) {
   const auto service_count = new_event.subject.registration.services.size();
   past_event entry{++last_number_,    now,           new_event.kind,
                    new_event.subject, service_count, std::move(reporter_name)};
@@ -14,8 +14,7 @@ void event_history::record(const membership::event& new_event, std::string repor
   events_.push_back(std::move(entry));
 }
 
-void event_history::record_observed(const membership::member& changed, std::string reporter_name,
-                                    time_point now) {
+void event_history::record_observed(const member& changed, std::string reporter_name, time_point now) {
   const auto kind = [&] {
     if (changed.state_since != now) return event_kind::changed;
     if (changed.state == state::suspect) return event_kind::suspected;

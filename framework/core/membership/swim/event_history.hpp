@@ -17,8 +17,8 @@ namespace troupe::membership {
 struct past_event {
   std::uint64_t number = 0;  // consecutive, starting at 1 when the node starts
   time_point time{};
-  membership::event_kind kind{};
-  membership::member subject;     // the member after the event, without its list of services
+  event_kind kind{};
+  member subject;                 // the member after the event, without its list of services
   std::size_t service_count = 0;  // how many services the member hosted
   std::string reporter_name;      // who reported a `suspected` or `died` event; empty if unknown
 };
@@ -27,10 +27,10 @@ class event_history {
  public:
   static constexpr std::size_t max_events = 256;  // older events are dropped
 
-  void record(const membership::event& new_event, std::string reporter_name, time_point now);
+  void record(const event& new_event, std::string reporter_name, time_point now);
   /// Records that an observer has seen `changed` change at `now`. An observer gets member records instead of
   /// events, so the kind of event is inferred.
-  void record_observed(const membership::member& changed, std::string reporter_name, time_point now);
+  void record_observed(const member& changed, std::string reporter_name, time_point now);
   /// Returns the retained events whose number is greater than `number`, oldest first.
   std::vector<past_event> events_after(std::uint64_t number) const;
   std::uint64_t last_number() const { return last_number_; }

@@ -13,6 +13,10 @@ namespace {
 /// intervals.
 constexpr int verification_lifetime_periods = 3;
 
+suspicion_report own_report(const swim_context& context) {
+  return {context.table.self_id(), context.health.wire_value()};
+}
+
 }  // namespace
 
 reporter_trust failure_detector::trust_of(const suspicion_report& report, const options& settings) {
@@ -27,16 +31,12 @@ bool failure_detector::has_many_suspects(const swim_context& context) const {
 member_record& failure_detector::set_state(member_record& subject, state new_state,
                                            const suspicion_report& report, const swim_context& context) {
   const auto node = subject.id.node;
-  const auto old_state = subject.state;
   auto& record = context.table.set_state(subject, new_state, report, context.random, context.now);
   suspicions_.remove(node);
   if (new_state == state::suspect)
-    suspicions_.add(
-        node, suspicion(report.reporter, trust_of(report, context.settings),
-                        suspicion_bounds_for(context.settings, context.table.live_count()), context.now));
-  if (is_live(new_state) || !is_live(old_state)) return record;
-  context.reaper.add(node, new_state, context.now);
-  context.probes.forget(node);
+    suspicions_.add(node, suspicion(report.reporter, trust_of(report, context.settings),
+                                    context.suspicion_timeouts(), context.now));
+  if (!is_live(new_state)) context.probes.forget(node);
   return record;
 }
 
@@ -45,37 +45,33 @@ member_record& failure_detector::set_state(member_record& subject, state new_sta
 void failure_detector::suspect(member_record& subject, const isolation& isolation_state,
                                const swim_context& context) {
   if (isolation_state.is_isolated() &&
-      context.now - isolation_state.since() <
-          suspicion_bounds_for(context.settings, context.table.live_count()).max_timeout)
+      context.now - isolation_state.since() < context.suspicion_timeouts().max_timeout)
     return;
-  if (subject.state == state::suspect) {
-    const update_source source{
-        channel::packet, propagation_mode::rebroadcast, context.table.self_identity(), {}};
-    return confirm(subject, {context.table.self_id(), context.health.wire_value()}, source, context);
-  }
+  if (subject.state == state::suspect)
+    return confirm(subject, own_report(context), propagation_mode::rebroadcast, context);
   if (subject.state != state::alive) return;
-  context.broadcast(raise_suspicion(subject, context), broadcast_priority::failure,
-                    update_content::version_only);
+  context.broadcast(raise_suspicion(subject, context), broadcast_priority::failure);
   context.gossip_now();
 }
 
 member_record& failure_detector::raise_suspicion(member_record& subject, const swim_context& context) {
   ++context.stats.suspicions;
-  auto& record =
-      set_state(subject, state::suspect, {context.table.self_id(), context.health.wire_value()}, context);
+  auto& record = set_state(subject, state::suspect, own_report(context), context);
   context.emit_event(event_kind::suspected, record);
   return record;
 }
 
 void failure_detector::confirm(member_record& record, const suspicion_report& report,
-                               const update_source& source, const swim_context& context) {
+                               propagation_mode propagation, const swim_context& context) {
   const auto node = record.id.node;
   TROUPE_INVARIANT(suspicions_.find(node) != nullptr);
   if (!report.reporter) return;
   const auto trust = trust_of(report, context.settings);
   if (trust == reporter_trust::untrusted) ++context.stats.suspicions_untrusted;
   const bool had_single_reporter = suspicions_.find(node)->has_single_reporter();
-  const bool shortened = suspicions_.confirm(node, report.reporter, trust, context.now);
+  bool shortened = false;
+  suspicions_.modify(
+      node, [&](suspicion& entry) { shortened = entry.confirm(report.reporter, trust, context.now); });
   // Gossip the report if it shortened the suspicion timeout or comes from the second member to suspect
   // `node`. The second report counts even if that member is unhealthy, because declaring a member dead takes
   // two reports.
@@ -84,8 +80,7 @@ void failure_detector::confirm(member_record& record, const suspicion_report& re
   if (!shortened && !is_second_reporter) return;
   auto& stored_report = *context.table.find_report(node);
   stored_report = {report.reporter, report.reporter_health, stored_report.death_sender};
-  if (source.propagation == propagation_mode::rebroadcast)
-    context.broadcast(record, broadcast_priority::failure, update_content::version_only);
+  if (propagation == propagation_mode::rebroadcast) context.broadcast(record, broadcast_priority::failure);
 }
 
 /// Records that the `unresponsive` members did not answer when this node pinged all members (a partition
@@ -136,10 +131,9 @@ bool failure_detector::can_declare_dead(const suspicion& suspicion_state, const 
   // suspect's message that it is alive was lost. Accept a single report only after notifying the suspect
   // repeatedly for the maximum suspicion timeout, and only if this node has reached some peer since the
   // suspicion started.
-  const bool rechecks_exhausted =
-      suspicion_state.recheck_count() * context.settings.probe_interval >=
-          suspicion_bounds_for(context.settings, context.table.live_count()).max_timeout &&
-      context.probes.has_reached_since(suspicion_state.started());
+  const bool rechecks_exhausted = suspicion_state.recheck_count() * context.settings.probe_interval >=
+                                      context.suspicion_timeouts().max_timeout &&
+                                  context.probes.has_reached_since(suspicion_state.started());
   return !(needs_second_reporter(context) && suspicion_state.has_single_reporter() &&
            !suspicion_state.is_verified() && !rechecks_exhausted) &&
          !context.probes.is_cut_off_since(suspicion_state.started(), context.settings.isolation_percent);
@@ -149,19 +143,18 @@ bool failure_detector::can_declare_dead(const suspicion& suspicion_state, const 
 /// requests a full state exchange with a random member, which may already know that the suspect is dead or
 /// has refuted the suspicion.
 void failure_detector::recheck_suspect(const member_record& suspect, const swim_context& context) {
-  suspicions_.record_recheck(suspect.id.node);
-  context.notify_subject(context.table.to_update(suspect, update_content::version_only), piggyback::none);
+  suspicions_.modify(suspect.id.node, [](suspicion& entry) { entry.record_recheck(); });
+  context.notify_subject(context.table.to_update(suspect), piggyback::none);
   for (const auto peer : context.pick_live(1, suspect.id.node))
     context.syncs.request(context.table.find(peer)->attributes->address, context);
 }
 
 void failure_detector::declare_dead(member_record& subject, const swim_context& context) {
   ++context.stats.deaths;
-  const auto& record =
-      set_state(subject, state::dead, {context.table.self_id(), context.health.wire_value()}, context);
+  const auto& record = set_state(subject, state::dead, own_report(context), context);
   context.emit_event(event_kind::died, record);
-  context.broadcast(record, broadcast_priority::failure, update_content::version_only);
-  context.notify_subject(context.table.to_update(record, update_content::version_only), piggyback::none);
+  context.broadcast(record, broadcast_priority::failure);
+  context.notify_subject(context.table.to_update(record), piggyback::none);
 }
 
 /// Decides whether to wait, notify the suspect again or declare it dead, now that the suspicion of `node` has
@@ -170,10 +163,9 @@ void failure_detector::declare_dead(member_record& subject, const swim_context& 
 failure_detector::expiry_action failure_detector::decide_on_expiry(node_id node, std::size_t& recheck_count,
                                                                    const isolation& isolation_state,
                                                                    const swim_context& context) {
-  const auto* contact = context.table.find_contact(node);
   // A member that was heard from within the last probe interval is alive. Wait for it to refute the
   // suspicion.
-  if (contact != nullptr && contact->last_heard > context.now - context.settings.probe_interval)
+  if (context.table.contact_of(node).last_heard > context.now - context.settings.probe_interval)
     return expiry_action::wait;
   if (suspicions_.is_verified(node)) {
     // The suspect did not respond when this node pinged all members to check for a partition. That evidence
@@ -207,7 +199,7 @@ std::vector<node_id> failure_detector::tick(const isolation& isolation_state, co
       declared_dead.push_back(node);
       continue;
     }
-    suspicions_.postpone(node, extension);
+    suspicions_.modify(node, [&](suspicion& entry) { entry.postpone(extension); });
     if (action == expiry_action::recheck) recheck_suspect(*context.table.find(node), context);
   }
   if (!declared_dead.empty()) context.gossip_now();

@@ -36,14 +36,13 @@ class failure_detector {
       : rate_limiter_(settings.max_suspicions_per_reporter, settings.probe_interval) {}
 
   /// Contains one entry for each member in state `suspect`.
-  const open_suspicions& suspicions() const { return suspicions_; }
+  open_suspicions& suspicions() { return suspicions_; }
   /// Returns true if so many members are suspected that this node should ping all members to check for a
   /// network partition.
   bool has_many_suspects(const swim_context& context) const;
 
-  /// Changes a member's state, and updates the member table, the suspicions and the queue of departed members
-  /// to match. All state changes must use this function. The record may move, so use the returned reference
-  /// instead of `subject`.
+  /// Changes a member's state, and updates the member table and the suspicions to match. All state changes
+  /// must use this function. The record may move, so use the returned reference instead of `subject`.
   member_record& set_state(member_record& subject, state new_state, const suspicion_report& report,
                            const swim_context& context);
 
@@ -65,24 +64,9 @@ class failure_detector {
   /// Records that another member also suspects the member `record` of having failed, which may shorten the
   /// suspicion timeout.
   /// REQUIRES: `record` is in state `suspect`.
-  void confirm(member_record& record, const suspicion_report& report, const update_source& source,
+  void confirm(member_record& record, const suspicion_report& report, propagation_mode propagation,
                const swim_context& context);
-  /// Records that `sender` considers `node`, a suspected member, to be dead. `sender` counts as one of the
-  /// members that report the failure. The suspicion timeout is not shortened, because `sender` may only be
-  /// relaying another member's claim.
-  void add_death_report(node_id node, node_id sender, time_point now) {
-    suspicions_.confirm(node, sender, reporter_trust::untrusted, now);
-  }
 
-  /// Forgets that `node` did not respond when this node pinged all members (a partition check). Call it on
-  /// new evidence that `node` is alive.
-  void clear_verified(node_id node) { suspicions_.set_verified(node, false); }
-  void clear_all_verified() { suspicions_.clear_all_verified(); }
-  /// Extends all suspicions by `delay`, the time for which this process was paused.
-  void postpone_all(duration delay) { suspicions_.postpone_all(delay); }
-  /// Restarts all suspicion timers, so that each suspected member has the full timeout to prove that it is
-  /// alive.
-  void restart_all(time_point now) { suspicions_.restart_all(now); }
   /// Retracts the suspicions that only this node reported. Called when this node can reach the cluster again
   /// after being cut off, because its own network was the likely cause of those suspicions.
   void retract_own_suspicions(const swim_context& context);

@@ -23,7 +23,7 @@ int retransmit_limit(const options& settings, std::size_t live_count, double bas
   const double size_factor = std::max(1.0, std::log10(static_cast<double>(live_count) + 1));
   // `baseline_loss` is the measured loss rate of a round trip (a ping and its ack). An update travels only
   // one way, hence the square root.
-  const double delivery_rate = settings.loss_adaptive_probing ? std::sqrt(1 - baseline_loss) : 1;
+  const double delivery_rate = std::sqrt(1 - baseline_loss);
   return static_cast<int>(
       std::ceil(settings.retransmit_multiplier * size_factor / std::max(delivery_rate, min_delivery_rate)));
 }
@@ -37,8 +37,8 @@ void gossiper::broadcast(update payload, broadcast_priority priority, const swim
   broadcasts_.enqueue(
       std::move(payload), priority,
       retransmit_limit(context.settings, context.table.live_count(), context.probes.baseline_loss()));
-  if (!alarms_.is_set(alarm::next_round))
-    alarms_.set(alarm::next_round, std::max(context.now, last_round_ + context.settings.gossip_interval));
+  if (next_round_ == never)
+    next_round_ = std::max(context.now, last_round_ + context.settings.gossip_interval);
 }
 
 /// Sends one packet to each of `gossip_fanout` random peers. Returns false if nothing was sent, because there
@@ -74,20 +74,17 @@ void gossiper::send_round(const swim_context& context) {
   while (send_to_random_peers(context) && broadcasts_.bytes() > context.settings.max_packet_bytes &&
          broadcasts_.has_count_below(static_cast<int>(fanout)))
     continue;
-  if (broadcasts_.empty())
-    alarms_.clear(alarm::next_round);
-  else
-    alarms_.set(alarm::next_round, context.now + context.settings.gossip_interval);
+  next_round_ = broadcasts_.empty() ? never : context.now + context.settings.gossip_interval;
 }
 
 void gossiper::tick(const swim_context& context) {
-  if (alarms_.is_due(alarm::next_round, context.now)) send_round(context);
+  if (context.now >= next_round_) send_round(context);
 }
 
 void gossiper::disable() {
   disabled_ = true;
   broadcasts_.clear();
-  alarms_.clear(alarm::next_round);
+  next_round_ = never;
 }
 
 }  // namespace troupe::membership

@@ -12,7 +12,6 @@
 
 #include <troupe/time.hpp>
 
-#include "base/deadline_set.hpp"
 #include "membership/swim/dissemination.hpp"
 #include "membership/swim/options.hpp"
 
@@ -30,7 +29,7 @@ class gossiper {
   /// Gossips the queued updates to random peers immediately, up to the limit on bytes per gossip interval.
   void send_round(const swim_context& context);
   void tick(const swim_context& context);
-  time_point next_deadline() const { return alarms_.next(); }
+  time_point next_deadline() const { return next_round_; }
 
   dissemination& broadcasts() { return broadcasts_; }
   const dissemination& broadcasts() const { return broadcasts_; }
@@ -39,8 +38,6 @@ class gossiper {
   void disable();
 
  private:
-  enum class alarm : std::uint8_t { next_round, count };
-
   bool send_to_random_peers(const swim_context& context);
 
   dissemination broadcasts_;
@@ -48,7 +45,7 @@ class gossiper {
   std::size_t bytes_left_ = 0;  // the byte budget until `next_refill_`
   time_point next_refill_ = time_point::min();
   bool disabled_ = false;
-  deadline_set<alarm> alarms_;
+  time_point next_round_ = never;
 };
 
 /// Returns how many times to send an update in a cluster of `live_count` members. The limit grows with

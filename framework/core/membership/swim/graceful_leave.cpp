@@ -18,10 +18,6 @@ constexpr std::size_t max_gossip_recipients = 64;
 /// A peer that has not acknowledged this many pings has probably failed, and is not pinged again.
 constexpr std::ptrdiff_t max_pings_per_peer = 3;
 
-bool contains(const std::vector<node_id>& nodes, node_id node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
-
 }  // namespace
 
 void graceful_leave::begin(const swim_context& context) {
@@ -48,23 +44,22 @@ void graceful_leave::gossip_leave(const swim_context& context) const {
   for (const auto node : recipients) {
     const auto& peer = *context.table.find(node);
     packet gossip = context.make_packet(packet_kind::gossip);
-    gossip.updates.push_back(context.table.to_update(context.table.self(), update_content::version_only));
-    context.add_updates(gossip, peer.id);
-    context.send(peer.attributes->address, std::move(gossip));
+    gossip.updates.push_back(context.table.to_update(context.table.self()));
+    context.send_with_updates(peer.id, peer.attributes->address, std::move(gossip));
   }
 }
 
 /// Pings peers to announce that this node is leaving, one peer for each acknowledgment that is still needed.
 /// The peers are drawn again on each retry, because earlier ones may have failed.
 void graceful_leave::send_announcements(const swim_context& context) {
-  alarms_.clear(alarm::retry);
+  next_retry_ = never;
   const auto required = required_acks(context);
   if (context.now >= deadline_ || acknowledged_.size() >= required) return;
   const auto missing = required - acknowledged_.size();
   auto targets = context.table.members().pick_live(
       missing * candidates_per_ping, context.random, [&](const member_record& record) {
         return unacked_ping_count(record.id.node) < max_pings_per_peer &&
-               !contains(acknowledged_, record.id.node) && !contains(departed_peers_, record.id.node);
+               !acknowledged_.contains(record.id.node) && !departed_peers_.contains(record.id.node);
       });
   if (targets.empty()) return;
   std::sort(targets.begin(), targets.end(), [&](node_id lhs, node_id rhs) {
@@ -75,11 +70,10 @@ void graceful_leave::send_announcements(const swim_context& context) {
     const auto& peer = *context.table.find(node);
     packet ping = context.make_ping(peer.id);
     unacked_pings_[ping.sequence] = node;
-    ping.updates.push_back(context.table.to_update(context.table.self(), update_content::version_only));
-    context.add_updates(ping, peer.id);
-    context.send(peer.attributes->address, std::move(ping));
+    ping.updates.push_back(context.table.to_update(context.table.self()));
+    context.send_with_updates(peer.id, peer.attributes->address, std::move(ping));
   }
-  alarms_.set(alarm::retry, std::min(context.now + context.settings.max_probe_timeout / 2, deadline_));
+  next_retry_ = std::min(context.now + context.settings.max_probe_timeout / 2, deadline_);
 }
 
 void graceful_leave::receive_ack(const packet& ack, const swim_context& context) {
@@ -87,9 +81,8 @@ void graceful_leave::receive_ack(const packet& ack, const swim_context& context)
   if (found == unacked_pings_.end() || found->second != ack.from.node) return;
   unacked_pings_.erase(found);
   stop_waiting_for_departed(ack, context);
-  if (contains(acknowledged_, ack.from.node) || contains(departed_peers_, ack.from.node)) return;
-  acknowledged_.push_back(ack.from.node);
-  if (acknowledged_.size() >= required_acks(context)) alarms_.clear(alarm::retry);
+  if (departed_peers_.contains(ack.from.node) || !acknowledged_.insert(ack.from.node).second) return;
+  if (acknowledged_.size() >= required_acks(context)) next_retry_ = never;
 }
 
 std::ptrdiff_t graceful_leave::unacked_ping_count(node_id node) const {
@@ -102,34 +95,29 @@ std::size_t graceful_leave::required_acks(const swim_context& context) const {
                   context.table.live_count() - departed_peers_.size());
 }
 
-void graceful_leave::stop_waiting_for(node_id node, const swim_context& context) {
-  const auto* const record = context.table.find(node);
-  if (record == nullptr || !is_live(record->state) || contains(departed_peers_, node)) return;
-  departed_peers_.push_back(node);
-  if (acknowledged_.size() >= required_acks(context)) alarms_.clear(alarm::retry);
-}
-
 void graceful_leave::stop_waiting_for_departed(const packet& incoming, const swim_context& context) {
-  for (const auto& member_update : incoming.updates)
-    if (!is_live(member_update.state) && member_update.subject.node != context.table.self_id())
-      stop_waiting_for(member_update.subject.node, context);
+  for (const auto& member_update : incoming.updates) {
+    const auto node = member_update.subject.node;
+    const auto* const record = context.table.find(node);
+    const bool has_departed = !is_live(member_update.state) && record != nullptr && is_live(record->state);
+    if (has_departed && departed_peers_.insert(node).second && acknowledged_.size() >= required_acks(context))
+      next_retry_ = never;
+  }
 }
 
 void graceful_leave::receive_packet(const packet& incoming, const endpoint& reply_to,
                                     const swim_context& context) {
   stop_waiting_for_departed(incoming, context);
-  if (incoming.kind != packet_kind::ping || !contains(departed_peers_, incoming.from.node)) return;
-  packet ack = context.make_packet(packet_kind::ack);
-  ack.sequence = incoming.sequence;
-  ack.target = context.table.self_identity();
+  if (incoming.kind != packet_kind::ping || !departed_peers_.contains(incoming.from.node)) return;
+  packet ack = context.make_packet(packet_kind::ack, context.table.self_identity(), incoming.sequence);
   // The sender is leaving the cluster. Tell it that this node has left too, so that it announces its
   // departure to a member that is staying.
-  ack.updates.push_back(context.table.to_update(context.table.self(), update_content::version_only));
+  ack.updates.push_back(context.table.to_update(context.table.self()));
   context.send(reply_to, std::move(ack));
 }
 
 void graceful_leave::tick(const swim_context& context) {
-  if (alarms_.is_due(alarm::retry, context.now)) send_announcements(context);
+  if (context.now >= next_retry_) send_announcements(context);
 }
 
 }  // namespace troupe::membership

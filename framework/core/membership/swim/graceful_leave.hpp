@@ -5,12 +5,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <vector>
+#include <set>
 
 #include <troupe/ids.hpp>
 #include <troupe/time.hpp>
 
-#include "base/deadline_set.hpp"
 #include "membership/swim/message.hpp"
 
 namespace troupe::membership {
@@ -32,24 +31,21 @@ class graceful_leave {
   void receive_packet(const packet& incoming, const endpoint& reply_to, const swim_context& context);
   void tick(const swim_context& context);
   /// Returns true if this node no longer waits for peers to acknowledge that it is leaving.
-  bool is_done() const { return alarms_.next() == never; }
-  time_point next_deadline() const { return alarms_.next(); }
+  bool is_done() const { return next_retry_ == never; }
+  time_point next_deadline() const { return next_retry_; }
 
  private:
-  enum class alarm : std::uint8_t { retry, count };
-
   void send_announcements(const swim_context& context);
   void gossip_leave(const swim_context& context) const;
-  void stop_waiting_for(node_id node, const swim_context& context);
   void stop_waiting_for_departed(const packet& incoming, const swim_context& context);
   std::ptrdiff_t unacked_ping_count(node_id node) const;
   std::size_t required_acks(const swim_context& context) const;
 
   std::map<std::uint64_t, node_id> unacked_pings_;  // the target of each ping, by sequence number
-  std::vector<node_id> acknowledged_;               // peers that have acknowledged the leave
-  std::vector<node_id> departed_peers_;             // peers that died or left while this node was leaving
+  std::set<node_id> acknowledged_;                  // peers that have acknowledged the leave
+  std::set<node_id> departed_peers_;                // peers that died or left while this node was leaving
   time_point deadline_ = never;
-  deadline_set<alarm> alarms_;
+  time_point next_retry_ = never;
 };
 
 }  // namespace troupe::membership

@@ -13,7 +13,6 @@
 #include <troupe/ids.hpp>
 #include <troupe/time.hpp>
 
-#include "base/deadline_set.hpp"
 #include "membership/swim/message.hpp"
 
 namespace troupe::membership {
@@ -33,7 +32,7 @@ class indirect_probes {
   /// Sends the nacks that are due and discards expired probes.
   void tick(const swim_context& context);
   void clear() { in_flight_.clear(); }
-  time_point next_deadline() const { return alarms_.next(); }
+  time_point next_deadline() const { return next_timeout_; }
   std::size_t size() const { return in_flight_.size(); }
 
  private:
@@ -42,15 +41,15 @@ class indirect_probes {
     identity requester;
     endpoint requester_address;
     std::uint64_t requester_sequence = 0;
-    // When to tell the requester that the target has not answered (a nack). `never` if the nack was sent or
-    // nacks are disabled.
+    // When to tell the requester that the target has not answered (a nack). `never` if the nack was sent.
     time_point nack_at;
     time_point deadline;
   };
-  enum class alarm : std::uint8_t { check_timeouts, count };
+
+  static void respond(const pending_probe& probe, packet_kind kind, const swim_context& context);
 
   std::map<std::uint64_t, pending_probe> in_flight_;  // keyed by the sequence number of this node's ping
-  deadline_set<alarm> alarms_;
+  time_point next_timeout_ = never;
 };
 
 }  // namespace troupe::membership

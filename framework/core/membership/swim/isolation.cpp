@@ -16,9 +16,7 @@ bool isolation::on_contact(const swim_context& context) {
   const auto previous_contact = std::exchange(last_contact_, context.now);
   if (!is_isolated()) return false;
   start_partition_check(context);
-  if (context.now <
-      previous_contact + suspicion_bounds_for(context.settings, context.table.live_count()).max_timeout)
-    return false;
+  if (context.now < previous_contact + context.suspicion_timeouts().max_timeout) return false;
   since_ = context.now;
   return true;
 }
@@ -27,8 +25,7 @@ void isolation::start_partition_check(const swim_context& context) {
   if (context.settings.isolation_percent == 0 || partition_check_.is_active() ||
       context.now < next_check_allowed_)
     return;
-  next_check_allowed_ =
-      context.now + suspicion_bounds_for(context.settings, context.table.live_count()).max_timeout;
+  next_check_allowed_ = context.now + context.suspicion_timeouts().max_timeout;
   std::vector<identity> targets;
   for (const auto& record : context.table.members())
     if (is_live(record.state) && record.id.node != context.table.self_id()) targets.push_back(record.id);
@@ -48,8 +45,7 @@ bool isolation::record_sample_acks(const swim_context& context) const {
 
 std::vector<identity> isolation::run_partition_check(bool still_needed, const swim_context& context) {
   if (partition_check_.is_sampling() && (partition_check_.is_sample_healthy() || !still_needed)) {
-    next_check_allowed_ =
-        context.now + suspicion_bounds_for(context.settings, context.table.live_count()).min_timeout;
+    next_check_allowed_ = context.now + context.suspicion_timeouts().min_timeout;
     partition_check_.reset();
     return {};
   }
@@ -68,8 +64,7 @@ std::vector<identity> isolation::run_partition_check(bool still_needed, const sw
 std::vector<identity> isolation::finish_partition_check(const swim_context& context) {
   const auto check = std::exchange(partition_check_, {});
   // Delay the next partition check, so that the suspicions that this one raises do not trigger it at once.
-  next_check_allowed_ =
-      context.now + suspicion_bounds_for(context.settings, context.table.live_count()).max_timeout;
+  next_check_allowed_ = context.now + context.suspicion_timeouts().max_timeout;
   auto unresponsive = check.unresponsive();
   if (!check.is_conclusive() || unresponsive.empty()) return {};
   context.log_warning(

@@ -2,10 +2,10 @@
 // are plain values that can be copied between threads.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include <troupe/time.hpp>
 
@@ -40,7 +40,10 @@ enum class event_kind : std::uint8_t {
   left,       // left gracefully; also sent for the local node if another process took its name
   forgotten,  // removed from the member list, some time after it died or left
 };
-std::string_view to_string(event_kind value);
+inline std::string_view to_string(event_kind value) {
+  constexpr std::array names{"joined", "changed", "suspected", "refuted", "died", "left", "forgotten"};
+  return names.at(static_cast<std::size_t>(value));
+}
 
 /// One change to one member.
 struct event {

@@ -114,9 +114,4 @@ const member_record* member_array::next_probe_target(node_id local_node, random_
   return nullptr;
 }
 
-const member_record* member_array::pick_departed(random_source& random) const {
-  const auto departed = static_cast<std::uint32_t>(records_.size()) - live_count_;
-  return departed == 0 ? nullptr : &records_[live_count_ + random.below(departed)];
-}
-
 }  // namespace troupe::membership

@@ -17,6 +17,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include <troupe/ids.hpp>
@@ -101,8 +102,8 @@ class member_array {
     return picked;
   }
 
-  /// Returns a random member that is dead or has left, or null if there is none.
-  const member_record* pick_departed(random_source& random) const;
+  /// Returns the members that are dead or have left.
+  std::span<const member_record> departed() const { return std::span(records_).subspan(live_count_); }
 
  private:
   static constexpr std::uint32_t no_position = ~std::uint32_t{0};

@@ -4,6 +4,16 @@
 
 namespace troupe::membership {
 
+namespace {
+
+template <class Value>
+Value find_or_default(const std::map<node_id, Value>& values, node_id node) {
+  const auto found = values.find(node);
+  return found == values.end() ? Value{} : found->second;
+}
+
+}  // namespace
+
 sync_digest digest_of(const member_record& record) {
   return {record.id, record.incarnation, record.registration_version(), record.state};
 }
@@ -48,11 +58,6 @@ suspicion_report* member_table::find_report(node_id node) {
   return found == reports_.end() ? nullptr : &found->second;
 }
 
-const suspicion_report* member_table::find_report(node_id node) const {
-  const auto found = reports_.find(node);
-  return found == reports_.end() ? nullptr : &found->second;
-}
-
 std::vector<node_id> member_table::reported_by(node_id reporter) const {
   std::vector<node_id> subjects;
   for (const auto& [node, report] : reports_)
@@ -60,10 +65,7 @@ std::vector<node_id> member_table::reported_by(node_id reporter) const {
   return subjects;
 }
 
-const contact* member_table::find_contact(node_id node) const {
-  const auto found = contacts_.find(node);
-  return found == contacts_.end() ? nullptr : &found->second;
-}
+contact member_table::contact_of(node_id node) const { return find_or_default(contacts_, node); }
 
 void member_table::record_contact(const identity& peer, time_point now) {
   const auto* record = member_array_.find(peer.node);
@@ -71,35 +73,30 @@ void member_table::record_contact(const identity& peer, time_point now) {
 }
 
 update member_table::to_update(const member_record& record, update_content content) const {
-  update member_update;
-  member_update.subject = record.id;
-  member_update.incarnation = record.incarnation;
-  member_update.state = record.state;
-  member_update.mode = record.mode;
-  member_update.attributes = record.attributes;
-  member_update.registration_version = record.registration_version();
-  if (const auto* report = find_report(record.id.node)) {
-    member_update.reporter = report->reporter;
-    member_update.reporter_health = report->reporter_health;
-  }
-  if (content == update_content::full) member_update.registration = record.registration;
-  return member_update;
+  const auto report = find_or_default(reports_, record.id.node);
+  const bool has_registration = content == update_content::full && is_live(record.state);
+  return {.subject = record.id,
+          .incarnation = record.incarnation,
+          .state = record.state,
+          .mode = record.mode,
+          .reporter_health = report.reporter_health,
+          .reporter = report.reporter,
+          .attributes = record.attributes,
+          .registration_version = record.registration_version(),
+          .registration = has_registration ? record.registration : nullptr};
 }
 
 member member_table::to_member(const member_record& record) const {
-  member snapshot;
-  snapshot.id = record.id;
-  snapshot.incarnation = record.incarnation;
-  snapshot.state = record.state;
-  snapshot.mode = record.mode;
-  snapshot.name = record.attributes->name;
-  snapshot.address = record.attributes->address;
-  if (record.registration) snapshot.registration = *record.registration;
-  snapshot.state_since = record.state_since;
-  if (const auto* report = find_report(record.id.node)) snapshot.reporter = report->reporter;
-  if (const auto* peer_contact = find_contact(record.id.node))
-    snapshot.round_trip = peer_contact->rtt.smoothed();
-  return snapshot;
+  return {.id = record.id,
+          .incarnation = record.incarnation,
+          .state = record.state,
+          .mode = record.mode,
+          .name = record.attributes->name,
+          .address = record.attributes->address,
+          .registration = record.registration ? *record.registration : registration{},
+          .state_since = record.state_since,
+          .reporter = find_or_default(reports_, record.id.node).reporter,
+          .round_trip = contact_of(record.id.node).rtt.smoothed()};
 }
 
 }  // namespace troupe::membership

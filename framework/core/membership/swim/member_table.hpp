@@ -90,14 +90,13 @@ class member_table {
 
   /// Returns the record of who reported `node` as suspect or dead, or null if `node` is in neither state.
   suspicion_report* find_report(node_id node);
-  const suspicion_report* find_report(node_id node) const;
   /// Returns the members that this table lists as suspect or dead because of a report from `reporter`.
   std::vector<node_id> reported_by(node_id reporter) const;
 
-  /// Returns the round-trip time and last contact time of `node`, or null if this node has never heard from
-  /// it. The entries (about 70 bytes each) are kept for all members, because `troupe members --rtt` shows
-  /// them and because the next probe of a peer needs its round-trip time.
-  const contact* find_contact(node_id node) const;
+  /// Returns the round-trip time and last contact time of `node`, which are unset if this node has never
+  /// heard from it. The entries (about 70 bytes each) are kept for all members, because `troupe members
+  /// --rtt` shows them and because the next probe of a peer needs its round-trip time.
+  contact contact_of(node_id node) const;
   contact& get_or_add_contact(node_id node) { return contacts_[node]; }
   void forget_contact(node_id node) { contacts_.erase(node); }
   /// Records evidence that `peer` is alive. Does nothing if the node is unknown, or if `peer` refers to a
@@ -109,8 +108,9 @@ class member_table {
   const tombstones& forgotten() const { return tombstones_; }
   const view_digest& digest() const { return digest_; }
 
-  /// Builds the membership update that describes `record` to other nodes.
-  update to_update(const member_record& record, update_content content) const;
+  /// Builds the membership update that describes `record` to other nodes. Only a live member's update can
+  /// be `full`.
+  update to_update(const member_record& record, update_content content = update_content::version_only) const;
   /// Builds the complete snapshot of `record` for local use.
   member to_member(const member_record& record) const;
 

@@ -26,16 +26,23 @@ class open_suspicions {
     const auto* entry = find(node);
     return entry != nullptr && entry->is_verified();
   }
-  bool confirm(node_id node, node_id reporter, reporter_trust trust, time_point now);
-  void postpone(node_id node, duration delay);
-  void record_recheck(node_id node);
-  void set_verified(node_id node, bool value);
-  void postpone_all(duration delay);
-  void restart_all(time_point now);
-  void clear_all_verified();
+  /// Calls `edit(suspicion&)` and keeps the order of the deadlines up to date.
+  template <class Edit>
+  void modify(node_id node, Edit&& edit) {
+    const auto found = suspicions_.find(node);
+    if (found == suspicions_.end()) return;
+    by_deadline_.erase({found->second.deadline(), node});
+    edit(found->second);
+    by_deadline_.emplace(found->second.deadline(), node);
+  }
+  template <class Edit>
+  void modify_all(Edit&& edit) {
+    for (const auto& entry : suspicions_) modify(entry.first, edit);
+  }
+  void set_verified(node_id node, bool value) {
+    modify(node, [&](suspicion& entry) { entry.set_verified(value); });
+  }
 
-  /// Returns the earliest deadline, or `never` if there are no suspicions.
-  time_point next_deadline() const { return by_deadline_.empty() ? never : by_deadline_.begin()->first; }
   /// Returns the latest deadline within `window` of the earliest one. Waiting until then lets the caller
   /// handle all suspicions that expire in the window as one batch.
   time_point batch_deadline(duration window) const;
@@ -49,11 +56,6 @@ class open_suspicions {
   std::size_t size() const { return suspicions_.size(); }
 
  private:
-  template <class Edit>
-  void modify(node_id node, Edit&& edit);
-  template <class Edit>
-  void modify_all(Edit&& edit);
-
   std::map<node_id, suspicion> suspicions_;
   std::set<std::pair<time_point, node_id>> by_deadline_;
 };

@@ -8,7 +8,6 @@
 #include <cstddef>
 
 #include <troupe/options/network.hpp>
-#include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
 #include "base/option_list.hpp"
@@ -67,15 +66,6 @@ struct tuning {
   /// The lower bound of the adaptive probe timeout.
   duration min_probe_timeout = 50ms;
 
-  /// Retries an unacknowledged ping over TCP, to distinguish a dead process from packet loss. This costs one
-  /// connection for each lost ping.
-  bool tcp_fallback_pings = true;
-
-  /// If true, a node whose pings are often lost retries unacknowledged pings until the probe interval ends,
-  /// and retransmits updates more often. As a result, far fewer healthy members are suspected
-  /// of having failed on a lossy network.
-  bool loss_adaptive_probing = true;
-
   /// The factor by which a suspected member's timeout, after which it is declared dead, is longer if no other
   /// peer confirms the suspicion than if enough peers do.
   double suspicion_max_timeout_multiplier = 6;
@@ -92,21 +82,14 @@ struct tuning {
   duration death_batch_window = 2s;
 
   /// The maximum of Lifeguard's local health score (0 is healthy). A node multiplies its probe interval and
-  /// timeout by 1 + its score. 8 is the paper's value, and 0 disables the slowdown.
+  /// timeout by 1 + its score. 8 is the paper's value.
   int max_local_health_multiplier = 8;
 
-  /// Lifeguard's nacks: a peer that probes on this node's behalf reports back if it gets no ack.
-  bool nacks = true;
-  /// Whether a member that is suspected of having failed is the first to be notified of the suspicion
-  /// (Lifeguard's buddy system).
-  bool notify_suspect_first = true;
-
   /// Failure reports are trusted only from members whose Lifeguard health score (0 is healthy) is at most
-  /// this value. Other members can neither confirm a suspicion nor declare a member dead. With a value of
-  /// `max_local_health_multiplier` or more, all members are trusted.
+  /// this value. Other members can neither confirm a suspicion nor declare a member dead.
   int max_reporter_health_multiplier = 2;
 
-  /// The number of new suspicions accepted from any one member per probe interval; 0 means no limit. Further
+  /// The number of new suspicions accepted from any one member per probe interval. Further
   /// ones are counted and ignored. A well-behaved member probes only one peer per interval.
   int max_suspicions_per_reporter = 8;
 
@@ -136,13 +119,6 @@ struct tuning {
   /// fails.
   std::size_t max_tombstones = 10'000;
 
-  /// If true, contacts dead members and seed nodes periodically, so that a partitioned cluster merges again.
-  bool partition_healing = true;
-
-  /// If true, pings and acks are used to compare hashes of the member list, which reveals differences within
-  /// seconds instead of at the next push-pull sync.
-  bool digests = true;
-
   /// The minimum interval between batches of membership events sent to the router; 0 disables batching. An
   /// event after a quiet interval is sent at once, and so are `joined` and `changed` events.
   duration event_interval = 100ms;
@@ -155,21 +131,9 @@ struct options : membership_options, tuning {
   /// per second.
   static options local();
 
-  /// Returns a preset for comparisons that behaves like the SWIM paper (section 4). It has a fixed suspicion
-  /// timeout of `suspicion_multiplier` x log10 N periods, and disables Lifeguard and Troupe's extensions.
-  static options swim();
-  /// Returns a preset for comparisons that behaves like memberlist 0.5 and Serf. It enables all of Lifeguard
-  /// and disables Troupe's extensions.
-  static options memberlist();
-
-  /// Checks all values. Returns `invalid_argument` with the name, value and bounds of the first invalid
-  /// option.
-  result<void> validate() const;
-
   friend bool operator==(const options&, const options&) = default;
 };
 
 option_list<membership_options> membership_option_list();
-option_list<tuning> tuning_list();
 
 }  // namespace troupe::membership

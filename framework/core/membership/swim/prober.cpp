@@ -21,10 +21,8 @@ void prober::start_next_probe(const open_suspicions& suspicions, const swim_cont
   alarms_.set(alarm::next_probe, context.now + period);
   const auto* peer = next_target(suspicions, context);
   if (peer == nullptr) return;
-  const auto* contact = context.table.find_contact(peer->id.node);
-  const auto timeout = contact == nullptr ? context.settings.max_probe_timeout
-                                          : contact->rtt.timeout(context.settings.min_probe_timeout,
-                                                                 context.settings.max_probe_timeout);
+  const auto rtt = context.table.contact_of(peer->id.node).rtt;
+  const auto timeout = rtt.timeout(context.settings.min_probe_timeout, context.settings.max_probe_timeout);
   probe_ = probe{.target = peer->id,
                  .address = peer->attributes->address,
                  .sequence = context.next_sequence++,
@@ -54,12 +52,9 @@ void prober::consider_witnessing(node_id suspect, const swim_context& context) {
 }
 
 void prober::send_ping(std::uint64_t sequence, const swim_context& context) const {
-  packet ping = context.make_packet(packet_kind::ping);
-  ping.sequence = sequence;
-  ping.target = probe_->target;
-  context.add_updates(ping, probe_->target);
   ++context.stats.pings;
-  context.send(probe_->address, std::move(ping));
+  context.send_with_updates(probe_->target, probe_->address,
+                            context.make_packet(packet_kind::ping, probe_->target, sequence));
 }
 
 std::optional<probe_result> prober::tick(const swim_context& context) {
@@ -68,8 +63,7 @@ std::optional<probe_result> prober::tick(const swim_context& context) {
   if (alarms_.is_due(alarm::retry, context.now) && !alarms_.is_due(alarm::expire, context.now))
     retry_ping(context);
   if (!alarms_.is_due(alarm::expire, context.now)) return std::nullopt;
-  const auto* contact = context.table.find_contact(probe_->target.node);
-  const bool was_heard = contact != nullptr && contact->last_heard >= probe_->started;
+  const bool was_heard = context.table.contact_of(probe_->target.node).last_heard >= probe_->started;
   return finish(was_heard ? probe_outcome::indirect : probe_outcome::failed);
 }
 
@@ -81,23 +75,19 @@ void prober::retry_ping(const swim_context& context) {
 }
 
 void prober::start_indirect_probes(const swim_context& context) {
-  if (context.settings.loss_adaptive_probing && context.probes.has_frequent_loss()) retry_ping(context);
+  if (context.probes.has_frequent_loss()) retry_ping(context);
   const auto max_helpers = static_cast<std::size_t>(context.settings.indirect_probes);
   probe_->pending_helpers = context.pick_live(max_helpers, probe_->target.node);
   probe_->helper_count = probe_->pending_helpers.size();
   for (const auto node : probe_->pending_helpers) {
     const auto& helper = *context.table.find(node);
-    packet request = context.make_packet(packet_kind::ping_request);
-    request.sequence = probe_->sequence;
-    request.target = probe_->target;
+    packet request = context.make_packet(packet_kind::ping_request, probe_->target, probe_->sequence);
     request.target_address = probe_->address;
-    context.add_updates(request, helper.id);
     ++context.stats.indirect;
-    context.send(helper.attributes->address, std::move(request));
+    context.send_with_updates(helper.id, helper.attributes->address, std::move(request));
   }
-  if (!context.settings.tcp_fallback_pings) return;
   ++context.stats.tcp_fallback_pings;
-  context.out.tcp_pings.push_back({probe_->target, probe_->address, probe_->sequence});
+  context.out.tcp_pings.push_back({probe_->target, probe_->address});
 }
 
 std::optional<probe_result> prober::receive_ack(const packet& ack, const swim_context& context) {

@@ -1,17 +1,13 @@
 // Manages the sessions in which this node and a peer reconcile their member lists (push-pull syncs). It
-// admits or rejects incoming syncs and builds the replies.
+// limits incoming syncs, and notifies the members whose death a sync disputes.
 //
-// The protocol itself is in sync.hpp. `sync_schedule` decides when to start a sync, and `state_merger`
+// The protocol itself is in sync.hpp. `sync_schedule` decides when to start a sync, and `merge_update`
 // applies the updates that a sync delivers.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <vector>
 
-#include <troupe/endpoint.hpp>
-#include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
 #include "membership/swim/member_table.hpp"
@@ -25,15 +21,8 @@ struct swim_context;
 
 class push_pull_sessions {
  public:
-  using reply_result = result<std::optional<sync_message>>;
-
   push_pull_sessions(const options& settings, time_point now);
 
-  /// These functions create the two sides of a state exchange (sync). `begin` creates the initiator's session
-  /// and stores its first message in `opening`. `serve` creates the responder's session.
-  static sync_session begin(const member_table& table, const options& settings, endpoint peer_address,
-                            sync_message& opening, std::uint64_t value_digest);
-  static sync_session serve(const member_table& table, const options& settings);
   /// Ends the session of a state exchange (sync), so that it no longer counts toward
   /// `options::max_concurrent_syncs`. Call it once per session, however the session ended. Returns false if
   /// this node initiated the sync and the sync failed or was rejected.
@@ -42,14 +31,6 @@ class push_pull_sessions {
   /// Accepts a peer's request for a state exchange (sync), and counts it toward the limits on concurrent
   /// syncs. Returns false if this node is too busy or has left the cluster.
   bool admit(sync_session& session, const swim_context& context);
-  /// Rejects a peer's request to exchange member lists, with a reply that names other members to try.
-  static reply_result reject_as_busy(sync_session& session, const swim_context& context);
-  /// Responds to a TCP ping. Returns `not_found` if the ping is for another process or this node has left.
-  static reply_result respond_to_ping(sync_session& session, const sync_message& ping,
-                                      const swim_context& context);
-  /// Ends a state exchange (sync) whose peer turned out to be this node itself, reached through another
-  /// address.
-  static reply_result finish_self_sync(sync_session& session, const swim_context& context);
 
   /// Returns which node sent the membership updates in `message`, and whether this node should gossip them
   /// on.
@@ -65,11 +46,7 @@ class push_pull_sessions {
   static void send_death_notices(sync_session& session, std::vector<update> notices,
                                  const swim_context& context);
 
-  /// Computes the reply to one message of a member list exchange (sync). The caller must first merge the
-  /// message's updates into the member table. Afterwards, it must merge `sync_outcome::departed` and then
-  /// call `apply_outcome`.
-  static sync_outcome build_reply(sync_session& session, const sync_message& message,
-                                  const swim_context& context);
+  /// Sends the death notices that follow from `sync_session::respond`, and counts the bytes of the reply.
   void apply_outcome(sync_session& session, const sync_outcome& outcome, const swim_context& context);
 
  private:

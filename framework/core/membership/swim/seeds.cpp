@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "membership/swim/jitter.hpp"
 #include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {
@@ -84,7 +83,6 @@ void seeds::tick(const swim_context& context) {
 void seeds::heal(bool isolated, const swim_context& context) {
   if (!alarms_.is_due(alarm::heal, context.now)) return;
   alarms_.set(alarm::heal, context.now + jittered(context.settings.probe_interval, context.random));
-  if (!context.settings.partition_healing) return;
   const bool is_cut_off = context.table.is_alone() || isolated;
   const double probability =
       to_seconds(context.settings.probe_interval) / static_cast<double>(context.table.live_count());
@@ -96,12 +94,11 @@ void seeds::heal(bool isolated, const swim_context& context) {
 /// Pings a random dead member and notifies it that it is considered dead. If the member is still running, it
 /// refutes that and rejoins.
 void seeds::ping_dead_member(const swim_context& context) const {
-  for (int draw = 0; draw < max_draws; ++draw) {
-    const auto* record = context.table.members().pick_departed(context.random);
-    if (record == nullptr) return;
-    if (record->state != state::dead) continue;
-    return context.notify_subject(context.table.to_update(*record, update_content::version_only),
-                                  piggyback::broadcasts);
+  const auto departed = context.table.members().departed();
+  for (int draw = 0; draw < max_draws && !departed.empty(); ++draw) {
+    const auto& record = departed[context.random.below(static_cast<std::uint32_t>(departed.size()))];
+    if (record.state == state::dead)
+      return context.notify_subject(context.table.to_update(record), piggyback::broadcasts);
   }
 }
 

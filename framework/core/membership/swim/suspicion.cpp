@@ -11,7 +11,7 @@ namespace {
 constexpr int max_untrusted_reports = 2;
 
 duration scaled(duration value, double factor) {
-  return duration(static_cast<duration::rep>(static_cast<double>(value.count()) * factor));
+  return std::chrono::duration_cast<duration>(value * factor);
 }
 
 }  // namespace

@@ -13,13 +13,12 @@ namespace troupe::membership {
 
 class suspicion_rate_limiter {
  public:
-  /// Allows `limit` suspicions per reporter in each `window`. A limit of 0 disables the check.
+  /// Allows `limit` suspicions per reporter in each `window`.
   suspicion_rate_limiter(int limit, duration window) : limit_(limit), window_(window) {}
 
   /// Counts one suspicion raised by the member `reporter`. Returns false if that member is over its limit, or
   /// if `max_reporters` other members are already being tracked in this window.
   bool admit(node_id reporter, time_point now) {
-    if (limit_ == 0) return true;
     if (now >= window_end_) {
       counts_.clear();
       window_end_ = now + window_;

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/name_validation.hpp"
-#include "membership/swim/jitter.hpp"
 
 namespace troupe::membership {
 
@@ -13,6 +12,12 @@ namespace {
 
 /// The longest time for which a leaving node waits to pass its change of the replicated value to a peer.
 constexpr duration value_handoff_timeout = 1s;
+constexpr duration reap_interval = 10s;
+/// How long a member that left gracefully stays in the member list. Its process cannot return, so it is kept
+/// only for operators to see.
+constexpr duration left_retention = 5min;
+/// The number of other members that a node suggests instead when it is too busy to exchange member lists.
+constexpr std::size_t alternative_count = 3;
 
 }  // namespace
 
@@ -30,26 +35,23 @@ swim::swim(const options& settings, identity self, std::string name, endpoint ad
       seeds_(now + jittered(settings.probe_interval, random_)),
       table_(self, settings.max_tombstones),
       value_(std::move(value)),
-      reap_queue_(now),
+      next_reap_(now + reap_interval),
       health_(settings.max_local_health_multiplier),
       gossip_(settings, now),
       events_(settings, now),
       failure_detector_(settings),
       sync_sessions_(settings, now) {
-  TROUPE_INVARIANT(settings.validate());
+  TROUPE_INVARIANT(settings.min_probe_timeout <= settings.max_probe_timeout);
   TROUPE_INVARIANT(self.node && self.epoch);
   TROUPE_INVARIANT(is_valid_name(name, max_node_name_bytes));
-  member_record local;
-  local.id = self;
-  local.attributes = make_attributes(std::move(name), address);
-  local.state_since = now;
-  table_.insert(std::move(local), random_);
+  table_.insert({.id = self, .attributes = make_attributes(std::move(name), address), .state_since = now},
+                random_);
 }
 
 swim_context swim::make_context(time_point now, actions& out) {
-  return {settings_, random_, table_,           *value_, reap_queue_, probe_history_,
-          health_,   gossip_, sync_schedule_,   events_, stats_,      next_sequence_,
-          now,       out,     max_epoch_at(now)};
+  return {settings_, random_,          table_,  *value_, probe_history_, health_,
+          gossip_,   sync_schedule_,   events_, stats_,  next_sequence_, now,
+          out,       max_epoch_at(now)};
 }
 
 epoch swim::max_epoch_at(time_point now) const {
@@ -65,8 +67,7 @@ std::optional<member> swim::find(node_id node) const {
 std::optional<update> swim::update_of(node_id node) const {
   const auto* record = table_.find(node);
   if (record == nullptr) return std::nullopt;
-  return table_.to_update(*record,
-                          is_live(record->state) ? update_content::full : update_content::version_only);
+  return table_.to_update(*record, update_content::full);
 }
 
 counters swim::stats() const {
@@ -107,9 +108,7 @@ void swim::publish(registration updated, time_point now, actions& out) {
     record.registration = std::make_shared<const registration>(std::move(updated));
   });
   const auto context = make_context(now, out);
-  context.emit_event(event_kind::changed, local);
-  context.broadcast(local, broadcast_priority::registration, update_content::full);
-  context.gossip_now();
+  announce_change(broadcast_priority::registration, update_content::full, context);
   release_events(context);
 }
 
@@ -122,10 +121,14 @@ void swim::set_mode(mode new_mode, time_point now, actions& out) {
     ++record.incarnation;
   });
   const auto context = make_context(now, out);
-  context.emit_event(event_kind::changed, local);
-  context.broadcast(local, broadcast_priority::join, update_content::version_only);
-  context.gossip_now();
+  announce_change(broadcast_priority::join, update_content::version_only, context);
   release_events(context);
+}
+
+void swim::announce_change(broadcast_priority priority, update_content content, const swim_context& context) {
+  context.emit_event(event_kind::changed, self());
+  context.broadcast(self(), priority, content);
+  context.gossip_now();
 }
 
 void swim::merge_value(const std::vector<std::string>& entries, time_point now, actions& out) {
@@ -138,8 +141,6 @@ void swim::share_value(time_point now, actions& out) {
   has_unshared_change_ = true;
   sync_schedule_.push_value(make_context(now, out));
 }
-
-void swim::record_contact(identity peer, time_point now) { table_.record_contact(peer, now); }
 
 void swim::on_tcp_ping_ack(identity peer, time_point now, actions& out) {
   const auto* record = table_.find(peer.node);
@@ -172,18 +173,30 @@ void swim::run_timers(const swim_context& context) {
     isolation_.start_partition_check(context);
   if (isolation_.is_partition_check_due(context.now)) run_partition_check(context);
   indirect_probes_.tick(context);
-  for (const auto node : failure_detector_.tick(isolation_, context))
-    apply_merge_result({.departed = node}, context);
+  for (const auto node : failure_detector_.tick(isolation_, context)) prober_.cancel(node);
   sync_schedule_.tick(context);
   seeds_.heal(isolation_.is_isolated(), context);
-  reap_queue_.tick(context);
+  if (context.now >= next_reap_) reap_departed(context);
+}
+
+/// Replaces members with tombstones some time after they died or left. Until then, a dead member is still
+/// contacted, in case it was only partitioned.
+void swim::reap_departed(const swim_context& context) {
+  next_reap_ = context.now + std::min(reap_interval, settings_.reconnect_timeout);
+  std::vector<node_id> expired;
+  for (const auto& record : table_.members().departed()) {
+    const auto age = context.now - record.state_since;
+    if (age >= settings_.reconnect_timeout || (record.state == state::left && age >= left_retention))
+      expired.push_back(record.id.node);
+  }
+  for (const auto node : expired) context.forget(node);
 }
 
 time_point swim::next_deadline() const {
   const auto deadline = std::min({gossip_.next_deadline(), events_.next_deadline(), leave_.next_deadline()});
   if (!table_.is_running()) return deadline;
   return std::min({deadline, prober_.next_deadline(), sync_schedule_.next_deadline(), seeds_.next_deadline(),
-                   reap_queue_.next_deadline(), indirect_probes_.next_deadline(), isolation_.next_deadline(),
+                   next_reap_, indirect_probes_.next_deadline(), isolation_.next_deadline(),
                    failure_detector_.next_deadline(settings_), leave_at_});
 }
 
@@ -193,12 +206,12 @@ time_point swim::next_deadline() const {
 void swim::detect_stall(const swim_context& context) {
   // Ignore the deadlines for declaring suspected members dead. A peer's confirmation can move such a deadline
   // into the past, which would look as if this process had been paused.
-  const auto due = std::min({prober_.earliest_scheduled(), sync_schedule_.next_periodic(),
-                             seeds_.next_deadline(), reap_queue_.next_deadline()});
+  const auto due = std::min(
+      {prober_.earliest_scheduled(), sync_schedule_.next_periodic(), seeds_.next_deadline(), next_reap_});
   if (context.now - due <= settings_.max_probe_timeout) return;
   ++stats_.stalls;
   health_.adjust(+1);
-  failure_detector_.postpone_all(context.now - due);
+  failure_detector_.suspicions().modify_all([&](suspicion& entry) { entry.postpone(context.now - due); });
   isolation_.cancel_partition_check();
   cancel_probes();
 }
@@ -210,15 +223,14 @@ void swim::on_probe_result(const probe_result& probe, const swim_context& contex
   // expected to fail probes. So do not count the failure against this node's own health score.
   if (failure_detector_.suspicions().is_verified(node)) {
     if (probe.outcome == probe_outcome::failed) return;
-    failure_detector_.clear_verified(node);
+    failure_detector_.suspicions().set_verified(node, false);
   }
   probe_history_.record(node, probe.outcome, context.now);
   update_isolation(context);
   if (probe.outcome == probe_outcome::failed) {
     // Each peer that was asked to ping the target and sent neither an ack nor a nack suggests a problem with
     // this node's own network.
-    const bool expects_nacks = settings_.nacks && probe.helper_count > 0;
-    health_.adjust(expects_nacks ? static_cast<int>(probe.missed_nacks) : 1);
+    health_.adjust(probe.helper_count > 0 ? static_cast<int>(probe.missed_nacks) : 1);
     auto* const record = table_.find(node);
     if (record != nullptr && record->id == probe.target)
       failure_detector_.suspect(*record, isolation_, context);
@@ -239,7 +251,7 @@ void swim::update_isolation(const swim_context& context) {
   }
   ++stats_.isolations;
   isolation_.begin(context.now);
-  failure_detector_.clear_all_verified();
+  failure_detector_.suspicions().modify_all([](suspicion& entry) { entry.set_verified(false); });
   // Drop this node's queued reports of failures, so that they do not spread when its network recovers.
   for (const auto node : table_.reported_by(table_.self_id())) gossip_.broadcasts().remove(node);
   context.log_warning(
@@ -252,7 +264,7 @@ void swim::end_isolation(const swim_context& context) {
   isolation_.end();
   // While this node was isolated, it put off declaring suspected members dead. Restart their timers, so that
   // each has the full timeout to prove that it is alive.
-  failure_detector_.restart_all(context.now);
+  failure_detector_.suspicions().modify_all([&](suspicion& entry) { entry.restart(context.now); });
   prober_.cancel();  // discard the current probe, which started while this node was cut off and is unreliable
   prober_.start_next_by(context.now + settings_.probe_interval);
 }
@@ -290,18 +302,16 @@ void swim::announce_leave(const swim_context& context) {
   const auto& local = failure_detector_.set_state(table_.self(), state::left, {}, context);
   cancel_probes();
   context.emit_event(event_kind::left, local);
-  context.broadcast(local, broadcast_priority::refutation, update_content::version_only);
+  context.broadcast(local, broadcast_priority::refutation);
   leave_.begin(context);
   release_events(context);
 }
 
-bool swim::is_leave_done() const { return !table_.is_running() && leave_.is_done(); }
-
 /// Handles a report that a newer process at `address` has this node's name.
 void swim::on_successor(epoch successor_epoch, const endpoint& address, const swim_context& context) {
-  if (!verifies_successors_) return stop(superseded_message(address), context);
+  if (!verifies_successors_) return yield_to_successor(address, context);
   if (successor_ping_) return;
-  successor_ping_ = {{table_.self_id(), successor_epoch}, address, 0};
+  successor_ping_ = {{table_.self_id(), successor_epoch}, address};
   context.out.tcp_pings.push_back(*successor_ping_);
 }
 
@@ -311,7 +321,7 @@ void swim::on_successor_pinged(identity successor, bool has_responded, time_poin
   if (!table_.is_running() || successor.epoch <= self().id.epoch) return;
   const auto context = make_context(now, out);
   if (has_responded) {
-    stop(superseded_message(address), context);
+    yield_to_successor(address, context);
   } else {
     context.log_warning("gossip reports that another process has this node's name at " + to_string(address) +
                         ", but none with this node's certificate responds there; if this repeats, rotate the "
@@ -321,11 +331,13 @@ void swim::on_successor_pinged(identity successor, bool has_responded, time_poin
   release_events(context);
 }
 
-void swim::stop(std::string reason, const swim_context& context) {
+void swim::yield_to_successor(const endpoint& address, const swim_context& context) {
   const auto& local = failure_detector_.set_state(table_.self(), state::left, {}, context);
   cancel_probes();
   gossip_.disable();
-  context.out.stop_reason = std::move(reason);
+  context.out.stop_reason = "another process has started under the name '" + local.attributes->name +
+                            "' at " + to_string(address) +
+                            "; stopping this process because node names must be unique";
   context.emit_event(event_kind::left, local);
 }
 
@@ -339,13 +351,6 @@ void swim::advance_epoch_past(epoch previous, time_point now, actions& out) {
   table_.set_local_epoch({previous.value + 1});
   out.new_identity = table_.self_identity();
 }
-
-std::string swim::superseded_message(const endpoint& successor) const {
-  return "another process has started under the name '" + self().attributes->name + "' at " +
-         to_string(successor) + "; stopping this process because node names must be unique";
-}
-
-// --- Incoming messages ---------------------------------------------------------------------------------
 
 // --- Packets ---------------------------------------------------------------------------------------
 
@@ -370,7 +375,8 @@ void swim::handle_packet(const packet& incoming, const endpoint& from, const swi
   const bool needs_correction = has_stale_view_of_self(incoming);
   const update_source source{channel::packet, propagation_mode::rebroadcast, incoming.from, reply_to};
   for (const auto& member_update : incoming.updates) {
-    apply_merge_result(merger_.merge(member_update, source, failure_detector_, context), context);
+    if (table_.members().size() == 1 && member_update.subject.node != table_.self_id()) continue;
+    apply_merge_result(merge_update(member_update, source, failure_detector_, context), context);
     if (!table_.is_running()) return;
   }
   switch (incoming.kind) {
@@ -390,7 +396,7 @@ void swim::handle_packet(const packet& incoming, const endpoint& from, const swi
   }
   if (!needs_correction && !context.must_notify(incoming.from)) return;
   packet notice = context.make_packet(packet_kind::gossip);
-  if (needs_correction) notice.updates.push_back(table_.to_update(self(), update_content::version_only));
+  if (needs_correction) notice.updates.push_back(table_.to_update(self()));
   context.add_updates(notice, incoming.from, max_response_bytes(incoming, reply_to));
   context.send(reply_to, std::move(notice));
 }
@@ -426,7 +432,7 @@ bool swim::is_for_this_node(const packet& incoming, const endpoint& reply_to, co
   if (other_instance.epoch < local.epoch) {
     packet notice = context.make_packet(packet_kind::gossip);
     notice.receiver = incoming.from;
-    notice.updates.push_back(table_.to_update(self(), update_content::version_only));
+    notice.updates.push_back(table_.to_update(self()));
     context.send(reply_to, std::move(notice));
   }
   return false;
@@ -445,10 +451,8 @@ bool swim::has_stale_view_of_self(const packet& incoming) const {
 
 void swim::receive_ping(const packet& incoming, const endpoint& reply_to, bool needs_correction,
                         const swim_context& context) {
-  packet ack = context.make_packet(packet_kind::ack);
-  ack.sequence = incoming.sequence;
-  ack.target = table_.self_identity();
-  if (needs_correction) ack.updates.push_back(table_.to_update(self(), update_content::version_only));
+  packet ack = context.make_packet(packet_kind::ack, table_.self_identity(), incoming.sequence);
+  if (needs_correction) ack.updates.push_back(table_.to_update(self()));
   const auto max_bytes = max_response_bytes(incoming, reply_to);
   context.add_updates(ack, incoming.from, max_bytes);
   // If the member list hashes differ, the sender may have missed an update. Resend the updates that this node
@@ -478,9 +482,7 @@ void swim::renew_epoch(epoch conflicting_epoch, const swim_context& context) {
   if (conflicting_epoch > context.max_epoch) return;
   table_.set_local_epoch({conflicting_epoch.value + 1});
   context.out.new_identity = table_.self_identity();
-  context.emit_event(event_kind::changed, self());
-  context.broadcast(self(), broadcast_priority::join, update_content::full);
-  context.gossip_now();
+  announce_change(broadcast_priority::join, update_content::full, context);
 }
 
 void swim::on_contact(const swim_context& context) {
@@ -488,12 +490,7 @@ void swim::on_contact(const swim_context& context) {
 }
 
 void swim::apply_merge_result(const merge_result& merged, const swim_context& context) {
-  switch (merged.stop) {
-    case merge_result::stop_cause::none:
-      break;
-    case merge_result::stop_cause::superseded:
-      return on_successor(merged.successor_epoch, merged.successor, context);
-  }
+  if (merged.successor_epoch) return on_successor(merged.successor_epoch, merged.successor, context);
   if (merged.conflicting_epoch) renew_epoch(merged.conflicting_epoch, context);
   if (merged.new_suspect) prober_.consider_witnessing(merged.new_suspect, context);
   if (merged.departed) prober_.cancel(merged.departed);
@@ -502,23 +499,32 @@ void swim::apply_merge_result(const merge_result& merged, const swim_context& co
 // --- Syncs -----------------------------------------------------------------------------------------
 
 sync_session swim::begin_sync(endpoint peer_address, sync_message& opening) const {
-  return push_pull_sessions::begin(table_, settings_, peer_address, opening, value_->digest());
+  sync_session session(sync_session::side::initiator, table_, peer_address, settings_.max_members);
+  opening = session.open(table_, value_->digest());
+  return session;
 }
 
-sync_session swim::serve_sync() const { return push_pull_sessions::serve(table_, settings_); }
+sync_session swim::serve_sync() const {
+  return {sync_session::side::responder, table_, {}, settings_.max_members};
+}
 
 void swim::end_sync(sync_session& session) {
   if (!sync_sessions_.end(session)) sync_schedule_.on_sync_failed();
 }
 
-void swim::sync_failed() { sync_schedule_.on_sync_failed(); }
-
 sync_message swim::make_tcp_ping(identity target) const {
-  sync_message ping;
-  ping.kind = sync_kind::ping;
-  ping.from = table_.self_identity();
-  ping.target = target;
-  return ping;
+  return {.kind = sync_kind::ping, .from = table_.self_identity(), .target = target};
+}
+
+sync_reply swim::receive_tcp_ping(sync_session& session, const sync_message& ping) {
+  if (ping.target != self().id || !table_.is_running())
+    return error{
+        code::not_found,
+        "the TCP ping is addressed to a process that is not running here; this address belongs to node " +
+            self().attributes->name};
+  seeds_.on_reached();
+  session.finish();
+  return std::optional(sync_message{.kind = sync_kind::pong, .from = self().id});
 }
 
 std::optional<actions::tcp_ping> swim::address_check_for(const sync_message& message) const {
@@ -526,15 +532,20 @@ std::optional<actions::tcp_ping> swim::address_check_for(const sync_message& mes
   if (message.kind != sync_kind::open || (known != nullptr && known->id == message.from)) return std::nullopt;
   const auto own_update = std::ranges::find(message.updates, message.from, &update::subject);
   if (own_update == message.updates.end()) return std::nullopt;
-  return actions::tcp_ping{message.from, own_update->attributes->address, 0};
+  return actions::tcp_ping{message.from, own_update->attributes->address};
 }
 
 sync_message swim::reject_as_busy(sync_session& session, time_point now, actions& out) {
-  return *push_pull_sessions::reject_as_busy(session, make_context(now, out)).value();
+  ++stats_.rejected_syncs;
+  session.reject();
+  sync_message busy{.kind = sync_kind::busy, .from = self().id};
+  for (const auto node : make_context(now, out).pick_live(alternative_count, session.peer().node))
+    busy.alternatives.push_back(table_.find(node)->attributes->address);
+  return busy;
 }
 
-result<std::optional<sync_message>> swim::receive_sync(sync_session& session, const sync_message& message,
-                                                       time_point now, actions& out) {
+sync_reply swim::receive_sync(sync_session& session, const sync_message& message, time_point now,
+                              actions& out) {
   if (auto status = session.admit(message); !status) {
     ++stats_.malformed_syncs;
     return status.error();
@@ -542,31 +553,30 @@ result<std::optional<sync_message>> swim::receive_sync(sync_session& session, co
   const auto context = make_context(now, out);
   table_.record_contact(message.from, now);
   on_contact(context);
-  if (message.kind == sync_kind::ping) {
-    if (message.target == table_.self_identity()) seeds_.on_reached();
-    return push_pull_sessions::respond_to_ping(session, message, context);
-  }
+  if (message.kind == sync_kind::ping) return receive_tcp_ping(session, message);
   if (message.kind == sync_kind::busy || message.kind == sync_kind::unreachable) {
     session.reject();
     if (message.kind == sync_kind::unreachable) seeds_.on_unreachable(session.peer_address(), context);
     seeds_.follow_referral(message.alternatives, context);
     return std::optional<sync_message>();
   }
-  if (message.from == table_.self_identity()) {
+  if (message.from == table_.self_identity()) {  // This node has reached itself through another address.
     if (!address_error()) seeds_.on_response();
-    return push_pull_sessions::finish_self_sync(session, context);
+    session.finish();
+    if (session.local_side() == sync_session::side::initiator) return std::optional<sync_message>();
+    return std::optional(sync_message{.from = message.from});
   }
   // A node with a wrong address must not join by being dialed at another one, such as its DNS record.
   if (message.kind == sync_kind::open && (address_error() || !sync_sessions_.admit(session, context)))
-    return push_pull_sessions::reject_as_busy(session, context);
+    return std::optional(reject_as_busy(session, now, out));
   const bool is_about_value = message.kind == sync_kind::value ||
                               (message.kind == sync_kind::open && message.value_digest != value_->digest());
   return is_about_value ? exchange_value(session, message, context)
                         : exchange_members(session, message, context);
 }
 
-push_pull_sessions::reply_result swim::exchange_value(sync_session& session, const sync_message& message,
-                                                      const swim_context& context) {
+sync_reply swim::exchange_value(sync_session& session, const sync_message& message,
+                                const swim_context& context) {
   merge_value(message.value.entries, context.now, context.out);
   sync_outcome outcome{.reply = session.respond_with_value(message, *value_)};
   if (!outcome.reply) return exchange_members(session, session.take_opening(), context);
@@ -574,8 +584,8 @@ push_pull_sessions::reply_result swim::exchange_value(sync_session& session, con
   return std::move(outcome.reply);
 }
 
-push_pull_sessions::reply_result swim::exchange_members(sync_session& session, const sync_message& message,
-                                                        const swim_context& context) {
+sync_reply swim::exchange_members(sync_session& session, const sync_message& message,
+                                  const swim_context& context) {
   if (session.value_digest() == value_->digest()) {
     has_unshared_change_ = false;
     if (leave_at_ != never) leave_at_ = context.now;
@@ -584,9 +594,9 @@ push_pull_sessions::reply_result swim::exchange_members(sync_session& session, c
   release_events(context);
   if (!table_.is_running())
     return error{code::unavailable, "node " + self().attributes->name + " has left the cluster"};
-  auto outcome = push_pull_sessions::build_reply(session, message, context);
+  auto outcome = session.respond(message, table_);
   for (const auto& tombstone : outcome.departed)
-    apply_merge_result(merger_.merge_tombstone(tombstone, {}, failure_detector_, context), context);
+    apply_merge_result(merge_tombstone(tombstone, {}, failure_detector_, context), context);
   release_events(context);
   sync_sessions_.apply_outcome(session, outcome, context);
   return std::move(outcome.reply);
@@ -599,13 +609,13 @@ void swim::merge_sync_updates(sync_session& session, const sync_message& message
   const auto source = push_pull_sessions::source_of(session, message, context);
   std::vector<update> notices;
   for (const auto& member_update : message.updates) {
-    apply_merge_result(merger_.merge(member_update, source, failure_detector_, context), context);
+    apply_merge_result(merge_update(member_update, source, failure_detector_, context), context);
     if (!table_.is_running()) return;
     if (auto notice = push_pull_sessions::death_notice_for(member_update, context))
       notices.push_back(std::move(*notice));
   }
   for (const auto& tombstone : message.tombstones) {
-    apply_merge_result(merger_.merge_tombstone(tombstone, source, failure_detector_, context), context);
+    apply_merge_result(merge_tombstone(tombstone, source, failure_detector_, context), context);
     if (!table_.is_running()) return;
   }
   push_pull_sessions::send_death_notices(session, std::move(notices), context);

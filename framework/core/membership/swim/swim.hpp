@@ -8,7 +8,7 @@
 //
 // `swim` itself only coordinates these components:
 //
-//   member list        member_table (member_array, tombstones), reap_queue, seeds
+//   member list        member_table (member_array, tombstones), seeds
 //   failure detection  prober, indirect_probes, failure_detector (open_suspicions)
 //   self-diagnosis     probe_history, isolation (partition_check), local_health
 //   dissemination      state_merger, gossiper (dissemination), sync_schedule, push_pull_sessions
@@ -46,7 +46,6 @@
 #include "membership/swim/probe_history.hpp"
 #include "membership/swim/prober.hpp"
 #include "membership/swim/push_pull_sessions.hpp"
-#include "membership/swim/reap_queue.hpp"
 #include "membership/swim/replicated_value.hpp"
 #include "membership/swim/seeds.hpp"
 #include "membership/swim/state_merger.hpp"
@@ -55,6 +54,8 @@
 #include "membership/swim/sync_schedule.hpp"
 
 namespace troupe::membership {
+
+using sync_reply = result<std::optional<sync_message>>;
 
 class swim {
  public:
@@ -84,7 +85,9 @@ class swim {
   /// immediately only if this node still has no live peers.
   void join(std::vector<endpoint> seeds, time_point now, actions& out);
 
-  /// Handles a UDP packet. Invalid packets and pings for another node are counted and ignored.
+  /// Handles a UDP packet. Invalid packets and pings for another node are counted and ignored. A node
+  /// learns its first peers only from a sync, so that it has the replicated value before it lists any of
+  /// them.
   void receive(const packet& incoming, endpoint from, time_point now, actions& out);
 
   /// Runs all timers that are due at `now`. Call it at `next_deadline()`; calling it earlier is harmless. Any
@@ -100,8 +103,7 @@ class swim {
   sync_session serve_sync() const;
   /// Handles one message of a state exchange with a peer (sync), and returns the reply to send, if any.
   /// Returns an error, which ends the session, if the message is invalid or this node has left the cluster.
-  result<std::optional<sync_message>> receive_sync(sync_session& session, const sync_message& message,
-                                                   time_point now, actions& out);
+  sync_reply receive_sync(sync_session& session, const sync_message& message, time_point now, actions& out);
   /// Returns the TCP ping that must succeed before `message` is passed to `receive_sync`, if any. That is the
   /// case if the message opens a sync with which a new process joins. If the ping fails, respond with
   /// `sync_kind::unreachable` instead, so that no member ever lists an address that cannot be dialed.
@@ -112,7 +114,7 @@ class swim {
   void end_sync(sync_session& session);
   /// Reports that a full state exchange (sync) that this class requested has failed, because the peer was
   /// unreachable or did not respond.
-  void sync_failed();
+  void sync_failed() { sync_schedule_.on_sync_failed(); }
   /// Returns the message for a TCP ping. The target responds with `sync_kind::pong`.
   sync_message make_tcp_ping(identity target) const;
 
@@ -138,11 +140,11 @@ class swim {
   /// change from `share_value`, this node first waits up to 1 s for a sync that delivers it.
   void leave(time_point now, actions& out);
   /// Returns true once this node has left and awaits no more acknowledgements.
-  bool is_leave_done() const;
+  bool is_leave_done() const { return !table_.is_running() && leave_.is_done(); }
 
   /// Records outside evidence that `peer` is alive, such as an RPC response. A probe of the peer that is in
   /// progress will not fail.
-  void record_contact(identity peer, time_point now);
+  void record_contact(identity peer, time_point now) { table_.record_contact(peer, now); }
   /// Reports that `peer` responded to the TCP ping that is sent when a UDP ping times out. The liveness probe
   /// of `peer` succeeds, but the UDP ping counts as a lost packet.
   void on_tcp_ping_ack(identity peer, time_point now, actions& out);
@@ -182,6 +184,7 @@ class swim {
   void update_isolation(const swim_context& context);
   void end_isolation(const swim_context& context);
   void run_partition_check(const swim_context& context);
+  void reap_departed(const swim_context& context);
   void release_events(const swim_context& context);
 
   // Incoming messages.
@@ -193,12 +196,13 @@ class swim {
                     const swim_context& context);
   void receive_ack(const packet& incoming, const endpoint& reply_to, const swim_context& context);
   void on_contact(const swim_context& context);
-  push_pull_sessions::reply_result exchange_value(sync_session& session, const sync_message& message,
-                                                  const swim_context& context);
-  push_pull_sessions::reply_result exchange_members(sync_session& session, const sync_message& message,
-                                                    const swim_context& context);
+  sync_reply receive_tcp_ping(sync_session& session, const sync_message& ping);
+  sync_reply exchange_value(sync_session& session, const sync_message& message, const swim_context& context);
+  sync_reply exchange_members(sync_session& session, const sync_message& message,
+                              const swim_context& context);
   void merge_sync_updates(sync_session& session, const sync_message& message, const swim_context& context);
   void apply_merge_result(const merge_result& merged, const swim_context& context);
+  void announce_change(broadcast_priority priority, update_content content, const swim_context& context);
   void renew_epoch(epoch conflicting_epoch, const swim_context& context);
 
   epoch max_epoch_at(time_point now) const;
@@ -206,9 +210,8 @@ class swim {
   // Shutdown.
   void announce_leave(const swim_context& context);
   void on_successor(epoch successor_epoch, const endpoint& address, const swim_context& context);
-  void stop(std::string reason, const swim_context& context);
+  void yield_to_successor(const endpoint& address, const swim_context& context);
   void cancel_probes();
-  std::string superseded_message(const endpoint& successor) const;
 
   options settings_;
   epoch first_epoch_;
@@ -221,7 +224,7 @@ class swim {
 
   member_table table_;
   std::shared_ptr<replicated_value> value_;
-  reap_queue reap_queue_;
+  time_point next_reap_;
   probe_history probe_history_;
   membership::local_health health_;
   gossiper gossip_;
@@ -231,7 +234,6 @@ class swim {
   indirect_probes indirect_probes_;
   failure_detector failure_detector_;
   isolation isolation_;
-  state_merger merger_;
   push_pull_sessions sync_sessions_;
   graceful_leave leave_;
   bool has_unshared_change_ = false;  // true from `share_value` until a sync shows that a peer has it

@@ -10,41 +10,33 @@ std::vector<node_id> swim_context::pick_live(std::size_t count, node_id except) 
   });
 }
 
-packet swim_context::make_packet(packet_kind kind) const {
-  const auto& local = table.self();
-  packet outgoing;
-  outgoing.kind = kind;
-  outgoing.from = table.self_identity();
-  outgoing.from_address = local.attributes->address;
-  const bool needs_digest = kind == packet_kind::ack || (kind == packet_kind::ping && settings.digests);
-  outgoing.digest = needs_digest ? digest() : 0;
-  return outgoing;
-}
-
-packet swim_context::make_ping(const identity& target) const {
-  packet ping = make_packet(packet_kind::ping);
-  ping.sequence = next_sequence++;
-  ping.target = target;
-  return ping;
+packet swim_context::make_packet(packet_kind kind, const identity& target, std::uint64_t sequence) const {
+  return {.kind = kind,
+          .from = table.self_identity(),
+          .from_address = table.self().attributes->address,
+          .sequence = sequence,
+          .target = target,
+          .digest = kind == packet_kind::ping || kind == packet_kind::ack ? digest() : 0};
 }
 
 bool swim_context::must_notify(const identity& receiver) const {
   const auto* record = table.find(receiver.node);
   if (record == nullptr || receiver.node == table.self_id()) return false;
   if (record->id.epoch != receiver.epoch) return record->id.epoch > receiver.epoch;
-  return (settings.notify_suspect_first && record->state == state::suspect) || record->state == state::dead;
+  return record->state == state::suspect || record->state == state::dead;
 }
 
-void swim_context::add_updates(packet& outgoing, const identity& receiver) const {
+void swim_context::send_with_updates(const identity& receiver, const endpoint& destination,
+                                     packet&& outgoing) const {
   add_updates(outgoing, receiver, settings.max_packet_bytes);
+  send(destination, std::move(outgoing));
 }
 
 void swim_context::add_updates(packet& outgoing, const identity& receiver, std::size_t max_bytes) const {
   outgoing.receiver = receiver;
   const bool has_notice = !outgoing.updates.empty() && outgoing.updates.front().subject.node == receiver.node;
   if (!has_notice && must_notify(receiver))
-    outgoing.updates.insert(outgoing.updates.begin(),
-                            table.to_update(*table.find(receiver.node), update_content::version_only));
+    outgoing.updates.insert(outgoing.updates.begin(), table.to_update(*table.find(receiver.node)));
   const auto used_bytes = size_bound(outgoing);
   if (used_bytes < max_bytes)
     gossip.broadcasts().append_pending(max_bytes - used_bytes, receiver.node, outgoing.updates);

@@ -21,7 +21,6 @@
 #include "membership/swim/member_table.hpp"
 #include "membership/swim/options.hpp"
 #include "membership/swim/probe_history.hpp"
-#include "membership/swim/reap_queue.hpp"
 #include "membership/swim/replicated_value.hpp"
 #include "membership/swim/sync_schedule.hpp"
 
@@ -36,12 +35,16 @@ enum class piggyback : std::uint8_t { none, broadcasts };
 /// outrank any valid claim.
 inline constexpr std::uint64_t max_epoch_lead = std::uint64_t{1} << 62;
 
+/// Returns a random duration within 25% of `value`, so that the timers of different nodes do not synchronize.
+inline duration jittered(duration value, random_source& random) {
+  return from_seconds(to_seconds(value) * random.between(0.75, 1.25));
+}
+
 struct swim_context {
   const options& settings;
   random_source& random;
   member_table& table;
   const replicated_value& value;
-  membership::reap_queue& reaper;
   probe_history& probes;
   local_health& health;
   gossiper& gossip;
@@ -55,19 +58,23 @@ struct swim_context {
 
   /// Returns up to `count` random live members, excluding this node and `except`.
   std::vector<node_id> pick_live(std::size_t count, node_id except = {}) const;
+  suspicion_bounds suspicion_timeouts() const { return suspicion_bounds_for(settings, table.live_count()); }
 
   // Packets.
 
   /// Returns the hash that pings and acks carry. It covers the live members and the replicated value.
   std::uint64_t digest() const { return table.digest().total() + value.digest(); }
-  packet make_packet(packet_kind kind) const;
+  packet make_packet(packet_kind kind, const identity& target = {}, std::uint64_t sequence = 0) const;
   /// Returns a ping with a new sequence number.
-  packet make_ping(const identity& target) const;
+  packet make_ping(const identity& target) const {
+    return make_packet(packet_kind::ping, target, next_sequence++);
+  }
   /// Addresses `outgoing` to `receiver` and piggybacks queued updates, up to a packet size of `max_bytes`. If
   /// this node considers the receiver suspect or dead, or knows of a later run of it (see `must_notify`),
   /// that update goes first, so that the receiver can refute it (Lifeguard's buddy system).
   void add_updates(packet& outgoing, const identity& receiver, std::size_t max_bytes) const;
-  void add_updates(packet& outgoing, const identity& receiver) const;
+  /// Fills the packet as `add_updates` does, and sends it.
+  void send_with_updates(const identity& receiver, const endpoint& destination, packet&& outgoing) const;
   void send(const endpoint& destination, packet&& outgoing) const {
     out.packets.push_back({destination, std::move(outgoing)});
   }
@@ -80,7 +87,8 @@ struct swim_context {
 
   // Broadcasts.
 
-  void broadcast(const member_record& subject, broadcast_priority priority, update_content content) const;
+  void broadcast(const member_record& subject, broadcast_priority priority,
+                 update_content content = update_content::version_only) const;
   /// Sends a gossip round immediately instead of waiting for the next interval.
   void gossip_now() const { gossip.send_round(*this); }
 

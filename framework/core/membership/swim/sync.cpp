@@ -49,8 +49,13 @@ bool has_valid_ranges(const List& list, int level, RangeOf&& range_of) {
 
 // --- Validation ------------------------------------------------------------------------------------
 
-sync_session::sync_session(side local_side, identity self, endpoint peer_address, std::size_t max_members)
-    : side_(local_side), self_(self), peer_address_(peer_address), max_members_(max_members) {}
+sync_session::sync_session(side local_side, const member_table& table, endpoint peer_address,
+                           std::size_t max_members)
+    : propagation(table.is_alone() ? propagation_mode::local_only : propagation_mode::rebroadcast),
+      side_(local_side),
+      self_(table.self_identity()),
+      peer_address_(peer_address),
+      max_members_(max_members) {}
 
 result<void> sync_session::admit(const sync_message& message) {
   const bool is_first = phase_ != phase::exchanging;
@@ -132,61 +137,56 @@ result<void> sync_session::check_digests(const sync_message& message) const {
 /// as a correction.
 result<void> sync_session::count_entries(const sync_message& message) {
   const auto limit = 2 * max_members_;
-  const auto add_to_total = [&](std::size_t& total, std::size_t added, const char* kind) -> result<void> {
-    total += added;
-    if (total <= limit) return {};
-    return error{code::resource_exhausted, "membership sync exceeds the limit of " + std::to_string(limit) +
-                                               " " + kind + " (twice membership.max_members)"};
-  };
-  if (auto status = add_to_total(digests_received_, message.digests.size(), "digests"); !status)
-    return status;
-  if (auto status = add_to_total(updates_received_, message.updates.size(), "updates"); !status)
-    return status;
-  if (auto status = add_to_total(wants_received_, message.wants.size(), "update requests"); !status)
-    return status;
-  return add_to_total(tombstones_received_, message.tombstones.size(), "tombstones");
+  for (const auto& [kind, total] : {std::pair("digests", digests_received_ += message.digests.size()),
+                                    {"updates", updates_received_ += message.updates.size()},
+                                    {"update requests", wants_received_ += message.wants.size()},
+                                    {"tombstones", tombstones_received_ += message.tombstones.size()}})
+    if (total > limit)
+      return error{code::resource_exhausted, "membership sync exceeds the limit of " + std::to_string(limit) +
+                                                 " " + kind + " (twice membership.max_members)"};
+  return {};
 }
 
 // --- Building messages -----------------------------------------------------------------------------
 
-sync_message sync_session::open(const sync_view& view, std::uint64_t value_digest) {
+sync_message sync_session::open(const member_table& table, std::uint64_t value_digest) {
   TROUPE_INVARIANT(side_ == side::initiator && phase_ == phase::unopened);
   phase_ = phase::opened;
-  log2_buckets_ = view_digest::bits_for(view.size());
+  log2_buckets_ = view_digest::bits_for(table.members().size());
   sync_message opening;
   opening.kind = sync_kind::open;
   opening.from = self_;
   opening.log2_buckets = static_cast<std::uint8_t>(log2_buckets_);
-  opening.member_count = static_cast<std::uint32_t>(view.size());
-  opening.digest = view.digest().total();
+  opening.member_count = static_cast<std::uint32_t>(table.members().size());
+  opening.digest = table.digest().total();
   opening.value_digest = value_digest_ = value_digest;
-  if (view.size() <= max_opening_digests) {
+  if (table.members().size() <= max_opening_digests) {
     opening.covered.push_back(0);
-    view.for_each([&](const sync_digest& local) { opening.digests.push_back(local); });
-    if (view.size() == 1 && view.find(self_.node))
-      opening.updates.push_back(view.update_of(self_.node, sync_view::with_registration::yes));
+    for (const auto& local : table.members()) opening.digests.push_back(digest_of(local));
+    if (table.members().size() == 1 && table.find(self_.node))
+      opening.updates.push_back(table.to_update(table.self(), update_content::full));
     return opening;
   }
   const int level = std::min(log2_buckets_, max_opening_level);
   opening.sums_level = static_cast<std::uint8_t>(level);
   for (std::uint16_t range = 0; range < 1u << level; ++range)
-    opening.sums.push_back({range, view.digest().range_sum(level, range)});
+    opening.sums.push_back({range, table.digest().range_sum(level, range)});
   return opening;
 }
 
-sync_outcome sync_session::respond(const sync_message& message, const sync_view& view) {
+sync_outcome sync_session::respond(const sync_message& message, const member_table& table) {
   sync_outcome outcome;
-  if (message.kind != sync_kind::open || message.digest != view.digest().total()) {
-    compare_sums(message, view);
-    compare_digests(message, view, outcome);
-    respond_to_wants(message, view, outcome);
-    respond_to_updates(message, view);
+  if (message.kind != sync_kind::open || message.digest != table.digest().total()) {
+    compare_sums(message, table);
+    compare_digests(message, table, outcome);
+    respond_to_wants(message, table, outcome);
+    respond_to_updates(message, table);
   }
   if (!expects_reply(message) && !has_more()) {
     done_ = true;
     return outcome;
   }
-  outcome.reply = compose(view);
+  outcome.reply = compose(table);
   done_ = !expects_reply(*outcome.reply) && !message.more;
   return outcome;
 }
@@ -202,21 +202,20 @@ std::optional<sync_message> sync_session::respond_with_value(const sync_message&
   return reply;
 }
 
-void sync_session::compare_sums(const sync_message& message, const sync_view& view) {
+void sync_session::compare_sums(const sync_message& message, const member_table& table) {
   if (message.sums.empty()) return;
   const int level = message.sums_level;
   std::vector<bool> differs(std::size_t{1} << level);
   std::vector<std::uint16_t> ranges;
   for (const auto& [range, sum] : message.sums) {
-    if (view.digest().range_sum(level, range) == sum) continue;
+    if (table.digest().range_sum(level, range) == sum) continue;
     differs[range] = true;
     ranges.push_back(range);
   }
   const auto extra_bits = static_cast<unsigned>(log2_buckets_ - level);
   std::size_t differing_members = 0;
-  view.for_each([&](const sync_digest& local) {
-    differing_members += differs[view_digest::range_of(local.subject.node, level)] ? 1 : 0;
-  });
+  for (const auto& local : table.members())
+    differing_members += differs[view_digest::range_of(local.id.node, level)] ? 1 : 0;
   // The node that responds to the state exchange lists its members in the differing hash ranges if that takes
   // fewer bytes than another round of checksums.
   const bool digests_are_cheaper = extra_bits > 0
@@ -231,73 +230,65 @@ void sync_session::compare_sums(const sync_message& message, const sync_view& vi
   for (const auto range : ranges)
     for (unsigned bucket = static_cast<unsigned>(range) << extra_bits; bucket < (range + 1u) << extra_bits;
          ++bucket)
-      sums_.push_back({static_cast<std::uint16_t>(bucket), view.digest().range_sum(log2_buckets_, bucket)});
+      sums_.push_back({static_cast<std::uint16_t>(bucket), table.digest().range_sum(log2_buckets_, bucket)});
 }
 
-void sync_session::compare_digests(const sync_message& message, const sync_view& view,
+void sync_session::compare_digests(const sync_message& message, const member_table& table,
                                    sync_outcome& outcome) {
   if (message.digests.empty() && message.covered.empty()) return;
   std::unordered_set<node_id> listed;
   for (const auto& remote : message.digests)
-    if (listed.insert(remote.subject.node).second) compare(remote, view, outcome);
+    if (listed.insert(remote.subject.node).second) compare(remote, table, outcome);
   std::vector<bool> covered(std::size_t{1} << message.covered_level);
   for (const auto range : message.covered) covered[range] = true;
-  view.for_each([&](const sync_digest& local) {
-    if (covered[view_digest::range_of(local.subject.node, message.covered_level)] &&
-        !listed.contains(local.subject.node))
-      queue_missing(local);
-  });
+  for (const auto& local : table.members()) {
+    const auto node = local.id.node;
+    if (!covered[view_digest::range_of(node, message.covered_level)] || listed.contains(node)) continue;
+    // For a member that died or left, a tombstone is enough for the peer to reject stale updates.
+    if (is_live(local.state))
+      updates_.push_back({node, update_content::full});
+    else
+      tombstones_.push_back(digest_of(local));
+  }
 }
 
-void sync_session::compare(const sync_digest& remote, const sync_view& view, sync_outcome& outcome) {
+void sync_session::compare(const sync_digest& remote, const member_table& table, sync_outcome& outcome) {
   const auto node = remote.subject.node;
   const auto remote_claim = claim_of(remote);
-  const auto local = view.find(node);
+  const auto* const local = table.find(node);
   if (!local) {
-    const auto tombstone = view.tombstone_of(node);
-    if (tombstone && !supersedes(remote_claim, *tombstone)) {
-      if (supersedes(*tombstone, remote_claim))
-        tombstones_.push_back({{node, tombstone->epoch}, tombstone->incarnation, 0, tombstone->state});
-    } else if (!is_live(remote.state)) {
-      outcome.departed.push_back(remote);
-    } else {
-      wants_.push_back({node, 0});
-    }
-    return;
+    if (table.forgotten().is_stale(node, remote_claim))
+      return queue_tombstone_if_newer(node, remote_claim, table);
+    return is_live(remote.state) ? wants_.push_back({node, 0}) : outcome.departed.push_back(remote);
   }
   const auto local_claim = claim_of(*local);
   const bool same_epoch = remote_claim.epoch == local_claim.epoch;
   const bool needs_registration =
-      same_epoch && is_live(remote.state) && remote.registration_version > local->registration_version;
+      same_epoch && is_live(remote.state) && remote.registration_version > local->registration_version();
   const bool has_newer_registration =
-      same_epoch && is_live(local->state) && remote.registration_version < local->registration_version;
+      same_epoch && is_live(local->state) && remote.registration_version < local->registration_version();
   if (supersedes(remote_claim, local_claim) || needs_registration)
-    wants_.push_back({node, same_epoch ? local->registration_version : 0});
+    wants_.push_back({node, same_epoch ? local->registration_version() : 0});
   if (supersedes(local_claim, remote_claim) || has_newer_registration)
-    updates_.push_back({node, has_newer_registration || !same_epoch ? sync_view::with_registration::yes
-                                                                    : sync_view::with_registration::no});
+    updates_.push_back(
+        {node, has_newer_registration || !same_epoch ? update_content::full : update_content::version_only});
   if (same_epoch && is_live(remote.state) && local->state == state::dead)
     outcome.disputed_deaths.push_back(node);
 }
 
-/// Queues information about a member that the peer does not know: either a full update or, for a member that
-/// has died or left, just its ID, version and state (a tombstone).
-void sync_session::queue_missing(const sync_digest& local) {
-  // For a member that died or left, a brief record (tombstone) is enough for the peer to reject stale
-  // updates.
-  if (is_live(local.state))
-    updates_.push_back({local.subject.node, sync_view::with_registration::yes});
-  else
-    tombstones_.push_back(local);
+void sync_session::queue_tombstone_if_newer(node_id node, const claim& remote_claim,
+                                            const member_table& table) {
+  if (const auto tombstone = table.forgotten().find(node); tombstone && supersedes(*tombstone, remote_claim))
+    tombstones_.push_back({{node, tombstone->epoch}, tombstone->incarnation, 0, tombstone->state});
 }
 
-void sync_session::respond_to_wants(const sync_message& message, const sync_view& view,
+void sync_session::respond_to_wants(const sync_message& message, const member_table& table,
                                     sync_outcome& outcome) {
   for (const auto& [node, version] : message.wants) {
-    const auto local = view.find(node);
+    const auto* const local = table.find(node);
     if (!local) continue;
-    updates_.push_back({node, local->registration_version > version ? sync_view::with_registration::yes
-                                                                    : sync_view::with_registration::no});
+    updates_.push_back({node, local->registration_version() > version ? update_content::full
+                                                                      : update_content::version_only});
     // The peer asked for a member that this node considers dead, so the peer may still consider it live.
     if (local->state == state::dead) outcome.disputed_deaths.push_back(node);
   }
@@ -307,18 +298,17 @@ void sync_session::respond_to_wants(const sync_message& message, const sync_view
 /// lists misses two such cases. One is a member that this node has removed from its list and remembers only
 /// by its last state (a tombstone). The other is a member's service list that this node kept while the member
 /// was considered dead.
-void sync_session::respond_to_updates(const sync_message& message, const sync_view& view) {
+void sync_session::respond_to_updates(const sync_message& message, const member_table& table) {
   for (const auto& member_update : message.updates) {
     const auto node = member_update.subject.node;
     const auto remote_claim = claim_of(member_update);
-    if (const auto local = view.find(node)) {
-      const bool has_newer_registration = local->subject == member_update.subject && is_live(local->state) &&
-                                          local->registration_version > member_update.registration_version;
+    if (const auto* const local = table.find(node)) {
+      const bool has_newer_registration = local->id == member_update.subject && is_live(local->state) &&
+                                          local->registration_version() > member_update.registration_version;
       if (has_newer_registration || supersedes(claim_of(*local), remote_claim))
-        updates_.push_back({node, sync_view::with_registration::yes});
-    } else if (const auto tombstone = view.tombstone_of(node);
-               tombstone && supersedes(*tombstone, remote_claim)) {
-      tombstones_.push_back({{node, tombstone->epoch}, tombstone->incarnation, 0, tombstone->state});
+        updates_.push_back({node, update_content::full});
+    } else {
+      queue_tombstone_if_newer(node, remote_claim, table);
     }
   }
 }
@@ -331,7 +321,7 @@ bool sync_session::has_more() const {
 /// Builds the next message of the member list exchange from as many queued entries as fit. Full member
 /// updates are added last, because the peer needs the checksums, update requests and digests to continue
 /// comparing the lists.
-sync_message sync_session::compose(const sync_view& view) {
+sync_message sync_session::compose(const member_table& table) {
   sync_message reply;
   reply.from = self_;
   reply.sums_level = static_cast<std::uint8_t>(sums_.empty() ? 0 : log2_buckets_);
@@ -346,11 +336,11 @@ sync_message sync_session::compose(const sync_view& view) {
   };
   move_entries(wants_, sync_want_bytes, reply.wants);
   move_entries(tombstones_, sync_digest_bytes, reply.tombstones);
-  if (!digest_ranges_.empty()) compose_digests(reply, available_bytes, view);
+  if (!digest_ranges_.empty()) compose_digests(reply, available_bytes, table);
   for (; !updates_.empty(); updates_.pop_back()) {
-    const auto& [node, include] = updates_.back();
-    if (!view.find(node)) continue;  // the member was removed after it was queued
-    auto member_update = view.update_of(node, include);
+    const auto& [node, content] = updates_.back();
+    if (!table.find(node)) continue;  // the member was removed after it was queued
+    auto member_update = table.to_update(*table.find(node), content);
     const auto bytes = size_bound(member_update);
     if (bytes > available_bytes) break;
     available_bytes -= bytes;
@@ -360,12 +350,12 @@ sync_message sync_session::compose(const sync_view& view) {
   return reply;
 }
 
-void sync_session::compose_digests(sync_message& reply, std::size_t& available_bytes, const sync_view& view) {
+void sync_session::compose_digests(sync_message& reply, std::size_t& available_bytes,
+                                   const member_table& table) {
   reply.covered_level = static_cast<std::uint8_t>(digest_level_);
   std::vector<std::vector<sync_digest>> ranges(std::size_t{1} << digest_level_);
-  view.for_each([&](const sync_digest& local) {
-    ranges[view_digest::range_of(local.subject.node, digest_level_)].push_back(local);
-  });
+  for (const auto& local : table.members())
+    ranges[view_digest::range_of(local.id.node, digest_level_)].push_back(digest_of(local));
   for (; !digest_ranges_.empty(); digest_ranges_.pop_back()) {
     auto& members = ranges[digest_ranges_.back()];
     const auto bytes = sync_range_bytes + members.size() * sync_digest_bytes;

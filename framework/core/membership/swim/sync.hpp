@@ -9,7 +9,7 @@
 // very few members sends its digests in the first message, and receives the member list after one round trip.
 //
 // The two sides strictly alternate, so each holds at most one message in memory and a slow reader applies
-// backpressure. A session performs no I/O, and reads the local state through a `sync_view`.
+// backpressure. A session performs no I/O, and only reads the member table.
 //
 //   initiator                                         responder
 //   open {checksums of ranges}                   ->
@@ -42,7 +42,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -52,34 +51,15 @@
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
-#include "membership/swim/message.hpp"
-#include "membership/swim/precedence.hpp"
+#include "membership/swim/member_table.hpp"
 #include "membership/swim/sync_message.hpp"
+#include "membership/swim/update_source.hpp"
 #include "membership/swim/value_exchange.hpp"
-#include "membership/swim/view_digest.hpp"
 
 namespace troupe::membership {
 
 /// The time after which either side aborts a sync.
 inline constexpr duration sync_timeout = std::chrono::seconds(10);
-
-/// Read-only access to one node's member list, for use during a full state exchange (sync) with a peer.
-class sync_view {
- public:
-  virtual ~sync_view() = default;
-  virtual const view_digest& digest() const = 0;
-  /// Returns the number of members in any state.
-  virtual std::size_t size() const = 0;
-  virtual std::optional<sync_digest> find(node_id node) const = 0;
-  virtual void for_each(const std::function<void(const sync_digest&)>& visit) const = 0;
-  /// Returns the last known state of a member that was removed from the list, if it still has a tombstone.
-  virtual std::optional<claim> tombstone_of(node_id node) const = 0;
-  enum class with_registration : bool { no, yes };
-  /// Returns the membership update that describes `node`. The update includes the member's service list (its
-  /// registration) only if `include` is `yes`, the list is known and the member is live. REQUIRES: `node` is
-  /// in this member list.
-  virtual update update_of(node_id node, with_registration include) const = 0;
-};
 
 /// The result of handling one message of a state exchange with a peer (`sync_session::respond`).
 struct sync_outcome {
@@ -93,12 +73,12 @@ class sync_session {
  public:
   enum class side : std::uint8_t { initiator, responder };
 
-  /// `self` is this node's identity. `max_members` bounds the number of entries that the peer may send.
-  sync_session(side local_side, identity self, endpoint peer_address, std::size_t max_members);
+  /// `max_members` bounds the number of entries that the peer may send.
+  sync_session(side local_side, const member_table& table, endpoint peer_address, std::size_t max_members);
 
   /// Returns the first message of this state exchange. Called on the node that initiates the exchange.
   /// `value_digest` is its `replicated_value::digest`.
-  sync_message open(const sync_view& view, std::uint64_t value_digest);
+  sync_message open(const member_table& table, std::uint64_t value_digest);
 
   /// Validates a received message. Call it for every message before any other processing. Returns
   /// `failed_precondition` if the message is out of order, `invalid_argument` if it is malformed, and
@@ -106,8 +86,8 @@ class sync_session {
   result<void> admit(const sync_message& message);
 
   /// Computes the reply to the peer's `message`. REQUIRES: the caller has already merged the message's member
-  /// updates and tombstones (records of members that died or left) into `view`.
-  sync_outcome respond(const sync_message& message, const sync_view& view);
+  /// updates and tombstones (records of members that died or left) into `table`.
+  sync_outcome respond(const sync_message& message, const member_table& table);
 
   /// Computes the reply to a `value` message, or to an `open` whose value digest differs from that of
   /// `store`. Returns nothing if the value exchange is complete, and the caller must then handle the message
@@ -133,9 +113,9 @@ class sync_session {
   /// Returns the peer's identity. It is empty before the peer's first message.
   const identity& peer() const { return peer_; }
 
-  /// Whether this node gossips the updates that it learns from this state exchange. The code that drives the
-  /// session sets this field and the ones below.
-  bool rebroadcasts = true;
+  /// Whether this node gossips the updates that it learns from this sync. A node that has no peers yet learns
+  /// only what the cluster already knows. Otherwise each joining node would gossip the entire member list.
+  propagation_mode propagation;
   /// True while this state exchange, which a peer started, counts toward `options::max_concurrent_syncs`.
   bool admitted = false;
   std::size_t death_notices_sent = 0;
@@ -145,21 +125,21 @@ class sync_session {
   enum class phase : std::uint8_t { unopened, opened, exchanging };
   struct queued_update {
     node_id node;
-    sync_view::with_registration include;
+    update_content content;
   };
 
   result<void> check_sums(const sync_message& message) const;
   result<void> check_digests(const sync_message& message) const;
   result<void> count_entries(const sync_message& message);
-  void compare_sums(const sync_message& message, const sync_view& view);
-  void compare_digests(const sync_message& message, const sync_view& view, sync_outcome& outcome);
-  void compare(const sync_digest& remote, const sync_view& view, sync_outcome& outcome);
-  void queue_missing(const sync_digest& local);
-  void respond_to_wants(const sync_message& message, const sync_view& view, sync_outcome& outcome);
-  void respond_to_updates(const sync_message& message, const sync_view& view);
+  void compare_sums(const sync_message& message, const member_table& table);
+  void compare_digests(const sync_message& message, const member_table& table, sync_outcome& outcome);
+  void compare(const sync_digest& remote, const member_table& table, sync_outcome& outcome);
+  void respond_to_wants(const sync_message& message, const member_table& table, sync_outcome& outcome);
+  void respond_to_updates(const sync_message& message, const member_table& table);
+  void queue_tombstone_if_newer(node_id node, const claim& remote_claim, const member_table& table);
   bool has_more() const;
-  sync_message compose(const sync_view& view);
-  void compose_digests(sync_message& reply, std::size_t& available_bytes, const sync_view& view);
+  sync_message compose(const member_table& table);
+  void compose_digests(sync_message& reply, std::size_t& available_bytes, const member_table& table);
 
   side side_;
   identity self_;

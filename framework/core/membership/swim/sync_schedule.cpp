@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "membership/swim/jitter.hpp"
 #include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {
@@ -52,7 +51,6 @@ void sync_schedule::request(const endpoint& peer_address, const swim_context& co
 
 void sync_schedule::compare_digest(std::uint64_t digest, const endpoint& peer_address,
                                    const swim_context& context) {
-  if (!context.settings.digests) return;
   if (digest == context.digest()) {
     mismatches_ = 0;
     fast_syncs_left_ = 0;

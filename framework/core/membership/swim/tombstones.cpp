@@ -11,8 +11,8 @@ void tombstones::add(node_id node, const claim& last_claim) {
 }
 
 bool tombstones::is_stale(node_id node, const claim& incoming) const {
-  const auto found = entries_.find(node);
-  return found != entries_.end() && !supersedes(incoming, found->second.last_claim);
+  const auto stored = find(node);
+  return stored && !supersedes(incoming, *stored);
 }
 
 std::optional<claim> tombstones::find(node_id node) const {
@@ -22,10 +22,7 @@ std::optional<claim> tombstones::find(node_id node) const {
 }
 
 void tombstones::remove(node_id node) {
-  const auto found = entries_.find(node);
-  if (found == entries_.end()) return;
-  by_age_.erase(found->second.sequence);
-  entries_.erase(found);
+  if (const auto removed = entries_.extract(node)) by_age_.erase(removed.mapped().sequence);
 }
 
 }  // namespace troupe::membership

@@ -2,13 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <ctime>
 
-#include <openssl/bio.h>
 #include <openssl/bn.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
-#include <openssl/pem.h>
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
@@ -78,7 +75,6 @@ certificate make_certificate(const private_key& subject_key, const std::string& 
   return owned_cert;
 }
 
-/// Encodes `key` (unless it is null) and then `certificates` as one PEM string.
 validity_period make_period(std::int64_t now, duration validity) {
   return {now - backdate_seconds, now + std::chrono::duration_cast<std::chrono::seconds>(validity).count()};
 }
@@ -109,9 +105,7 @@ result<std::string> issue_certificate(std::string_view ca_pem, const principal& 
     return error{
         code::invalid_argument,
         "no CA certificate with a matching private key was found; create one with 'troupe certs init'"};
-  std::tm ca_not_after{};
-  ASN1_TIME_to_tm(X509_get0_notAfter(root->get()), &ca_not_after);
-  const auto ca_expiry = std::int64_t{::timegm(&ca_not_after)};
+  const auto ca_expiry = expiry_of(**root);
   if (ca_expiry <= now)
     return error{code::failed_precondition,
                  "the CA certificate has expired; create a new CA with 'troupe certs init'"};

@@ -9,7 +9,6 @@
 // enough to be random, nor AES-GCM-SIV.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -17,6 +16,9 @@
 #include <string_view>
 
 #include "net/security/key.hpp"
+
+struct evp_cipher_ctx_st;  // OpenSSL's EVP_CIPHER_CTX
+struct evp_kdf_ctx_st;     // OpenSSL's EVP_KDF_CTX
 
 namespace troupe::security {
 
@@ -29,8 +31,6 @@ class cipher {
   static constexpr std::size_t tag_bytes = 16;
 
   cipher();
-  cipher(cipher&&) noexcept;
-  ~cipher();
 
   /// Derives a key from `input_key` with HKDF-SHA256 (RFC 5869). `label` is the HKDF info parameter.
   key derive(const key& input_key, bytes_view salt, std::string_view label);
@@ -44,8 +44,8 @@ class cipher {
             std::span<std::byte> data, std::span<const std::byte, tag_bytes> tag);
 
  private:
-  struct contexts;
-  std::unique_ptr<contexts> contexts_;
+  std::unique_ptr<evp_cipher_ctx_st, void (*)(evp_cipher_ctx_st*)> context_;
+  std::unique_ptr<evp_kdf_ctx_st, void (*)(evp_kdf_ctx_st*)> kdf_;
 };
 
 }  // namespace troupe::security

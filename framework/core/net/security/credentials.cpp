@@ -261,6 +261,4 @@ result<credentials> read_credentials(const certificate_files& files) {
   return loaded;
 }
 
-result<credentials> read_credentials_file(const std::string& path) { return read_credentials({path}); }
-
 }  // namespace troupe::security

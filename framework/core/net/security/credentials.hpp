@@ -57,8 +57,6 @@ result<credentials> parse_credentials(std::string_view pem);
 /// Reads credentials from files. Fails like `parse_credentials` and `read_trusted_file`; errors name the
 /// file.
 result<credentials> read_credentials(const certificate_files& files);
-/// Reads credentials from a single PEM file. See `read_credentials`.
-result<credentials> read_credentials_file(const std::string& path);
 
 /// Reads a private key and its certificate chain, without requiring a SPIFFE ID. Ignores `files.authority`.
 /// Returns invalid_argument if the key is missing or matches no certificate, or an error from

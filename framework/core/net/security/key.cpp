@@ -1,11 +1,14 @@
 #include "net/security/key.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
+
+#include <troupe/ids.hpp>
+
+#include "base/strings.hpp"
 
 namespace troupe::security {
 
@@ -16,18 +19,11 @@ constexpr std::string_view id_label = "troupe gossip key id 1";
 
 }  // namespace
 
-std::string to_string(key_id id) {
-  std::string text;
-  for (int shift = 28; shift >= 0; shift -= 4) text += "0123456789abcdef"[id.value >> shift & 0xf];
-  return text;
-}
+std::string to_string(key_id id) { return to_hex(id.value).substr(8); }
 
 std::optional<key_id> parse_key_id(std::string_view text) {
-  key_id id;
-  const auto* const end = text.data() + text.size();
-  const auto [rest, failure] = std::from_chars(text.data(), end, id.value, 16);
-  if (text.size() != 8 || failure != std::errc{} || rest != end) return std::nullopt;
-  return id;
+  const auto value = strings::parse_number<std::uint32_t>(text, 16);
+  return value && text.size() == 8 ? std::optional(key_id{*value}) : std::nullopt;
 }
 
 void fill_random_bytes(std::uint8_t* buffer, std::size_t size) {

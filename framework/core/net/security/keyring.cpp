@@ -1,11 +1,14 @@
 #include "net/security/keyring.hpp"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <tuple>
 #include <utility>
 
 #include <troupe/ids.hpp>
+
+#include "base/strings.hpp"
 
 namespace troupe::security {
 
@@ -29,15 +32,7 @@ void merge_into(keyring_entry& target, const keyring_entry& source) {
 }  // namespace
 
 std::string_view to_string(key_state value) {
-  switch (value) {
-    case key_state::held:
-      return "held";
-    case key_state::retired:
-      return "retired";
-    case key_state::forgotten:
-      return "forgotten";
-  }
-  TROUPE_INVARIANT(false);
+  return std::array{"held", "retired", "forgotten"}.at(static_cast<std::size_t>(value));
 }
 
 // --- Commands --------------------------------------------------------------------------------------
@@ -85,6 +80,32 @@ result<void> keyring::retire(key_id id, retirement reason, wall_seconds now) {
       std::max(target->state, reason == retirement::compromised ? key_state::forgotten : key_state::retired);
   normalize();
   return {};
+}
+
+result<std::string> apply_keyring_command(std::string_view command, std::uint64_t now, keyring& keys) {
+  const auto action = strings::take_until(command, ' ');
+  const auto argument = strings::take_until(command, ' ');
+  const auto modifier = strings::take_until(command, ' ');
+  if (action == "install" && modifier.empty()) {
+    const auto new_key = key::parse(argument);
+    if (!new_key) return new_key.error();
+    const auto installed = keys.install(*new_key);
+    if (!installed) return installed.error();
+    return "key " + to_string(*installed) + " is installed";
+  }
+  const auto id = parse_key_id(argument);
+  if (id && action == "use" && modifier.empty()) {
+    if (const auto status = keys.use(*id); !status) return status.error();
+    return "key " + to_string(*id) + " is primary";
+  }
+  if (id && action == "retire" && (modifier.empty() || modifier == "compromised")) {
+    const auto reason = modifier.empty() ? retirement::routine : retirement::compromised;
+    if (const auto status = keys.retire(*id, reason, now); !status) return status.error();
+    return "key " + to_string(*id) + (modifier.empty() ? " is retired" : " is forgotten");
+  }
+  return error{code::invalid_argument,
+               "invalid keyring command; expected 'install KEY', 'use ID', 'retire ID' or 'retire ID "
+               "compromised', where ID is eight hexadecimal digits"};
 }
 
 // --- Merging ---------------------------------------------------------------------------------------
@@ -240,10 +261,7 @@ result<keyring> parse_keyring(std::string_view text) {
   keyring keys;
   std::uint64_t bare_key_count = 0;
   for (std::size_t line_number = 1; !text.empty(); ++line_number) {
-    const auto end = std::min(text.find('\n'), text.size());
-    auto line = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
-    auto rest = line;
+    auto rest = strings::take_until(text, '\n');
     const auto first_word = next_word(rest);
     if (first_word.empty() || first_word.front() == '#') continue;
     auto entry = first_word == "key" ? parse_entry(rest) : [&]() -> result<keyring_entry> {

@@ -113,6 +113,11 @@ class keyring {
   std::vector<keyring_entry> entries_;  // Sorted as described at `entries()`.
 };
 
+/// Applies a command, which `troupe keyring` encrypts and sends to a node, and describes the result. The
+/// commands are `install KEY`, `use ID`, `retire ID` and `retire ID compromised`. Returns invalid_argument if
+/// the command is malformed, or the error from the `keyring` method. On error, `keys` is unchanged.
+result<std::string> apply_keyring_command(std::string_view command, wall_seconds now, keyring& keys);
+
 /// Serializes a keyring. The result contains the secrets.
 std::string to_text(const keyring& keys);
 /// Parses the text format. Returns invalid_argument, with the line number, on failure. The error never

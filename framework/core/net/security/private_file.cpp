@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <filesystem>
 
 #include <fcntl.h>
 #include <openssl/crypto.h>
@@ -33,11 +34,9 @@ class open_file {
   int fd_;
 };
 
-std::string errno_message() { return std::strerror(errno); }
-
 /// Builds an error from `errno`. `file_label` has the form "the keyring FILE".
 error io_error(const std::string& action, const std::string& file_label) {
-  return {code::unavailable, "cannot " + action + " " + file_label + ": " + errno_message()};
+  return {code::unavailable, "cannot " + action + " " + file_label + ": " + std::strerror(errno)};
 }
 
 bool write_all(int fd, std::string_view text) {
@@ -48,11 +47,6 @@ bool write_all(int fd, std::string_view text) {
     text.remove_prefix(static_cast<std::size_t>(written));
   }
   return true;
-}
-
-std::string parent_directory(const std::string& path) {
-  const auto slash = path.rfind('/');
-  return slash == std::string::npos ? "." : slash == 0 ? "/" : path.substr(0, slash);
 }
 
 result<std::string> read_all(int fd, const std::string& file_label) {
@@ -157,7 +151,7 @@ result<void> write_private_file(const std::string& description, const std::strin
     }
   }
   if (::rename(temp_path.c_str(), path.c_str()) != 0) return io_error("replace", file_label);
-  const open_file directory(parent_directory(path), O_RDONLY | O_DIRECTORY);
+  const open_file directory(std::filesystem::path(path).parent_path() / ".", O_RDONLY | O_DIRECTORY);
   if (!directory || ::fsync(directory.fd()) != 0) return io_error("sync the directory of", file_label);
   return {};
 }

@@ -30,7 +30,10 @@ class replay_buffer {
   /// `max_retained_bytes`. Calls `send(frames)` whenever a batch is full.
   template <class Send>
   void add(std::vector<std::byte> frame, Send&& send) {
-    if (!may_send_twice_ || retained_.size() >= max_retained_bytes) discard_retained();
+    if (!may_send_twice_ || retained_.size() >= max_retained_bytes) {
+      is_replayable_ = false;
+      retained_ = {};
+    }
     retain(frame);
     if (batch_.size() + frame.size() > max_batch_bytes) flush(send);
     if (batch_.empty()) {
@@ -61,13 +64,6 @@ class replay_buffer {
 
  private:
   static constexpr std::size_t max_batch_bytes = 16u << 10;
-
-  /// Drops the frames that were kept for replaying the stream to another replica, which makes a replay
-  /// impossible.
-  void discard_retained() {
-    is_replayable_ = false;
-    retained_ = {};
-  }
 
   bool may_send_twice_;
   std::vector<std::byte> retained_;

@@ -2,7 +2,7 @@ troupe_add_test(swim
   SOURCES
     suspicion_rate_limiter_test.cpp
     swim_test.cpp
-    reap_queue_test.cpp
+    reaping_test.cpp
     dissemination_test.cpp
     event_batch_test.cpp
     event_history_test.cpp
@@ -15,7 +15,6 @@ troupe_add_test(swim
     member_table_test.cpp
     observer_view_test.cpp
     open_suspicions_test.cpp
-    options_test.cpp
     precedence_test.cpp
     prober_test.cpp
     probe_history_test.cpp

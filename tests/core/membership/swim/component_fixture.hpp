@@ -29,7 +29,6 @@ struct component_fixture {
   time_point now = time_point{} + 1h;
   member_table table{identity_of(1), settings.max_tombstones};
   replicated_value value;
-  membership::reap_queue reaper{now};
   probe_history probes;
   local_health health{settings.max_local_health_multiplier};
   gossiper gossip{settings, now};
@@ -40,9 +39,8 @@ struct component_fixture {
   actions out;
 
   swim_context context() {
-    return {settings, random,        table,  value, reaper,
-            probes,   health,        gossip, syncs, events,
-            stats,    next_sequence, now,    out,   epoch{max_epoch_lead}};
+    return {settings, random, table, value,         probes, health, gossip,
+            syncs,    events, stats, next_sequence, now,    out,    epoch{max_epoch_lead}};
   }
   /// Returns and clears the actions (packets to send, syncs to start) that the component has requested.
   actions take_actions() { return std::exchange(out, {}); }

@@ -21,13 +21,13 @@ void report_suspect(failure_detector& detector, component_fixture& env, std::uin
     if (env.state_of(node) == state::alive)
       detector.set_state(env.record_of(node), state::suspect, {{reporter}}, env.context());
     else
-      detector.confirm(env.record_of(node), {{reporter}}, {}, env.context());
+      detector.confirm(env.record_of(node), {{reporter}}, propagation_mode::rebroadcast, env.context());
   }
 }
 
 }  // namespace
 
-TEST_CASE("only suspects have an open suspicion and a dead member enters the reap queue") {
+TEST_CASE("only suspects have an open suspicion") {
   component_fixture env;
   env.add_peers(9);
   failure_detector detector(env.settings);
@@ -41,8 +41,6 @@ TEST_CASE("only suspects have an open suspicion and a dead member enters the rea
   CHECK(detector.suspicions().size() == 0);
   CHECK(env.record_of(2).state_since == env.now);
   CHECK(env.table.find_report({2})->reporter == node_id{3});
-  env.reaper.reap_oldest(env.context());
-  CHECK(env.table.find({2}) == nullptr);
 }
 
 TEST_CASE("a failed probe raises a new suspicion or confirms an existing one") {
@@ -99,10 +97,6 @@ TEST_CASE("a partition check verifies open suspicions and raises new ones only a
   CHECK(env.state_of(4) == state::alive);
   detector.mark_unresponsive({identity_of(4)}, true, env.context());
   CHECK(detector.suspicions().is_verified({4}));
-  detector.clear_verified({2});
-  CHECK_FALSE(detector.suspicions().is_verified({2}));
-  detector.clear_all_verified();
-  CHECK_FALSE(detector.suspicions().is_verified({4}));
 }
 
 TEST_CASE("an expired suspicion becomes a death only with several reporters and no recent contact") {
@@ -150,18 +144,6 @@ TEST_CASE("an isolated node declares a death only after another report or after 
   CHECK(env.out.syncs.empty());
   env.now += env.settings.reconnect_timeout;
   CHECK(detector.tick(isolated, env.context()) == std::vector<node_id>{{2}});
-}
-
-TEST_CASE("postponing or restarting all suspicions moves the next deadline") {
-  component_fixture env;
-  env.add_peers(9);
-  failure_detector detector(env.settings);
-  report_suspect(detector, env, 2, {3});
-  const auto deadline = detector.next_deadline(env.settings);
-  detector.postpone_all(10s);
-  CHECK(detector.next_deadline(env.settings) == deadline + 10s);
-  detector.restart_all(env.now + 3s);
-  CHECK(detector.next_deadline(env.settings) == deadline + 3s);
 }
 
 // --- Tests with the complete state machine ----------------------------------------------------------
@@ -329,9 +311,7 @@ TEST_CASE("an unhealthy reporter can neither shorten a suspicion nor declare a d
   CHECK(env.state_of(2) == state::suspect);
   env.gossip(4, {make_report_with_health(2, state::dead, 4, 5)});
   CHECK(env.state_of(2) == state::suspect);
-  for (const std::uint64_t reporter : {4, 5, 6})
-    env.gossip(reporter, {make_report_with_health(8, state::suspect, reporter, 0)});
-  env.gossip(4, {make_report_with_health(8, state::dead, 4, 0)});
+  env.report_dead({8}, 4);
   CHECK(env.state_of(8) == state::dead);
   env.run(20s);
   CHECK(env.state_of(2) == state::dead);  // the maximum suspicion timeout has expired

@@ -19,8 +19,6 @@ TEST_CASE("the retransmit limit grows with the cluster size and with packet loss
   CHECK(retransmit_limit(settings, 99, 0) == 8);
   CHECK(retransmit_limit(settings, 99, .5) == 12);
   CHECK(retransmit_limit(settings, 99, .99) == 16);
-  settings.loss_adaptive_probing = false;
-  CHECK(retransmit_limit(settings, 99, .99) == 8);
 }
 
 TEST_CASE("an update after an idle period is sent immediately and then once per gossip interval") {

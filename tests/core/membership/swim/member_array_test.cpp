@@ -76,7 +76,8 @@ TEST_CASE("random picks are distinct and uniform and respect the filter and the 
       ++counts[node];
   CHECK(counts.size() == 10);
   for (const auto& [node, count] : counts) CHECK(count == doctest::Approx(3000).epsilon(0.1));
-  for (int i = 0; i < 100; ++i) CHECK(members.pick_departed(random)->id.node.value > 10);
+  CHECK(members.departed().size() == members.size() - 10);
+  for (const auto& record : members.departed()) CHECK(record.id.node.value > 10);
 }
 
 TEST_CASE("a member array matches a std::map after thousands of random operations") {

@@ -67,6 +67,7 @@ TEST_CASE("a member that has not joined or has left reports that its list may be
 
 TEST_CASE("a subscriber that does not read is sent nothing, and later gets only the latest state") {
   feed_fixture env;
+  env.sync_from(2, {make_update(2)});
   REQUIRE(env.request());
   for (std::uint64_t version = 1; version <= 1000; ++version) {
     env.gossip(2, {make_service_update(2, version, "shop.Cart")});
@@ -119,6 +120,7 @@ TEST_CASE("a subscriber that reads at random times ends up with the member's lis
     options config;
     config.max_members = 8;  // so that departed members are removed early
     feed_fixture env(config);
+    env.sync_from(2, {make_update(2)});
     observer_view view(100);
     std::vector<member> changed;
     bool is_waiting = false;

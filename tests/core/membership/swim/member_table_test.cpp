@@ -57,7 +57,7 @@ TEST_CASE("forgetting a member leaves only a tombstone that is removed if the me
   env.table.set_state(env.record_of(2), state::dead, {{1}}, env.random, env.now);
   env.table.forget({2});
   CHECK(env.table.find({2}) == nullptr);
-  CHECK(env.table.find_contact({2}) == nullptr);
+  CHECK(env.table.contact_of({2}).last_heard == time_point::min());
   CHECK(env.table.find_report({2}) == nullptr);
   CHECK(*env.table.forgotten().find({2}) == claim{{10}, 0, state::dead});
   env.add_member(2);
@@ -69,10 +69,10 @@ TEST_CASE("contact with an unknown node or another epoch is not recorded") {
   env.add_member(2);
   env.table.record_contact(identity_of(3), env.now);
   env.table.record_contact(identity_of(2, 9), env.now);
-  CHECK(env.table.find_contact({2}) == nullptr);
-  CHECK(env.table.find_contact({3}) == nullptr);
+  CHECK(env.table.contact_of({2}).last_heard == time_point::min());
+  CHECK(env.table.contact_of({3}).last_heard == time_point::min());
   env.table.record_contact(identity_of(2), env.now);
-  CHECK(env.table.find_contact({2})->last_heard == env.now);
+  CHECK(env.table.contact_of({2}).last_heard == env.now);
 }
 
 // --- Tests with the complete state machine ----------------------------------------------------------
@@ -81,7 +81,7 @@ TEST_CASE("nodes with the same view have the same digest regardless of the order
   swim_fixture a, b;
   a.sync_from(2, {make_update(2), make_update(1), make_service_update(3, 2, "x"), make_update(4),
                   make_report(4, state::suspect, 2)});
-  b.gossip(2, {make_update(4), make_update(9)});
+  b.sync_from(2, {make_update(4), make_update(9)});
   b.gossip(2, {make_report(4, state::suspect, 2)});
   b.gossip(2, {make_service_update(3, 2, "x"), make_update(2), make_update(9, state::left)});
   a.ping(2);

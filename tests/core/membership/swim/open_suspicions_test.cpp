@@ -16,26 +16,30 @@ suspicion make_suspicion(std::uint64_t reporter, time_point start_time = start, 
   return {{reporter}, reporter_trust::trusted, {10s, 60s, confirmations}, start_time};
 }
 
+bool confirm_suspicion(open_suspicions& suspicions, node_id node, reporter_trust trust) {
+  bool shortened = false;
+  suspicions.modify(node, [&](suspicion& entry) { shortened = entry.confirm({8}, trust, start); });
+  return shortened;
+}
+
 }  // namespace
 
 TEST_CASE("suspicions expire in deadline order and nearby deadlines form one batch") {
   open_suspicions suspicions;
-  CHECK(suspicions.next_deadline() == never);
   CHECK(suspicions.batch_deadline(5s) == never);
   suspicions.add({2}, make_suspicion(9, start + 3s));
   suspicions.add({3}, make_suspicion(9, start));
   suspicions.add({4}, make_suspicion(9, start + 9s));
-  CHECK(suspicions.next_deadline() == start + 10s);
   CHECK(suspicions.batch_deadline(0s) == start + 10s);
   CHECK(suspicions.batch_deadline(5s) == start + 13s);
   CHECK(suspicions.batch_deadline(20s) == start + 19s);
   CHECK(suspicions.expired(start + 13s) == std::vector<node_id>{{3}, {2}});
   suspicions.remove({3});
   suspicions.remove({77});
-  CHECK(suspicions.next_deadline() == start + 13s);
+  CHECK(suspicions.batch_deadline(0s) == start + 13s);
   CHECK(suspicions.size() == 2);
   suspicions.add({2}, make_suspicion(8, start));  // replaces the existing suspicion
-  CHECK(suspicions.next_deadline() == start + 10s);
+  CHECK(suspicions.batch_deadline(0s) == start + 10s);
   CHECK(suspicions.size() == 2);
 }
 
@@ -43,26 +47,24 @@ TEST_CASE("every change to a suspicion's deadline updates the deadline index") {
   open_suspicions suspicions;
   suspicions.add({2}, make_suspicion(9, start, 3));
   suspicions.add({3}, make_suspicion(9, start, 3));
-  CHECK(suspicions.next_deadline() == start + 60s);
-  CHECK(suspicions.confirm({2}, {8}, reporter_trust::trusted, start));
-  CHECK_FALSE(suspicions.confirm({2}, {8}, reporter_trust::trusted, start));
-  CHECK_FALSE(suspicions.confirm({77}, {8}, reporter_trust::trusted, start));
-  CHECK(suspicions.next_deadline() == start + 35s);
-  suspicions.postpone({2}, 5s);
-  CHECK(suspicions.next_deadline() == start + 40s);
+  CHECK(suspicions.batch_deadline(0s) == start + 60s);
+  CHECK(confirm_suspicion(suspicions, {2}, reporter_trust::trusted));
+  CHECK_FALSE(confirm_suspicion(suspicions, {2}, reporter_trust::trusted));
+  CHECK_FALSE(confirm_suspicion(suspicions, {77}, reporter_trust::trusted));
+  CHECK(suspicions.batch_deadline(0s) == start + 35s);
+  suspicions.modify({2}, [](suspicion& entry) { entry.postpone(5s); });
+  CHECK(suspicions.batch_deadline(0s) == start + 40s);
   suspicions.set_verified({3}, true);
   CHECK(suspicions.is_verified({3}));
   CHECK_FALSE(suspicions.is_verified({77}));
-  CHECK(suspicions.next_deadline() == start + 10s);
-  suspicions.postpone_all(1s);
-  CHECK(suspicions.next_deadline() == start + 11s);
-  suspicions.restart_all(start + 100s);
-  CHECK(suspicions.next_deadline() == start + 110s);
-  suspicions.clear_all_verified();
+  CHECK(suspicions.batch_deadline(0s) == start + 10s);
+  suspicions.modify_all([](suspicion& entry) { entry.postpone(1s); });
+  CHECK(suspicions.batch_deadline(0s) == start + 11s);
+  suspicions.modify_all([](suspicion& entry) { entry.restart(start + 100s); });
+  CHECK(suspicions.batch_deadline(0s) == start + 110s);
+  suspicions.set_verified({3}, false);
   CHECK_FALSE(suspicions.is_verified({3}));
-  CHECK(suspicions.next_deadline() == start + 135s);
-  suspicions.record_recheck({2});
-  CHECK(suspicions.find({2})->recheck_count() == 1);
+  CHECK(suspicions.batch_deadline(0s) == start + 135s);
 }
 
 TEST_CASE("suspicions with a single reporter are distinguished from confirmed ones") {
@@ -71,9 +73,9 @@ TEST_CASE("suspicions with a single reporter are distinguished from confirmed on
   suspicions.add({3}, make_suspicion(9, start, 3));
   CHECK(suspicions.reported_only_by({1}) == std::vector<node_id>{{2}});
   CHECK_FALSE(suspicions.has_confirmed());
-  suspicions.confirm({2}, {8}, reporter_trust::untrusted, start);
+  confirm_suspicion(suspicions, {2}, reporter_trust::untrusted);
   CHECK(suspicions.reported_only_by({1}).empty());
   CHECK_FALSE(suspicions.has_confirmed());  // a report from an untrusted node is not a confirmation
-  suspicions.confirm({3}, {8}, reporter_trust::trusted, start);
+  confirm_suspicion(suspicions, {3}, reporter_trust::trusted);
   CHECK(suspicions.has_confirmed());
 }

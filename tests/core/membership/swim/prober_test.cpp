@@ -86,8 +86,8 @@ TEST_CASE("an ack from the target ends the probe and measures the round-trip tim
   const auto finished = probes.receive_ack(component_fixture::make_ack(ping), env.context());
   REQUIRE(finished);
   CHECK(finished->outcome == probe_outcome::direct);
-  CHECK(env.table.find_contact({2})->rtt.smoothed() == 80ms);
-  CHECK(env.table.find_contact({2})->last_heard == env.now);
+  CHECK(env.table.contact_of({2}).rtt.smoothed() == 80ms);
+  CHECK(env.table.contact_of({2}).last_heard == env.now);
   CHECK(env.stats.acks == 1);
   CHECK_FALSE(probes.receive_ack(component_fixture::make_ack(ping), env.context()));
 }
@@ -101,7 +101,7 @@ TEST_CASE("a probe succeeds indirectly if other evidence shows that the target i
     auto forwarded_ack = component_fixture::make_ack(ping);
     forwarded_ack.from = ping.target == identity_of(2) ? identity_of(3) : identity_of(2);
     CHECK(probes.receive_ack(forwarded_ack, env.context())->outcome == probe_outcome::indirect);
-    CHECK(env.table.find_contact(ping.target.node) == nullptr);
+    CHECK(env.table.contact_of(ping.target.node).last_heard == time_point::min());
   }
   SUBCASE("the target responds to a TCP ping") {
     const auto ping = start_probe(probes, env);

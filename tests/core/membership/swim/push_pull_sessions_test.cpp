@@ -15,25 +15,30 @@
 using namespace troupe;
 using namespace troupe::membership;
 
+namespace {
+
+sync_session served_session(const component_fixture& env) {
+  return {sync_session::side::responder, env.table, {}, env.settings.max_members};
+}
+sync_session started_session(const component_fixture& env, endpoint peer) {
+  return {sync_session::side::initiator, env.table, peer, env.settings.max_members};
+}
+
+}  // namespace
+
 TEST_CASE("incoming syncs are limited to max_concurrent_syncs except in a two-node cluster") {
   component_fixture env;
   env.settings.max_concurrent_syncs = 1;
   env.add_peers(9);
   push_pull_sessions sessions(env.settings, env.now);
-  auto first = push_pull_sessions::serve(env.table, env.settings);
-  auto second = push_pull_sessions::serve(env.table, env.settings);
+  auto first = served_session(env);
+  auto second = served_session(env);
   CHECK(sessions.admit(first, env.context()));
   CHECK_FALSE(sessions.admit(second, env.context()));
-  const auto busy = push_pull_sessions::reject_as_busy(second, env.context());
-  REQUIRE(busy);
-  CHECK((*busy)->kind == sync_kind::busy);
-  CHECK((*busy)->alternatives.size() == 3);
-  CHECK(second.was_rejected());
-  CHECK(env.stats.rejected_syncs == 1);
   CHECK(sessions.end(first));
   CHECK(sessions.end(first));  // Ending a session twice must make room for only one new session.
-  auto third = push_pull_sessions::serve(env.table, env.settings);
-  auto fourth = push_pull_sessions::serve(env.table, env.settings);
+  auto third = served_session(env);
+  auto fourth = served_session(env);
   CHECK(sessions.admit(third, env.context()));
   CHECK_FALSE(sessions.admit(fourth, env.context()));
 
@@ -42,47 +47,59 @@ TEST_CASE("incoming syncs are limited to max_concurrent_syncs except in a two-no
   two_nodes.add_member(2);
   push_pull_sessions two_node_sessions(two_nodes.settings, two_nodes.now);
   for (int i = 0; i < 5; ++i) {
-    auto session = push_pull_sessions::serve(two_nodes.table, two_nodes.settings);
+    auto session = served_session(two_nodes);
     CHECK(two_node_sessions.admit(session, two_nodes.context()));
   }
 }
 
-TEST_CASE("a node that has left rejects syncs and TCP pings") {
-  component_fixture env;
+TEST_CASE("a node that has left refers syncs to other members and rejects TCP pings") {
+  swim_fixture env;
   env.add_peers(9);
-  env.table.set_state(env.table.self(), state::left, {}, env.random, env.now);
-  push_pull_sessions sessions(env.settings, env.now);
-  auto session = push_pull_sessions::serve(env.table, env.settings);
-  CHECK_FALSE(sessions.admit(session, env.context()));
-  sync_message ping;
-  ping.kind = sync_kind::ping;
-  ping.target = identity_of(1);
-  CHECK_FALSE(push_pull_sessions::respond_to_ping(session, ping, env.context()));
+  env.node.leave(env.now, env.out);
+  auto session = env.node.serve_sync();
+  const sync_message opening{.kind = sync_kind::open, .from = identity_of(2), .log2_buckets = 4};
+  const auto busy = env.node.receive_sync(session, opening, env.now, env.out).value().value();
+  CHECK(busy.kind == sync_kind::busy);
+  CHECK(busy.alternatives.size() == 3);
+  CHECK(session.was_rejected());
+  CHECK(env.node.stats().rejected_syncs == 1);
+  session = env.node.serve_sync();
+  const sync_message ping{.kind = sync_kind::ping, .from = identity_of(2), .target = identity_of(1)};
+  CHECK_FALSE(env.node.receive_sync(session, ping, env.now, env.out));
+}
+
+TEST_CASE("a restarted node lists no peer from gossip before a sync has delivered the replicated value") {
+  swim_fixture env;
+  env.ping(2, {make_service_update(3, 1, "shop.Cart")});
+  CHECK(sent_packets(env.out, packet_kind::ack).size() == 1);
+  CHECK_FALSE(env.has_member(3));
+  env.sync_from(2, {make_update(2)});
+  env.ping(2, {make_service_update(3, 1, "shop.Cart")});
+  CHECK(env.has_member(3));
 }
 
 TEST_CASE("an outgoing sync counts as successful only if it finished and was not rejected") {
   component_fixture env;
   push_pull_sessions sessions(env.settings, env.now);
-  sync_message opening;
-  auto interrupted = push_pull_sessions::begin(env.table, env.settings, address_of(2), opening, 0);
+  auto interrupted = started_session(env, address_of(2));
   CHECK_FALSE(sessions.end(interrupted));
-  auto rejected = push_pull_sessions::begin(env.table, env.settings, address_of(2), opening, 0);
+  auto rejected = started_session(env, address_of(2));
   rejected.reject();
   CHECK_FALSE(sessions.end(rejected));
-  auto finished = push_pull_sessions::begin(env.table, env.settings, address_of(2), opening, 0);
+  auto finished = started_session(env, address_of(2));
   finished.finish();
   CHECK(sessions.end(finished));
-  auto incoming = push_pull_sessions::serve(env.table, env.settings);
+  auto incoming = served_session(env);
   CHECK(sessions.end(incoming));
 }
 
 TEST_CASE("sync updates carry the peer's address and are rebroadcast unless this node was alone") {
   component_fixture env;
-  sync_message opening, message;
+  sync_message message;
   message.from = identity_of(2);
-  const auto first_session = push_pull_sessions::begin(env.table, env.settings, address_of(50), opening, 0);
+  const auto first_session = started_session(env, address_of(50));
   env.add_peers(9);
-  const auto later_session = push_pull_sessions::serve(env.table, env.settings);
+  const auto later_session = served_session(env);
   CHECK(push_pull_sessions::source_of(first_session, message, env.context()).propagation ==
         propagation_mode::local_only);
   CHECK(push_pull_sessions::source_of(first_session, message, env.context()).sender_address ==
@@ -205,8 +222,7 @@ TEST_CASE("a joining node does not rebroadcast the member list that it receives"
 TEST_CASE("a sync notifies a member that is dead here but alive on the other side of a partition") {
   swim_fixture env;
   env.add_peers(6);
-  env.gossip(3, {make_report(2, state::suspect, 3)});
-  env.gossip(3, {make_report(2, state::dead, 3)});
+  env.report_dead({2}, 3);
   env.take_actions();
   env.sync_from(5, {make_update(5), make_update(2)});
   CHECK(env.state_of(2) == state::dead);
@@ -298,7 +314,7 @@ TEST_CASE("a sync across a healed partition sends a limited number of death noti
   // the rate limit on suspicions.
   options config;
   config.isolation_percent = 0;
-  config.max_suspicions_per_reporter = 0;
+  config.max_suspicions_per_reporter = 1000;
   test_node left(1, config), right(2, config);
   std::vector<update> left_updates, right_updates;
   for (std::uint64_t node = 10; node < 410; ++node) {

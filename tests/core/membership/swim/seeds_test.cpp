@@ -93,16 +93,6 @@ TEST_CASE("a connected node syncs with a seed only if no live member has the see
   CHECK(count_seed_syncs(5, false, 99) < 60);
 }
 
-TEST_CASE("no dead member is contacted if partition healing is disabled") {
-  component_fixture env;
-  env.settings.partition_healing = false;
-  env.table.set_state(env.add_member(2), state::dead, {{1}}, env.random, env.now);
-  seeds bootstrap(env.now);
-  bootstrap.heal(true, env.context());
-  CHECK(env.out.packets.empty());
-  CHECK(bootstrap.next_deadline() > env.now);
-}
-
 // --- Tests with the complete state machine ----------------------------------------------------------
 
 TEST_CASE("a joining node retries its seeds until one responds") {

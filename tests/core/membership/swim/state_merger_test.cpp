@@ -14,13 +14,12 @@ using namespace troupe::membership;
 
 namespace {
 
-/// Extends `component_fixture` with a `state_merger` and the failure detector that the merger needs.
+/// Extends `component_fixture` with the failure detector that the merger needs.
 struct merger_fixture : component_fixture {
   failure_detector detector{settings};
-  state_merger merger;
 
   merge_result merge(const update& incoming, std::uint64_t sender = 3, channel transport = channel::packet) {
-    return merger.merge(incoming,
+    return merge_update(incoming,
                         {transport, propagation_mode::rebroadcast, identity_of(sender), address_of(sender)},
                         detector, context());
   }
@@ -36,6 +35,7 @@ TEST_CASE("a merge result names new suspects and departed members") {
   CHECK_FALSE(env.merge(make_report(4, state::suspect, 3), 3, channel::stream).new_suspect);
   CHECK(env.merge(make_update(5, state::left)).departed == node_id{5});
   CHECK_FALSE(env.merge(make_update(5, state::left)).departed);
+  env.now += 2s;
   CHECK(env.merge(make_report(2, state::dead, 4), 4).departed == node_id{2});
 }
 
@@ -45,13 +45,13 @@ TEST_CASE("a node must stop if a newer process has its name but not if it is rep
   auto newer_process = make_update(1, state::alive, 0, 11);
   newer_process.attributes = make_attributes("node-1", address_of(50));
   const auto superseded = env.merge(newer_process);
-  CHECK(superseded.stop == merge_result::stop_cause::superseded);
+  CHECK(superseded.successor_epoch == epoch{11});
   CHECK(superseded.successor == address_of(50));
   const auto reported_left = env.merge(make_update(1, state::left));
-  CHECK(reported_left.stop == merge_result::stop_cause::none);
+  CHECK_FALSE(reported_left.successor_epoch);
   CHECK(reported_left.conflicting_epoch == env.table.self_identity().epoch);
   // A report that an earlier run of this node (epoch 9) has left does not stop the node either.
-  CHECK(env.merge(make_update(1, state::left, 0, 9)).stop == merge_result::stop_cause::none);
+  CHECK_FALSE(env.merge(make_update(1, state::left, 0, 9)).successor_epoch);
   CHECK(env.gossip.broadcasts().contains({1}));  // the node announces its current run to correct the report
   // The node is still running, because `merge` only reports that the node must stop. The `swim` class is what
   // stops it.
@@ -80,7 +80,7 @@ TEST_CASE("local-only updates are not rebroadcast and a missing registration is 
   env.add_peers(3);
   const update_source local_only{channel::stream, propagation_mode::local_only, identity_of(3),
                                  address_of(3)};
-  env.merger.merge(make_update(7), local_only, env.detector, env.context());
+  merge_update(make_update(7), local_only, env.detector, env.context());
   CHECK(env.table.find({7}) != nullptr);
   CHECK_FALSE(env.gossip.broadcasts().contains({7}));
   auto version_only = make_update(8);
@@ -98,7 +98,7 @@ TEST_CASE("a tombstone updates a known member and is only stored for an unknown 
   env.add_peers(4);
   const update_source source{channel::stream, propagation_mode::rebroadcast, identity_of(3), address_of(3)};
   const auto apply_tombstone = [&](const sync_digest& tombstone) {
-    return env.merger.merge_tombstone(tombstone, source, env.detector, env.context());
+    return membership::merge_tombstone(tombstone, source, env.detector, env.context());
   };
   apply_tombstone({identity_of(77), 3, 0, state::dead});
   CHECK(env.table.find({77}) == nullptr);
@@ -114,12 +114,25 @@ TEST_CASE("a tombstone updates a known member and is only stored for an unknown 
   CHECK(env.state_of(4) == state::left);
 }
 
+TEST_CASE("a death is accepted only after the suspect has had the minimum timeout to refute") {
+  merger_fixture env;
+  env.add_peers(9);
+  env.merge(make_report(2, state::suspect, 3), 3);
+  env.now += 1999ms;
+  env.merge(make_report(2, state::dead, 4), 4);
+  CHECK(env.state_of(2) == state::suspect);
+  env.now += 1ms;
+  env.merge(make_report(2, state::dead, 4), 4);
+  CHECK(env.state_of(2) == state::dead);
+}
+
 TEST_CASE("a death is accepted only from two different senders") {
   merger_fixture env;
   env.add_peers(9);
   env.merge(make_report(2, state::dead, 3), 3);
   CHECK(env.state_of(2) == state::suspect);
   CHECK(env.table.find_report({2})->death_sender == node_id{3});
+  env.now += 2s;
   env.merge(make_report(2, state::dead, 3), 3);
   CHECK(env.state_of(2) == state::suspect);
   // A report from a second member does not confirm the death if that member is itself unhealthy (health score
@@ -167,6 +180,7 @@ TEST_CASE("a reported death starts as a suspicion and a sync never confirms it")
   env.add_peers(6);
   env.gossip(3, {make_report(2, state::dead, 3)});
   CHECK(env.state_of(2) == state::suspect);
+  env.run(4s);
   env.sync_from(3, {make_update(3), make_report(2, state::dead, 3), make_report(4, state::dead, 3)});
   CHECK(env.state_of(2) == state::suspect);
   CHECK(env.state_of(4) == state::suspect);

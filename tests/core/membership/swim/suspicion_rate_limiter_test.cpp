@@ -36,6 +36,4 @@ TEST_CASE("suspicions from one reporter beyond its limit per protocol period are
   env.run(1100ms);
   env.gossip(3, {make_report(14, state::suspect, 3)});
   CHECK(env.state_of(14) == state::suspect);
-  suspicion_rate_limiter unlimited(0, 1s);
-  for (int i = 0; i < 1000; ++i) CHECK(unlimited.admit({1}, time_point{}));
 }

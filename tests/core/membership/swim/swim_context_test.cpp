@@ -22,8 +22,6 @@ TEST_CASE("every packet identifies its sender and only pings and acks carry the 
   }
   CHECK(context.make_ping(identity_of(2)).sequence == 1000);
   CHECK(context.make_ping(identity_of(2)).sequence == 1001);
-  env.settings.digests = false;
-  CHECK(context.make_packet(packet_kind::ping).digest == 0);
 }
 
 TEST_CASE("a packet to a suspect or dead or outdated member starts with that member's state") {
@@ -41,14 +39,11 @@ TEST_CASE("a packet to a suspect or dead or outdated member starts with that mem
   CHECK_FALSE(context.must_notify(identity_of(1, 9)));
   context.broadcast(env.record_of(5), broadcast_priority::join, update_content::version_only);
   auto gossip = context.make_packet(packet_kind::gossip);
-  context.add_updates(gossip, identity_of(2));
+  context.add_updates(gossip, identity_of(2), env.settings.max_packet_bytes);
   REQUIRE(gossip.updates.size() == 2);
   CHECK(gossip.receiver == identity_of(2));
   CHECK(gossip.updates[0].state == state::suspect);
   CHECK(gossip.updates[1].subject == identity_of(5));
-  env.settings.notify_suspect_first = false;
-  CHECK_FALSE(context.must_notify(identity_of(2)));
-  CHECK(context.must_notify(identity_of(3)));
 }
 
 TEST_CASE("a notification carries queued broadcasts only if piggybacking is requested") {
@@ -119,8 +114,7 @@ TEST_CASE("a ping to a suspect carries the suspicion as its first update") {
 TEST_CASE("a dead member that sends a ping is notified of its death in the ack") {
   swim_fixture env;
   env.add_peers(6);
-  env.gossip(3, {make_report(2, state::suspect, 3)});
-  env.gossip(3, {make_report(2, state::dead, 3)});
+  env.report_dead({2}, 3);
   env.take_actions();
   env.ping(2);
   const auto acks = sent_packets(env.take_actions(), packet_kind::ack);

@@ -130,6 +130,14 @@ struct swim_fixture {
     }
   }
 
+  /// Makes `reporter` gossip that the `subjects` are suspect and, after the minimum timeout, that they are
+  /// dead.
+  void report_dead(const std::vector<std::uint64_t>& subjects, std::uint64_t reporter) {
+    for (const auto subject : subjects) gossip(reporter, {make_report(subject, state::suspect, reporter)});
+    run(suspicion_bounds_for(settings, node.members().size()).min_timeout);
+    for (const auto subject : subjects) gossip(reporter, {make_report(subject, state::dead, reporter)});
+  }
+
   state state_of(std::uint64_t peer) const { return node.members().find({peer})->state; }
   bool has_member(std::uint64_t peer) const { return node.members().contains({peer}); }
 };

@@ -31,7 +31,7 @@ TEST_CASE("the ack to a non-member is no larger than its ping") {
   swim_fixture env;
   std::vector<update> updates;
   for (std::uint64_t peer = 10; peer < 40; ++peer) updates.push_back(make_update(peer));
-  env.gossip(2, {make_update(2)});
+  env.add_peers(2);
   env.gossip(2, updates);
   (void)env.take_actions();
   const auto ack_size_for = [&](std::uint64_t peer) {

@@ -47,7 +47,7 @@ TEST_CASE("a node that just joined runs three extra syncs unless a peer's digest
   CHECK(count_syncs_after_join(true) == 1);
 }
 
-TEST_CASE("a sync takes ten digest mismatches while broadcasts are queued and digests are enabled") {
+TEST_CASE("a sync takes ten digest mismatches while broadcasts are queued") {
   component_fixture env;
   env.add_peers(9);
   env.context().broadcast(env.record_of(2), broadcast_priority::join, update_content::version_only);
@@ -56,10 +56,6 @@ TEST_CASE("a sync takes ten digest mismatches while broadcasts are queued and di
   CHECK(env.out.syncs.empty());
   schedule.compare_digest(7, address_of(3), env.context());
   CHECK(env.take_actions().syncs.size() == 1);
-  env.settings.digests = false;
-  env.now += 10s;
-  for (int i = 0; i < 20; ++i) schedule.compare_digest(7, address_of(3), env.context());
-  CHECK(env.out.syncs.empty());
 }
 
 TEST_CASE("one digest mismatch triggers a sync after a failed sync but not after a successful one") {

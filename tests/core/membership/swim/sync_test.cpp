@@ -37,76 +37,34 @@ update make_registered_update(std::uint64_t node, std::uint64_t version) {
 
 /// A minimal member list for testing the state exchange (sync). It merges updates using only the rules in
 /// precedence.hpp.
-class simple_view final : public sync_view {
+class simple_view : public member_table {
  public:
-  explicit simple_view(std::uint64_t node) : self(identity_of(node)) {}
-
-  identity self;
-  std::map<node_id, update> members;
-  std::map<node_id, claim> tombstones;
+  explicit simple_view(std::uint64_t node) : member_table(identity_of(node), max_members) {}
 
   void merge(const update& incoming) {
     const auto node = incoming.subject.node;
-    const claim incoming_claim{incoming.subject.epoch, incoming.incarnation, incoming.state};
-    if (const auto tombstone = tombstones.find(node); tombstone != tombstones.end()) {
-      if (!supersedes(incoming_claim, tombstone->second)) return;
-      tombstones.erase(tombstone);
-    }
-    const auto found = members.find(node);
-    if (found == members.end()) {
-      if (!is_live(incoming.state)) return void(tombstones[node] = incoming_claim);
-      members[node] = incoming;
-      return digest_.add(*find(node));
-    }
-    auto& current = found->second;
-    digest_.remove(*find(node));
-    const bool has_restarted = current.subject != incoming.subject;
-    auto latest_registration = has_restarted ? nullptr : current.registration;
-    if (incoming.registration && incoming.subject.epoch >= current.subject.epoch &&
-        (!latest_registration || latest_registration->version < incoming.registration->version))
-      latest_registration = incoming.registration;
-    if (supersedes(incoming_claim, {current.subject.epoch, current.incarnation, current.state}))
-      current = incoming;
-    if (current.subject == incoming.subject) current.registration = latest_registration;
-    current.registration_version = current.registration ? current.registration->version : 0;
-    digest_.add(*find(node));
+    if (forgotten().is_stale(node, claim_of(incoming))) return;
+    auto* record = find(node);
+    if (record == nullptr && !is_live(incoming.state)) return forgotten().add(node, claim_of(incoming));
+    if (record == nullptr)
+      record = &insert({.id = incoming.subject, .attributes = incoming.attributes}, random_);
+    const bool is_newer = supersedes(claim_of(incoming), claim_of(*record));
+    modify(*record, [&](member_record& edited) {
+      if (is_newer && std::exchange(edited.id, incoming.subject) != incoming.subject)
+        edited.registration.reset();
+      if (is_newer) edited.incarnation = static_cast<std::uint32_t>(incoming.incarnation);
+      if (edited.id == incoming.subject && incoming.registration &&
+          incoming.registration->version > edited.registration_version())
+        edited.registration = incoming.registration;
+    });
+    if (is_newer) set_state(*record, incoming.state, {}, random_, {});
   }
   void merge_tombstone(const sync_digest& departed) {
-    if (const auto found = members.find(departed.subject.node); found != members.end()) {
-      auto incoming = found->second;
-      incoming.subject = departed.subject;
-      incoming.incarnation = departed.incarnation;
-      incoming.state = departed.state;
-      return merge(incoming);
-    }
-    tombstones[departed.subject.node] = {departed.subject.epoch, departed.incarnation, departed.state};
-  }
-
-  const view_digest& digest() const override { return digest_; }
-  std::size_t size() const override { return members.size(); }
-  std::optional<sync_digest> find(node_id node) const override {
-    const auto found = members.find(node);
-    if (found == members.end()) return std::nullopt;
-    const auto& current = found->second;
-    return sync_digest{current.subject, current.incarnation,
-                       current.registration ? current.registration->version : 0, current.state};
-  }
-  void for_each(const std::function<void(const sync_digest&)>& visit) const override {
-    for (const auto& [node, current] : members) visit(*find(node));
-  }
-  std::optional<claim> tombstone_of(node_id node) const override {
-    const auto found = tombstones.find(node);
-    return found == tombstones.end() ? std::nullopt : std::optional(found->second);
-  }
-  update update_of(node_id node, with_registration include) const override {
-    auto member_update = members.at(node);
-    if (include == with_registration::no || !is_live(member_update.state))
-      member_update.registration = nullptr;
-    return member_update;
+    merge({.subject = departed.subject, .incarnation = departed.incarnation, .state = departed.state});
   }
 
  private:
-  view_digest digest_;
+  random_source random_{1};
 };
 
 struct sync_cost {
@@ -117,8 +75,8 @@ struct sync_cost {
 /// test fails if either side rejects a message.
 sync_cost run_sync(simple_view& initiator, simple_view& responder) {
   using side = sync_session::side;
-  sync_session initiator_session(side::initiator, initiator.self, {}, max_members);
-  sync_session responder_session(side::responder, responder.self, {}, max_members);
+  sync_session initiator_session(side::initiator, initiator, {}, max_members);
+  sync_session responder_session(side::responder, responder, {}, max_members);
   sync_cost cost;
   std::optional<sync_message> in_flight = initiator_session.open(initiator, 0);
   for (bool to_responder = true; in_flight; to_responder = !to_responder) {
@@ -148,12 +106,12 @@ void check_agreement(const simple_view& left, const simple_view& right) {
   CHECK(left.digest().total() == right.digest().total());
   std::size_t mismatches = 0;
   for (const auto* view : {&left, &right})
-    for (const auto& [node, current] : view->members) {
+    for (const auto& current : view->members()) {
       if (!is_live(current.state)) continue;
-      const auto left_digest = left.find(node), right_digest = right.find(node);
-      const bool is_equal = left_digest && right_digest &&
-                            member_hash(*left_digest) == member_hash(*right_digest) &&
-                            left.members.at(node).attributes->name == right.members.at(node).attributes->name;
+      const auto* const other = (view == &left ? right : left).find(current.id.node);
+      const bool is_equal = other != nullptr &&
+                            member_hash(digest_of(current)) == member_hash(digest_of(*other)) &&
+                            current.attributes->name == other->attributes->name;
       mismatches += is_equal ? 0 : 1;
     }
   CHECK(mismatches == 0);
@@ -248,11 +206,11 @@ TEST_CASE("node ids crafted to collide in one bucket cannot push a message over 
 TEST_CASE("an out-of-order or out-of-bounds sync message is rejected with a specific error") {
   simple_view view(1);
   for (std::uint64_t node = 1; node <= 100; ++node) view.merge(make_update(node));
-  sync_message opening = sync_session(sync_session::side::initiator, identity_of(2), {}, 50).open(view, 0);
+  sync_message opening = sync_session(sync_session::side::initiator, simple_view(2), {}, 50).open(view, 0);
   sync_message turn;
   turn.from = identity_of(3);
   const auto first_error = [&](sync_session::side side, const std::vector<sync_message>& messages) {
-    sync_session session(side, identity_of(1), {}, 50);
+    sync_session session(side, view, {}, 50);
     if (side == sync_session::side::initiator) (void)session.open(view, 0);
     for (const auto& message : messages) {
       const auto admitted = session.admit(message);
@@ -308,10 +266,10 @@ TEST_CASE("an out-of-order or out-of-bounds sync message is rejected with a spec
 
 TEST_CASE("a sync accepts neither an anonymous peer nor the messages of a subscription") {
   const simple_view view(1);
-  sync_session responder(sync_session::side::responder, identity_of(1), {}, 50);
+  sync_session responder(sync_session::side::responder, view, {}, 50);
   CHECK_FALSE(responder.admit({.kind = sync_kind::open, .log2_buckets = 4}));
   for (const auto kind : {sync_kind::subscribe, sync_kind::list, sync_kind::changes}) {
-    sync_session initiator(sync_session::side::initiator, identity_of(1), {}, 50);
+    sync_session initiator(sync_session::side::initiator, view, {}, 50);
     (void)initiator.open(view, 0);
     CHECK_FALSE(initiator.admit({.kind = kind, .from = identity_of(2)}));
     CHECK_FALSE(responder.admit({.kind = kind, .from = identity_of(2)}));

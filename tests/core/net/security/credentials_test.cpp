@@ -137,7 +137,7 @@ TEST_CASE("a mismatched or exposed key and a world-writable CA file are rejected
   CHECK(fails_with("ca.crt has mode 0446"));
   fs::permissions(files.key, fs::perms::others_read, fs::perm_options::add);
   CHECK(fails_with("tls.key has mode 0404"));
-  CHECK(read_credentials_file(leaf.key_pem).error().message.find("PRIVATE") == std::string::npos);
+  CHECK(read_credentials({leaf.key_pem}).error().message.find("PRIVATE") == std::string::npos);
 }
 
 }  // namespace troupe::security

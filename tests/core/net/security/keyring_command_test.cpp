@@ -1,10 +1,9 @@
-#include "net/security/keyring_command.hpp"
-
 #include <string>
 
 #include <doctest/doctest.h>
 
 #include "core/net/security/keys_fixture.hpp"
+#include "net/security/keyring.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

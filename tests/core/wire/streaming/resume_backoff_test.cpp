@@ -1,7 +1,7 @@
 // Tests the exponential backoff between attempts to resume a stream.
-#include "wire/streaming/resume_backoff.hpp"
-
 #include <doctest/doctest.h>
+
+#include "wire/streaming/resumption_policy.hpp"
 
 using namespace troupe;
 using streaming::resume_backoff;

@@ -40,8 +40,7 @@ server::server(const server_model& model, server_index index, std::uint32_t rout
 void server::reset_admission() {
   controller_ = admission::admission_controller(unused_seed);
   service_ = admission::service_admission(admission_options_for(*model_, index_));
-  service_.lifecycle().on_launch({});
-  service_.lifecycle().on_ready();
+  service_.phase = admission::service_phase::serving;
   queue_ = admission::request_queue(admission_options_for(*model_, index_));
 }
 

@@ -41,7 +41,6 @@ cluster::cluster(const cluster_options& options)
       network_(options.network, mix(options.seed + 1)),
       checker_(options.max_tracked_views) {
   if (network_.is_disturbed()) extend_disturbance(never);
-  if (options.ignore_violations) checker_.ignore_violations();
 }
 
 cluster::~cluster() = default;
@@ -92,7 +91,7 @@ fault_context cluster::fault_context_for(std::uint32_t observer) {
 void cluster::extend_disturbance(time_point until) {
   ever_disturbed_ = true;
   disturbed_until_ = std::max(disturbed_until_, until);
-  const auto bounds = membership::suspicion_bounds_for(options_.mode.options, nodes_.size());
+  const auto bounds = membership::suspicion_bounds_for(options_.protocol, nodes_.size());
   grace_period_ = 2 * bounds.max_timeout + 60s;
 }
 
@@ -287,7 +286,7 @@ void cluster::start_process(std::uint32_t node, disk disk_state, new_address add
   process.rate_limited_count = 0;
   process.policies = std::make_shared<policy_store>();
   process.protocol = std::make_unique<membership::swim>(
-      options_.mode.options, identity{process.id, {process.epoch}}, process.name, address_of(process.address),
+      options_.protocol, identity{process.id, {process.epoch}}, process.name, address_of(process.address),
       random_(), local_time(process), process.policies);
   checker_.on_start(node, process.protocol->self(), now_);
   checker_.set_isolated_since(node, network_.is_isolated(node) ? now_ : never);
@@ -337,7 +336,7 @@ void cluster::start_together(std::uint32_t node_count) {
   }
   // Let each node emit the batched events from its own startup first, so that it emits the join events from
   // `introduce_all` immediately. Otherwise all nodes would buffer those join events at the same time.
-  run(2 * options_.mode.options.event_interval + 1ms);
+  run(2 * options_.protocol.event_interval + 1ms);
   introduce_all();
 }
 
@@ -366,7 +365,7 @@ void cluster::introduce_all() {
     invoke(node, [&](membership::swim& protocol, time_point now, membership::actions& actions) {
       membership::sync_message opening;
       auto session = protocol.begin_sync(address_of(nodes_[other].address), opening);
-      session.rebroadcasts = false;
+      session.propagation = membership::propagation_mode::local_only;
       if (size() > 1) TROUPE_INVARIANT(protocol.receive_sync(session, full_state, now, actions));
       session.finish();
       protocol.end_sync(session);
@@ -454,21 +453,16 @@ void cluster::apply_policy(std::uint32_t node, const std::string& service, const
   });
 }
 
-/// Resumes a paused process. It reads its waiting packets and fires its overdue timers, in the order given by
-/// `after_pause`. Timers can come first in an implementation that runs them on a separate thread.
+/// Resumes a paused process. It reads its waiting packets and then fires its overdue timers.
 void cluster::resume(std::uint32_t node) {
   auto& process = nodes_[node];
   process.paused_until = {};
   const auto generation = process.generation;
-  const auto fire_timers = [&] {
-    if (process.generation == generation)
-      invoke(node, [](membership::swim& protocol, time_point now, membership::actions& actions) {
-        protocol.tick(now, actions);
-      });
-  };
-  if (options_.mode.after_pause == after_pause::timers_first) fire_timers();
   if (process.generation == generation && !is_stalled(process)) drain_socket(node);
-  if (options_.mode.after_pause == after_pause::reads_first) fire_timers();
+  if (process.generation == generation)
+    invoke(node, [](membership::swim& protocol, time_point now, membership::actions& actions) {
+      protocol.tick(now, actions);
+    });
 }
 
 void cluster::unblock(std::uint32_t node) {
@@ -505,7 +499,7 @@ void cluster::send_packet(std::uint32_t from, membership::actions::outgoing_pack
   std::size_t bytes = membership::packet_overhead_bytes;
   for (const auto& update : outgoing.payload.updates) bytes += size_bound(update);
   stats_.largest_packet = std::max(stats_.largest_packet, bytes);
-  if (bytes > options_.mode.options.max_packet_bytes)
+  if (bytes > options_.protocol.max_packet_bytes)
     checker_.report_violation(
         7, nodes_[from].name + " sent an oversized packet of " + std::to_string(bytes) + " bytes", now_);
   bytes += packet_envelope_bytes;
@@ -578,7 +572,7 @@ void cluster::deliver_packet(std::uint32_t slot, std::uint32_t to, invariant_che
   // The invariant checker verifies that a replayed packet causes no membership event. Skip that check if the
   // original packet never arrived. Also skip it if events are batched, because any packet may then flush
   // earlier events.
-  if (options_.mode.options.event_interval > duration{0} || !std::exchange(packet.was_delivered, true))
+  if (options_.protocol.event_interval > duration{0} || !std::exchange(packet.was_delivered, true))
     arrival_kind = invariant_checker::arrival::first;
   add_to_trace(static_cast<std::uint64_t>(now_.time_since_epoch().count()) ^
                static_cast<std::uint64_t>(packet.from) << 40 ^ static_cast<std::uint64_t>(to) << 20 ^

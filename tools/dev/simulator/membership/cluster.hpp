@@ -20,7 +20,6 @@
 #include "../event_queue.hpp"
 #include "invariant_checker.hpp"
 #include "membership/swim/swim.hpp"
-#include "modes.hpp"
 #include "network.hpp"
 #include "traffic_policy/policy_store.hpp"
 
@@ -30,12 +29,11 @@ namespace troupe::simulator {
 inline constexpr std::size_t packet_envelope_bytes = 28 + 40;
 
 struct cluster_options {
-  membership_mode mode;
+  membership::options protocol;
   network_conditions network;
   double skew = 0;
   std::uint32_t services = 1;
   std::size_t max_tracked_views = 2100;  // nodes whose member lists are checked; limits memory use
-  bool ignore_violations = false;        // if true, invariant violations do not stop the run
   std::uint64_t seed = 1;
 };
 

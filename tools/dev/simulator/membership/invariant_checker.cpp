@@ -45,8 +45,7 @@ std::optional<membership::state> invariant_checker::observed_state(std::uint32_t
 }
 
 void invariant_checker::report_violation(int invariant, std::string text, time_point now) {
-  if (!first_violation_ && !ignores_violations_)
-    first_violation_ = violation{invariant, std::move(text), now};
+  if (!first_violation_) first_violation_ = violation{invariant, std::move(text), now};
 }
 
 void invariant_checker::expect_crash_detected(std::uint32_t node, duration elapsed, time_point now) {

@@ -91,9 +91,6 @@ class invariant_checker {
   /// Checks that the member lists have converged. Reports a violation (of invariant 5) if any node's member
   /// list still differs from the true state of the cluster.
   void expect_convergence(duration elapsed, time_point now);
-  /// Stops recording violations. Used when simulating plain SWIM or memberlist, which are not expected to
-  /// keep Troupe's invariants.
-  void ignore_violations() { ignores_violations_ = true; }
 
   // --- Results -----------------------------------------------------------------------------------------
 
@@ -205,7 +202,6 @@ class invariant_checker {
   std::vector<propagation> propagations_;
   counters stats_;
   std::optional<violation> first_violation_;
-  bool ignores_violations_ = false;
 };
 
 }  // namespace troupe::simulator

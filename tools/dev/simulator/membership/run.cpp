@@ -50,10 +50,10 @@ const char* fault_name(fault_kind kind) {
 /// Applies a scenario's faults to a simulated cluster and collects the results.
 class scenario_runner {
  public:
-  scenario_runner(const cluster_scenario& config, const membership_mode& mode, std::uint64_t seed)
+  scenario_runner(const cluster_scenario& config, std::uint64_t seed)
       : config_(config),
         random_(mix(seed + 77)),
-        cluster_(options_for(config, mode, seed)),
+        cluster_(options_for(config, seed)),
         meter_(config, cluster_),
         start_time_(cluster_.now()) {}
 
@@ -81,17 +81,14 @@ class scenario_runner {
     time_point since{};
   };
 
-  static cluster_options options_for(const cluster_scenario& config, const membership_mode& mode,
-                                     std::uint64_t seed) {
-    cluster_options options{
-        .mode = mode, .network = config.network, .skew = config.skew, .services = config.services};
-    if (mode.name == "troupe")
-      options.mode.options = with_settings(options.mode.options, config.settings).value();
-    options.mode.options.max_members =
-        std::max<std::size_t>(options.mode.options.max_members, config.nodes + 16);
+  static cluster_options options_for(const cluster_scenario& config, std::uint64_t seed) {
+    cluster_options options{.protocol = with_settings({}, config.settings).value(),
+                            .network = config.network,
+                            .skew = config.skew,
+                            .services = config.services};
+    options.protocol.max_members = std::max<std::size_t>(options.protocol.max_members, config.nodes + 16);
     options.max_tracked_views =
         std::max<std::size_t>(config.nodes <= 2100 ? config.nodes : 64, has_churn(config) ? 1'000'000 : 0);
-    options.ignore_violations = mode.name != "troupe";
     options.seed = seed;
     return options;
   }
@@ -284,8 +281,8 @@ class scenario_runner {
   duration detection_bound() const { return detection_bound_for(running_count()); }
 
   duration detection_bound_for(std::size_t live) const {
-    const auto bounds = membership::suspicion_bounds_for(cluster_.options().mode.options, live);
-    const auto& timing = cluster_.options().mode.options;
+    const auto bounds = membership::suspicion_bounds_for(cluster_.options().protocol, live);
+    const auto& timing = cluster_.options().protocol;
     return from_seconds((to_seconds(bounds.max_timeout) + 20 * to_seconds(timing.probe_interval)) *
                         (1 + config_.skew)) +
            timing.death_batch_window + 10s;
@@ -398,9 +395,8 @@ class scenario_runner {
 
 }  // namespace
 
-cluster_outcome run_scenario(const cluster_scenario& config, const membership_mode& mode,
-                             std::uint64_t seed) {
-  return scenario_runner(config, mode, seed).run();
+cluster_outcome run_scenario(const cluster_scenario& config, std::uint64_t seed) {
+  return scenario_runner(config, seed).run();
 }
 
 void add_quantiles(const std::map<std::string, std::vector<double>>& samples,

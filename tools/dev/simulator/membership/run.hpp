@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "cluster.hpp"
-#include "modes.hpp"
 #include "scenario.hpp"
+#include "settings.hpp"
 
 namespace troupe::simulator {
 
@@ -32,9 +32,8 @@ struct cluster_outcome {
   std::uint64_t trace_hash = 0;
 };
 
-/// Simulates the scenario once with the protocol variant `mode`. The option overrides in `config.settings`
-/// apply only if `mode` is "troupe".
-cluster_outcome run_scenario(const cluster_scenario& config, const membership_mode& mode, std::uint64_t seed);
+/// Simulates the scenario once.
+cluster_outcome run_scenario(const cluster_scenario& config, std::uint64_t seed);
 
 /// For each sample set NAME, adds NAME_p50, NAME_p99 and NAME_max to `metrics`.
 void add_quantiles(const std::map<std::string, std::vector<double>>& samples,

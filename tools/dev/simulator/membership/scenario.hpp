@@ -90,7 +90,6 @@ struct cluster_scenario {
   std::string title;
   std::string cell;
   double x = 0;
-  std::vector<std::string> modes{"troupe"};  // the protocol variants to compare
   std::vector<std::string> metrics;
   std::vector<published_metric> published;
   std::vector<threshold> thresholds;
@@ -104,7 +103,7 @@ struct cluster_scenario {
   double skew = 0;             // clock rates range from 1 - skew to 1 + skew
   network_conditions network;
   std::vector<fault> faults;
-  std::map<std::string, double> settings;  // option overrides for Troupe only; durations in seconds
+  std::map<std::string, double> settings;  // option overrides; durations in seconds
 
   duration run_duration = 60s;
   duration settle = 60s;   // extra time for member lists to converge; 0 disables the check

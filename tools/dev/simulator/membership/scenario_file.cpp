@@ -4,8 +4,8 @@
 
 #include "../scenario_files.hpp"
 #include "load/scenario_reader.hpp"
-#include "modes.hpp"
 #include "scenario.hpp"
+#include "settings.hpp"
 
 namespace troupe::simulator {
 
@@ -91,21 +91,11 @@ void read_published(section& reader, std::vector<published_metric>& published) {
   published.push_back(std::move(entry));
 }
 
-void read_modes(section& reader, std::vector<std::string>& modes) {
-  reader.read_strings("modes", modes);
-  if (modes.empty())
-    reader.report_error("'modes' must not be empty; for example, write modes = [\"troupe\"]");
-  for (const auto& mode : modes)
-    if (!find_mode(mode))
-      reader.report_error("unknown mode '" + mode + "'; valid modes are troupe, memberlist and swim");
-}
-
 cluster_scenario read_cluster_cell(section& reader) {
   cluster_scenario config;
   reader.read_string("title", config.title);
   reader.read_string("covered_by", config.covered_by);
   reader.read_string("remark", config.remark);
-  read_modes(reader, config.modes);
   reader.read_strings("metrics", config.metrics);
   reader.read_count("nodes", config.nodes, 1, static_cast<std::uint32_t>(max_scenario_nodes));
   reader.read_enum("start", config.start, start_mode_names);
@@ -125,6 +115,9 @@ cluster_scenario read_cluster_cell(section& reader) {
   reader.for_each_table("published", [&](section& table) { read_published(table, config.published); });
   reader.for_each_table(
       "threshold", [&](section& table) { config.thresholds.push_back(read_threshold(table, "troupe")); });
+  for (const auto& spec : config.thresholds)
+    if (!spec.baseline.empty() && spec.baseline != "troupe" && spec.baseline != "published")
+      reader.report_error("unknown baseline '" + spec.baseline + "'; use troupe or published");
   reader.check_unknown_keys();
   return config;
 }

@@ -18,7 +18,7 @@ namespace {
 constexpr std::uint32_t max_parallel_nodes = 4000;
 
 struct trial_job {
-  std::size_t cell = 0, mode = 0, seed = 0;
+  std::size_t cell = 0, seed = 0;
 };
 
 std::string describe_violation(const violation& failure) {
@@ -26,7 +26,7 @@ std::string describe_violation(const violation& failure) {
          format_duration(failure.at.time_since_epoch() - 1h) + ": " + failure.text;
 }
 
-void aggregate_outcomes(mode_result& aggregate, std::vector<cluster_outcome>& outcomes,
+void aggregate_outcomes(trial_result& aggregate, std::vector<cluster_outcome>& outcomes,
                         const std::vector<std::uint64_t>& seeds) {
   std::map<std::string, std::vector<double>> samples;
   for (std::size_t k = 0; k < outcomes.size(); ++k) {
@@ -53,32 +53,21 @@ std::optional<double> trial_result::find_metric(const std::string& subject, cons
       if (published.metric == name) return published.value;
     return std::nullopt;
   }
-  for (const auto& mode : modes) {
-    const auto found = mode.metrics.find(name);
-    if (mode.mode == subject && found != mode.metrics.end()) return found->second;
-  }
-  return std::nullopt;
+  const auto found = metrics.find(name);
+  return subject == "troupe" && found != metrics.end() ? std::optional(found->second) : std::nullopt;
 }
 
 std::vector<trial_result> run_trials(std::vector<cluster_scenario> cells, const trial_options& options) {
   std::vector<trial_result> results;
   std::vector<trial_job> jobs;
-  std::vector<std::vector<std::vector<cluster_outcome>>> outcomes;
+  std::vector<std::vector<cluster_outcome>> outcomes;
   std::vector<std::vector<std::uint64_t>> seeds;
   for (auto& config : cells) {
     for (const auto& [name, value] : options.settings) config.settings[name] = value;
     trial_result cell{std::move(config), {}};
     seeds.push_back(cell.config.seed > 0 ? std::vector{cell.config.seed} : options.seeds);
-    auto& cell_outcomes = outcomes.emplace_back();
-    for (const auto& mode : cell.config.modes) {
-      const bool is_selected = options.modes.empty() || std::find(options.modes.begin(), options.modes.end(),
-                                                                  mode) != options.modes.end();
-      if (!is_selected || !cell.config.covered_by.empty()) continue;
-      for (std::size_t k = 0; k < seeds.back().size(); ++k)
-        jobs.push_back({results.size(), cell.modes.size(), k});
-      cell_outcomes.emplace_back(seeds.back().size());
-      cell.modes.push_back({.mode = mode});
-    }
+    outcomes.emplace_back(cell.config.covered_by.empty() ? seeds.back().size() : 0);
+    for (std::size_t k = 0; k < outcomes.back().size(); ++k) jobs.push_back({results.size(), k});
     results.push_back(std::move(cell));
   }
   // Jobs that need a lot of memory or measure CPU time run first, one at a time. The rest run in parallel,
@@ -96,30 +85,23 @@ std::vector<trial_result> run_trials(std::vector<cluster_scenario> cells, const 
   progress bar(jobs.size());
   const auto run_job = [&](const trial_job& entry) {
     const auto& cell = results[entry.cell];
-    const auto& mode = cell.modes[entry.mode].mode;
-    outcomes[entry.cell][entry.mode][entry.seed] =
-        run_scenario(cell.config, *find_mode(mode), seeds[entry.cell][entry.seed]);
-    bar.advance(cell.config.file + " " + cell.config.cell + " " + mode);
+    outcomes[entry.cell][entry.seed] = run_scenario(cell.config, seeds[entry.cell][entry.seed]);
+    bar.advance(cell.config.file + " " + cell.config.cell);
   };
   std::for_each(jobs.begin(), first_parallel, run_job);
   for_each_in_parallel(
       static_cast<std::size_t>(jobs.end() - first_parallel), options.threads,
       [&](std::size_t index) { run_job(first_parallel[static_cast<std::ptrdiff_t>(index)]); });
   for (std::size_t c = 0; c < results.size(); ++c)
-    for (std::size_t m = 0; m < results[c].modes.size(); ++m)
-      aggregate_outcomes(results[c].modes[m], outcomes[c][m], seeds[c]);
+    if (!outcomes[c].empty()) aggregate_outcomes(results[c], outcomes[c], seeds[c]);
   return results;
 }
 
 std::string describe_first_violation(const std::vector<trial_result>& results) {
   for (const auto& cell : results)
-    for (const auto& mode : cell.modes) {
-      if (!mode.first_violation) continue;
-      auto replay = cell.config;
-      replay.seed = mode.violation_seed;
-      return cell.config.file + " " + cell.config.cell + ", seed " + std::to_string(mode.violation_seed) +
-             ", " + describe_violation(*mode.first_violation) + "\n";
-    }
+    if (cell.first_violation)
+      return cell.config.file + " " + cell.config.cell + ", seed " + std::to_string(cell.violation_seed) +
+             ", " + describe_violation(*cell.first_violation) + "\n";
   return {};
 }
 
@@ -129,12 +111,11 @@ schedules_result run_schedules(std::uint64_t first_seed, std::uint64_t count, un
   std::mutex mutex;
   std::atomic<std::uint64_t> failing_seed{~std::uint64_t{0}};
   std::string failure_text;
-  const auto mode = *find_mode("troupe");
   for_each_in_parallel(count, threads, [&](std::size_t index) {
     const auto seed = first_seed + index;
     if (seed > failing_seed) return;
     const auto schedule = random_schedule(seed);
-    const auto run_outcome = run_scenario(schedule, mode, seed);
+    const auto run_outcome = run_scenario(schedule, seed);
     const std::lock_guard lock(mutex);
     ++summary.runs;
     for (const auto& [name, number] : run_outcome.fired_faults) summary.fired_faults[name] += number;
@@ -146,9 +127,9 @@ schedules_result run_schedules(std::uint64_t first_seed, std::uint64_t count, un
   });
   if (failing_seed == ~std::uint64_t{0}) return summary;
   summary.failing = shrink(random_schedule(failing_seed), [&](const cluster_scenario& smaller) {
-    return run_scenario(smaller, mode, failing_seed).first_violation.has_value();
+    return run_scenario(smaller, failing_seed).first_violation.has_value();
   });
-  const auto minimized_outcome = run_scenario(*summary.failing, mode, failing_seed);
+  const auto minimized_outcome = run_scenario(*summary.failing, failing_seed);
   summary.failure_message = failure_text;
   if (minimized_outcome.first_violation)
     summary.failure_message += "\nminimized to " + std::to_string(summary.failing->nodes) + " nodes and " +

@@ -1,4 +1,4 @@
-// Runs membership scenarios with each protocol variant (mode) and random seed, aggregates the results, and
+// Runs membership scenarios with each random seed, aggregates the results, and
 // reports them as a table, JSON or charts. Also runs batches of random fault schedules.
 #pragma once
 
@@ -15,16 +15,14 @@
 namespace troupe::simulator {
 
 struct trial_options {
-  std::vector<std::string> modes;  // the protocol variants to run; if empty, all that a scenario lists
   std::vector<std::uint64_t> seeds{1, 2, 3};
   std::map<std::string, double> settings;  // option overrides, applied on top of the scenario's
   unsigned threads = 2;
 };
 
-/// The results of one protocol variant in one scenario variant, aggregated over the runs with different
-/// random seeds.
-struct mode_result {
-  std::string mode;
+/// The results of one scenario variant, aggregated over the runs with different random seeds.
+struct trial_result {
+  cluster_scenario config;
   /// Each metric's median over the runs (one per random seed), plus quantiles of the samples of all runs
   /// combined.
   std::map<std::string, double> metrics;
@@ -33,13 +31,8 @@ struct mode_result {
   std::vector<second_sample> time_series;  // from the run with the first random seed
   std::optional<violation> first_violation;
   std::uint64_t violation_seed = 0;
-};
 
-struct trial_result {
-  cluster_scenario config;
-  std::vector<mode_result> modes;
-
-  /// Returns the metric `name` for the protocol variant `subject`, or the value from the literature if
+  /// Returns the metric `name` if `subject` is "troupe", or the value from the literature if
   /// `subject` is "published". Returns nullopt if there is no such value.
   std::optional<double> find_metric(const std::string& subject, const std::string& name) const;
 };

@@ -21,14 +21,6 @@ std::vector<std::vector<const trial_result*>> group_by_file(const std::vector<tr
   return files;
 }
 
-std::vector<std::string> mode_names(const std::vector<const trial_result*>& cells) {
-  std::vector<std::string> names;
-  for (const auto* cell : cells)
-    for (const auto& mode : cell->modes)
-      if (std::find(names.begin(), names.end(), mode.mode) == names.end()) names.push_back(mode.mode);
-  return names;
-}
-
 /// A metric named "sum of X" is the sum of the metric X over all variants of a scenario.
 constexpr std::string_view sum_prefix = "sum of ";
 
@@ -78,11 +70,10 @@ std::string threshold_lines(const std::vector<const trial_result*>& cells) {
               (cell->config.cell.empty() || is_sum(spec.metric) ? "" : cell->config.cell + ": ") +
               check.text + "\n";
     }
-    for (const auto& mode : cell->modes)
-      if (mode.first_violation)
-        text += "  violated: " + (cell->config.cell.empty() ? "" : cell->config.cell + ": ") + "invariant " +
-                std::to_string(mode.first_violation->invariant) + " with seed " +
-                std::to_string(mode.violation_seed) + ": " + mode.first_violation->text + "\n";
+    if (cell->first_violation)
+      text += "  violated: " + (cell->config.cell.empty() ? "" : cell->config.cell + ": ") + "invariant " +
+              std::to_string(cell->first_violation->invariant) + " with seed " +
+              std::to_string(cell->violation_seed) + ": " + cell->first_violation->text + "\n";
   }
   return text;
 }
@@ -90,9 +81,7 @@ std::string threshold_lines(const std::vector<const trial_result*>& cells) {
 std::string fired_faults_line(const std::vector<const trial_result*>& cells) {
   std::map<std::string, std::uint64_t> totals;
   for (const auto* cell : cells)
-    for (const auto& mode : cell->modes)
-      if (mode.mode == "troupe")
-        for (const auto& [name, count] : mode.fired_faults) totals[name] += count;
+    for (const auto& [name, count] : cell->fired_faults) totals[name] += count;
   std::string text;
   for (const auto& [name, count] : totals)
     text += (text.empty() ? "" : ", ") + name + " " + std::to_string(count);
@@ -123,14 +112,10 @@ curve metric_curve(const std::vector<const trial_result*>& cells, const std::str
 }
 
 chart time_series_chart(const trial_result& cell, const char* label, double second_sample::*metric) {
-  chart plot{cell.config.title, "seconds", label, axis_scale::linear, {}};
-  for (const auto& mode : cell.modes) {
-    curve series{mode.mode, {}};
-    for (std::size_t k = 0; k < mode.time_series.size(); ++k)
-      series.points.emplace_back(static_cast<double>(k + 1), mode.time_series[k].*metric);
-    plot.curves.push_back(std::move(series));
-  }
-  return plot;
+  curve series{"troupe", {}};
+  for (std::size_t k = 0; k < cell.time_series.size(); ++k)
+    series.points.emplace_back(static_cast<double>(k + 1), cell.time_series[k].*metric);
+  return {cell.config.title, "seconds", label, axis_scale::linear, {series}};
 }
 
 }  // namespace
@@ -144,17 +129,13 @@ std::string format_comparison(const std::vector<trial_result>& results) {
       text += "  covered by " + config.covered_by + "\n" + footnote_lines(cells) + "\n";
       continue;
     }
-    const auto modes = mode_names(cells);
-    table_rows lines{{""}};
-    lines.front().insert(lines.front().end(), modes.begin(), modes.end());
-    lines.front().insert(lines.front().end(), {"published", "troupe/published"});
+    table_rows lines{{"", "troupe", "published", "troupe/published"}};
     for (const auto* cell : cells)
       for (const auto& metric : cell->config.metrics) {
         if (is_sum(metric) && cell != cells.back()) continue;
         const bool has_cell_prefix = !cell->config.cell.empty() && !is_sum(metric);
         lines.push_back({(has_cell_prefix ? cell->config.cell + ": " : "") + metric});
-        for (const auto& mode : modes)
-          lines.back().push_back(format_number(metric_in(cells, *cell, mode, metric)));
+        lines.back().push_back(format_number(metric_in(cells, *cell, "troupe", metric)));
         const auto published = cell->find_metric("published", metric);
         lines.back().push_back(format_number(published));
         lines.back().push_back(format_number(ratio(metric_in(cells, *cell, "troupe", metric), published)));
@@ -177,16 +158,13 @@ std::string format_comparison_json(const std::vector<trial_result>& results, con
       cell_json["title"] = cell->config.title;
       cell_json["cell"] = cell->config.cell;
       if (!cell->config.covered_by.empty()) cell_json["shown_by"] = cell->config.covered_by;
-      for (const auto& mode : cell->modes) {
-        auto& mode_json = cell_json["modes"][mode.mode];
-        mode_json["metrics"] = mode.metrics;
-        mode_json["by_seed"] = mode.by_seed;
-        mode_json["fired"] = mode.fired_faults;
-        if (mode.first_violation)
-          mode_json["broken"] = {{"rule", mode.first_violation->invariant},
-                                 {"seed", mode.violation_seed},
-                                 {"text", mode.first_violation->text}};
-      }
+      cell_json["metrics"] = cell->metrics;
+      cell_json["by_seed"] = cell->by_seed;
+      cell_json["fired"] = cell->fired_faults;
+      if (cell->first_violation)
+        cell_json["broken"] = {{"rule", cell->first_violation->invariant},
+                               {"seed", cell->violation_seed},
+                               {"text", cell->first_violation->text}};
       for (const auto& published : cell->config.published)
         cell_json["published"][published.metric] = {{"value", published.value}, {"source", published.source}};
       for (const auto& spec : cell->config.thresholds) {
@@ -209,7 +187,7 @@ result<void> write_charts(const std::vector<trial_result>& results, const std::f
     if (x_values.size() > 1)
       for (const auto& metric : config.metrics) {
         chart plot{config.title, "", metric, axis_scale::linear, {}};
-        for (const auto& mode : mode_names(cells)) plot.curves.push_back(metric_curve(cells, mode, metric));
+        plot.curves.push_back(metric_curve(cells, "troupe", metric));
         const auto file = directory / (config.file + "_" + metric + ".svg");
         if (auto status = write_chart(plot, file); !status) return status;
       }
