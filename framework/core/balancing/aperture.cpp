@@ -14,11 +14,6 @@ aperture::aperture(std::uint32_t replicas, router_position place, std::uint32_t 
   size_ = std::min(replicas, std::max(target_size, router_spacing));
 }
 
-std::uint32_t aperture::at(std::uint32_t n) const {
-  const std::uint32_t until_wrap = replicas_ - first_;
-  return n < until_wrap ? first_ + n : n - until_wrap;
-}
-
 bool aperture::includes(std::uint32_t position) const {
   const std::uint32_t offset = position >= first_ ? position - first_ : position + (replicas_ - first_);
   return offset < size_;

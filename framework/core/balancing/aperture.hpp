@@ -37,9 +37,6 @@ class aperture {
   aperture(std::uint32_t replicas, router_position place, std::uint32_t target_size);
 
   std::uint32_t size() const { return size_; }
-  /// Returns the position, on the ring of all replicas, of the `n`th replica in the subset (window) that this
-  /// router uses. REQUIRES: `n < size()`.
-  std::uint32_t at(std::uint32_t n) const;
   /// Returns true if the replica at `position` on the ring of all replicas is in the subset (window) that
   /// this router uses. REQUIRES: `position` is less than the number of replicas.
   bool includes(std::uint32_t position) const;

@@ -8,7 +8,7 @@
 #include <algorithm>
 
 #include "balancing/options.hpp"
-#include "balancing/stats/decay.hpp"
+#include "balancing/stats/math.hpp"
 #include "balancing/stats/outcome_counts.hpp"
 #include "balancing/stats/pick_baseline.hpp"
 #include "balancing/stats/replica_stats.hpp"
@@ -126,13 +126,6 @@ inline void update_load(forecast& expected, const replica_stats& stats, const ou
   expected.cost = !stats.was_tried      ? baseline.p75_cost
                   : stats.has_responded ? cost
                                         : std::max(cost, baseline.p75_cost);
-}
-
-inline forecast make_forecast(const replica_stats& stats, const outcome_counts& counts,
-                              const pick_baseline& baseline, const options& settings) {
-  forecast expected{expected_speed(stats, baseline), counts.success_rate(baseline, settings)};
-  update_load(expected, stats, counts, baseline, settings);
-  return expected;
 }
 
 }  // namespace troupe::balancing

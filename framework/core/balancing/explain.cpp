@@ -13,16 +13,6 @@ namespace troupe::balancing {
 
 namespace {
 
-std::vector<term> terms_with_weights(const weights& term_weights, const term_values& values) {
-  std::vector<term> terms;
-  for (std::size_t t = 0; t < built_in_term_count; ++t) {
-    const auto kind = static_cast<score_term>(t);
-
-    terms.push_back({std::string(to_string(kind)), values[t], weight_of(term_weights, kind)});
-  }
-  return terms;
-}
-
 term_inputs term_inputs_of(const replica_estimates& estimates, replica_index i, const score_inputs& inputs) {
   return {.is_measured = !estimates.is_unmeasured(i),
           .latency = estimates.latency(i),
@@ -45,7 +35,8 @@ std::string exclusion_reason_of(const replica_table& table, replica_index i,
     return "unreachable: no connection, or the connection cannot accept more calls";
   if (table.has_flag(i, health_flag::unresponsive)) return "unresponsive: no response to keepalive pings";
   if (const health state = detector.state_of(i); state != health::healthy) {
-    std::string reason = std::string(to_string(state)) + ": " + std::string(detector.ejection_reason(i));
+    std::string reason =
+        (state == health::ejected ? "ejected: " : "probing: ") + std::string(detector.ejection_reason(i));
     if (detector.is_in_panic_mode())
       reason += " (ejection ignored because more than half of the replicas are ejected)";
     return reason;
@@ -67,15 +58,14 @@ std::vector<candidate> explain(const options& settings, const replica_table& tab
   std::vector<candidate> entries;
   for (replica_index i = 0; i < table.size(); ++i) {
     if (table.has_flag(i, health_flag::absent)) continue;
-    if (!table.has_flag(i, health_flag::unresponsive)) stats.expire_ejection(i, group, now);
+    if (!table.has_flag(i, health_flag::unresponsive)) stats.outliers(group).expire_ejection(i, now);
     const score_inputs inputs = estimates.inputs(i, estimates.forecast_of(i));
-    const term_values values = terms_of(inputs);
     const outlier_detector& detector = method.outliers();
     candidate entry;
     entry.node = table.info(i).node;
     entry.name = table.info(i).name;
     entry.address = table.info(i).address;
-    entry.terms = terms_with_weights(settings.weight, values);
+    entry.terms = describe_terms(settings.weight, terms_of(inputs), built_in_term_count);
     entry.terms.insert(entry.terms.end(), metrics[i].begin(), metrics[i].end());
     entry.inputs = term_inputs_of(estimates, i, inputs);
     for (const auto& part : entry.terms) entry.score += part.weight * part.value;

@@ -62,10 +62,7 @@ constexpr std::array balancing_tuning_table = {
     internal_option<&tuning::score_tolerance>("score_tolerance", at_least(0).below(1)),
     internal_option<&tuning::success_rate_request_volume>("success_rate_request_volume",
                                                           between(1, max_count)),
-    internal_option<&tuning::min_success_rate>("min_success_rate", above(0).up_to(1)),
-    internal_option<&tuning::success_rate_stdev_factor>("success_rate_stdev_factor", above(0)),
     internal_option<&tuning::slow_factor>("slow_factor", above(1)),
-    internal_option<&tuning::ejection_jitter>("ejection_jitter", at_least(0).below(1)),
 };
 static_assert(covers_all_members<tuning>(balancing_tuning_table));
 

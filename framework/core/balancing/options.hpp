@@ -34,18 +34,11 @@ struct tuning {
   /// Replicas whose load-balancing scores are within this tolerance of the best (lowest) score count as tied.
   double score_tolerance = .02;
 
-  /// A replica with at least `success_rate_request_volume` recorded outcomes is ejected if its success rate
-  /// meets two conditions. The rate must be below `min_success_rate`, and it must be
-  /// `success_rate_stdev_factor` standard deviations below that of the other replicas.
+  /// A replica needs this many recorded outcomes before it can be ejected for its success rate.
   std::uint32_t success_rate_request_volume = 20;
-  double min_success_rate = .8;
-  double success_rate_stdev_factor = 1.9;
   /// A replica is ejected if `consecutive_failures` responses in a row are this many times slower than
   /// expected.
   double slow_factor = 10;
-  /// The fraction by which ejection times vary randomly, so that routers do not all return to a replica at
-  /// once.
-  double ejection_jitter = .2;
 };
 
 struct options : balancing_options, tuning {

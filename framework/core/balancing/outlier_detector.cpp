@@ -10,23 +10,15 @@ namespace troupe::balancing {
 namespace {
 
 constexpr duration half_window = 15s;
+// An outlier's success rate is below this minimum, and this many standard deviations below that of its peers.
+constexpr double min_healthy_rate = .8, success_rate_stdev_factor = 1.9;
+// The fraction by which ejection times vary, so that routers do not all return to a replica at once.
+constexpr double ejection_jitter = .2;
 // A lower bound on the standard deviation of success rates. Smaller differences, such as 99.9% versus 99.8%,
 // are noise.
 constexpr double min_stdev = .05;
 
 }  // namespace
-
-std::string_view to_string(health value) {
-  switch (value) {
-    case health::healthy:
-      return "healthy";
-    case health::ejected:
-      return "ejected";
-    case health::probing:
-      return "probing";
-  }
-  return "?";
-}
 
 void outlier_detector::window::rotate(time_point now) {
   if (now - rotated_at < half_window) return;
@@ -67,45 +59,40 @@ bool outlier_detector::on_success(std::size_t index, time_point started, time_po
   replica.consecutive_failures = 0;
   replica.last_success_started = std::max(replica.last_success_started, started);
   replica.outcomes.record(true, now);
-  if (replica.state != health::probing || !replica.trial_in_flight || started < replica.trial_started)
-    return false;
+  if (!replica.is_trial(started)) return false;
   replica.state = health::healthy;
   replica.trial_in_flight = false;
-  replica.outcomes = window{};
-  replica.outcomes.rotated_at = now;
+  replica.outcomes = {.rotated_at = now};
   replica.consecutive_slow = 0;
   --unhealthy_count_;
   ++version_;
   return true;
 }
 
-void outlier_detector::on_latency(std::size_t index, speed response_speed, time_point now) {
+void outlier_detector::on_latency(std::size_t index, bool is_slow, time_point now) {
   entry& replica = entries_[index];
-  if (response_speed == speed::normal) {
+  if (!is_slow) {
     replica.consecutive_slow = 0;
-    last_normal_response_ = {now, index};
+    last_normal_at_ = now;
+    last_normal_replica_ = index;
     return;
   }
   if (++replica.consecutive_slow == 1) replica.slow_since = now;
   if (replica.state == health::healthy &&
       replica.consecutive_slow >= settings_->outlier_detection.consecutive_failures &&
-      last_normal_response_.is_from_peer_since(index, replica.slow_since))
-    eject(index, cause::slowness, now);
+      last_normal_replica_ != index && last_normal_at_ >= replica.slow_since)
+    eject(index, "much slower than other replicas", now);
 }
 
 void outlier_detector::on_failure(std::size_t index, time_point started, time_point now) {
   entry& replica = entries_[index];
   replica.outcomes.record(false, now);
   ++replica.consecutive_failures;
-  if (replica.state == health::probing && replica.trial_in_flight && started >= replica.trial_started) {
-    eject(index, cause::failed_trial, now);
-  } else if (replica.state == health::healthy) {
-    if (replica.consecutive_failures >= settings_->outlier_detection.consecutive_failures) {
-      eject(index, cause::failures, now);
-    } else if (is_outlier(index, now)) {
-      eject(index, cause::success_rate, now);
-    }
-  }
+  if (replica.state != health::healthy) return on_inconclusive(index, started, now);
+  if (replica.consecutive_failures >= settings_->outlier_detection.consecutive_failures)
+    eject(index, "too many consecutive failures", now);
+  else if (is_outlier(index, now))
+    eject(index, "success rate far below that of other replicas", now);
 }
 
 bool outlier_detector::excuse_timeout(std::size_t index, time_point started, time_point now) {
@@ -118,19 +105,19 @@ bool outlier_detector::excuse_timeout(std::size_t index, time_point started, tim
 }
 
 void outlier_detector::on_error_streak(std::size_t index, time_point started, time_point now) {
-  if (entries_[index].state == health::healthy) return eject(index, cause::application_errors, now);
+  if (entries_[index].state == health::healthy)
+    return eject(index, "returns only errors while other replicas succeed", now);
   on_inconclusive(index, started, now);
 }
 
 void outlier_detector::on_inconclusive(std::size_t index, time_point started, time_point now) {
-  const entry& replica = entries_[index];
-  if (replica.state == health::probing && replica.trial_in_flight && started >= replica.trial_started)
-    eject(index, cause::failed_trial, now);
+  if (entries_[index].is_trial(started))
+    eject(index, "the trial call that tested for recovery after the last ejection did not succeed", now);
 }
 
 void outlier_detector::repeat_trial(std::size_t index, time_point started) {
   entry& replica = entries_[index];
-  if (replica.state != health::probing || !replica.trial_in_flight || started < replica.trial_started) return;
+  if (!replica.is_trial(started)) return;
   replica.trial_in_flight = false;
   ++version_;
 }
@@ -139,13 +126,7 @@ void outlier_detector::expire_ejection(std::size_t index, time_point now) {
   entry& replica = entries_[index];
   if (replica.state != health::ejected || now < ejected_until(index)) return;
   replica.state = health::probing;
-  replica.trial_in_flight = false;
   ++version_;
-}
-
-bool outlier_detector::is_unhealthy_excluded(std::size_t index) const {
-  if (is_in_panic_mode()) return false;
-  return entries_[index].state == health::ejected || entries_[index].trial_in_flight;
 }
 
 time_point outlier_detector::next_expiry(time_point now) const {
@@ -163,7 +144,7 @@ time_point outlier_detector::next_expiry(time_point now) const {
 bool outlier_detector::is_outlier(std::size_t index, time_point now) {
   entry& replica = entries_[index];
   if (replica.outcomes.requests() < settings_->success_rate_request_volume ||
-      replica.outcomes.success_rate() >= settings_->min_success_rate)
+      replica.outcomes.success_rate() >= min_healthy_rate)
     return false;
   double sum = 0;
   double sum_of_squares = 0;
@@ -181,11 +162,10 @@ bool outlier_detector::is_outlier(std::size_t index, time_point now) {
   if (peer_count == 0) return false;
   const double mean = sum / peer_count;
   const double stdev = std::sqrt(std::max(sum_of_squares / peer_count - mean * mean, 0.));
-  return replica.outcomes.success_rate() <
-         mean - settings_->success_rate_stdev_factor * std::max(stdev, min_stdev);
+  return replica.outcomes.success_rate() < mean - success_rate_stdev_factor * std::max(stdev, min_stdev);
 }
 
-void outlier_detector::eject(std::size_t index, cause trigger, time_point now) {
+void outlier_detector::eject(std::size_t index, const char* reason, time_point now) {
   entry& replica = entries_[index];
   const bool is_repeat =
       replica.ejected_until != time_point{} && now - replica.ejected_until < settings_->max_ejection_time();
@@ -201,25 +181,9 @@ void outlier_detector::eject(std::size_t index, cause trigger, time_point now) {
   const double random_fraction =
       static_cast<double>(mix(salt_ ^ mix(index * 64 + replica.backoff_exponent)) >> 11) * 0x1.0p-53;
   const double jittered_seconds = std::min(backoff_seconds, to_seconds(settings_->max_ejection_time())) *
-                                  (1 + settings_->ejection_jitter * (2 * random_fraction - 1));
+                                  (1 + ejection_jitter * (2 * random_fraction - 1));
   replica.ejected_until = now + from_seconds(jittered_seconds);
-  switch (trigger) {
-    case cause::failures:
-      replica.reason = "too many consecutive failures";
-      break;
-    case cause::success_rate:
-      replica.reason = "success rate far below that of other replicas";
-      break;
-    case cause::application_errors:
-      replica.reason = "returns only errors while other replicas succeed";
-      break;
-    case cause::slowness:
-      replica.reason = "much slower than other replicas";
-      break;
-    case cause::failed_trial:
-      replica.reason = "the trial call that tested for recovery after the last ejection did not succeed";
-      break;
-  }
+  replica.reason = reason;
 }
 
 }  // namespace troupe::balancing

@@ -26,7 +26,6 @@ enum class health : std::uint8_t {
   ejected,  // receives no new calls
   probing,  // the ejection time is over; one trial call decides whether the replica returns
 };
-std::string_view to_string(health value);
 
 /// Tracks which of a service's replicas are ejected, by replica index. Each method has its own detector (see
 /// `replica_set::group_of`).
@@ -53,12 +52,10 @@ class outlier_detector {
   /// Records an application error from a replica that has returned improbably many in a row (see
   /// error_streaks.hpp), and ejects the replica. Call it instead of `on_success`.
   void on_error_streak(std::size_t index, time_point started, time_point now);
-  /// Whether a response took over `slow_factor` times the expected latency.
-  enum class speed : std::uint8_t { normal, slow };
   /// Records the speed of a response. A replica is ejected after `consecutive_failures` slow responses in a
   /// row, but only if another replica responded at normal speed meanwhile. If all replicas are slow, ejecting
   /// one would not help, because the cause is the overall load, the machine or this node.
-  void on_latency(std::size_t index, speed response_speed, time_point now);
+  void on_latency(std::size_t index, bool is_slow, time_point now);
   /// Records an attempt that neither succeeded nor failed, for example because a hedged attempt responded
   /// first or the replica was overloaded. If the attempt was the one call that tests whether an ejected
   /// replica has recovered (the trial call), the replica is ejected again.
@@ -73,7 +70,7 @@ class outlier_detector {
 
   /// Returns true if the replica must not be picked.
   bool is_excluded(std::size_t index) const {
-    return entries_[index].state != health::healthy && is_unhealthy_excluded(index);
+    return (state_of(index) == health::ejected || has_trial_in_flight(index)) && !is_in_panic_mode();
   }
 
   /// Returns true if the replica's ejection time is over, but it has not yet been sent the single trial call
@@ -121,7 +118,7 @@ class outlier_detector {
   struct entry {
     health state = health::healthy;
     bool present = false;
-    bool trial_in_flight = false;
+    bool trial_in_flight = false;  // only while `probing`
     std::uint32_t consecutive_failures = 0;
     std::uint32_t consecutive_slow = 0;
     time_point last_success_started{};
@@ -132,13 +129,12 @@ class outlier_detector {
     time_point trial_started{};
     std::string_view reason;
     window outcomes;
+
+    bool is_trial(time_point started) const { return trial_in_flight && started >= trial_started; }
   };
 
-  enum class cause : std::uint8_t { failures, success_rate, application_errors, slowness, failed_trial };
-
-  bool is_unhealthy_excluded(std::size_t index) const;
   bool is_outlier(std::size_t index, time_point now);
-  void eject(std::size_t index, cause trigger, time_point now);
+  void eject(std::size_t index, const char* reason, time_point now);
 
   const options* settings_;
   std::uint64_t salt_;
@@ -147,14 +143,8 @@ class outlier_detector {
   std::size_t unhealthy_count_ = 0;  // replicas that are ejected, or must still pass a test call to return
   std::uint64_t version_ = 0;
   std::uint64_t ejection_count_ = 0;
-  struct response_record {
-    time_point received_at{};
-    std::size_t replica = 0;
-    bool is_from_peer_since(std::size_t index, time_point since) const {
-      return replica != index && received_at >= since;
-    }
-  };
-  response_record last_normal_response_;  // the latest response, from any replica, that was not slow
+  time_point last_normal_at_{};  // the latest response, from any replica, that was not slow
+  std::size_t last_normal_replica_ = 0;
 };
 
 }  // namespace troupe::balancing

@@ -4,8 +4,8 @@
 
 #include <array>
 #include <cstdint>
-#include <span>
 #include <string_view>
+#include <vector>
 
 #include <troupe/options/routing.hpp>
 #include <troupe/result.hpp>
@@ -16,12 +16,19 @@ namespace troupe::balancing {
 
 /// The policy names, in enumeration order.
 inline constexpr std::array policy_names = {
-#define TROUPE_POLICY(name) option_choice{#name, policy_kind::name},
-#include "balancing/policies.def"
+    option_choice{"dynamic_score", policy_kind::dynamic_score},
+    option_choice{"by_load", policy_kind::by_load},
+    option_choice{"by_latency", policy_kind::by_latency},
+    option_choice{"by_success_rate", policy_kind::by_success_rate},
+    option_choice{"round_robin", policy_kind::round_robin},
+    option_choice{"weighted", policy_kind::weighted},
+    option_choice{"weighted_by_metrics", policy_kind::weighted_by_metrics},
+    option_choice{"least_request", policy_kind::least_request},
+    option_choice{"consistent_hash", policy_kind::consistent_hash},
 };
 
 /// Returns all built-in policies, in enumeration order.
-std::span<const policy_kind> policy_kinds();
+std::vector<policy_kind> policy_kinds();
 
 std::string_view to_string(policy_kind value);
 /// Parses a policy name. If the name is unknown, returns `invalid_argument` with the valid names and a

@@ -39,8 +39,6 @@ struct picked_replica {
   // sends the request back to the router unexecuted, with a fresh load report. 0 disables this. The value is
   // always 0 for policies that do not compare scores.
   std::uint32_t redirect_threshold = 0;
-  /// Whether this call has tried the replica before.
-  enum class attempt_history : bool { untried, tried } history = attempt_history::untried;
 };
 
 }  // namespace troupe::balancing

@@ -119,11 +119,11 @@ const score_cache& replica_set::refresh_cache(const pick_args& args, time_point 
   while (found != caches_.end() && !found->matches(args)) ++found;
   last_cache_ = static_cast<std::size_t>(found - caches_.begin());
   score_cache& cache = found != caches_.end() ? *found : caches_.emplace_back(args);
-  if (cache.is_valid(view.baseline().now_seconds, stats_.ejection_version(group), now)) {
+  if (cache.is_valid(view.baseline().now_seconds, stats_.outliers(group).version(), now)) {
     cache.refresh(view);
   } else {
     expire_ejections(group, now);
-    cache.rebuild(view, {stats_.ejection_version(group), stats_.next_expiry(group, now)});
+    cache.rebuild(view, {stats_.outliers(group).version(), stats_.outliers(group).next_expiry(now)});
   }
   return cache;
 }
@@ -131,10 +131,10 @@ const score_cache& replica_set::refresh_cache(const pick_args& args, time_point 
 // Ends the ejections whose time is over. Unreachable and unresponsive replicas are skipped and stay ejected.
 // When such a replica recovers, the score cache is rebuilt, and this function runs again.
 void replica_set::expire_ejections(std::uint32_t group, time_point now) {
-  if (stats_.next_expiry(group, time_point::min()) > now) return;
+  if (stats_.outliers(group).next_expiry(time_point::min()) > now) return;
   for (replica_index i = 0; i < table_.size(); ++i)
     if (!has_flag(i, health_flag::unreachable) && !has_flag(i, health_flag::unresponsive))
-      stats_.expire_ejection(i, group, now);
+      stats_.outliers(group).expire_ejection(i, now);
 }
 
 candidates replica_set::candidates_for(const pick_args& args, time_point now) {
@@ -149,28 +149,19 @@ std::optional<picked_replica> replica_set::pick(policy& pick_policy, const pick_
                                                 random_source& random, time_point now) {
   const candidates replicas = candidates_for(args, now);
   if (replicas.empty()) return std::nullopt;
-  return apply_policy(pick_policy, replicas, args, random);
-}
-
-picked_replica replica_set::apply_policy(policy& pick_policy, const candidates& replicas,
-                                         const pick_args& args, random_source& random) {
   if (!args.pinned_node && pick_policy.uses_load_reports()) probing_.on_pick();
   const pick_result choice =
       replicas.size() > 1 ? pick_policy.pick(replicas, args, random) : pick_result{replicas[0]};
-  picked_replica picked;
-  picked.replica = choice.replica;
-  picked.generation = table_.generation_of(choice.replica);
-  picked.group = args.group;
-  picked.score = replicas.score(choice.replica);
-  picked.is_long_poll = args.is_long_poll;
-  picked.work = args.work;
-  picked.candidates = replicas.size();
-  picked.runner_up_score = choice.runner_up_score;
-  picked.redirect_threshold = args.is_long_poll ? 0 : redirect_threshold_for(replicas, choice);
-  const bool was_tried = std::find(args.tried.begin(), args.tried.end(), choice.replica) != args.tried.end();
-  picked.history =
-      was_tried ? picked_replica::attempt_history::tried : picked_replica::attempt_history::untried;
-  return picked;
+  return picked_replica{
+      .replica = choice.replica,
+      .generation = table_.generation_of(choice.replica),
+      .group = args.group,
+      .is_long_poll = args.is_long_poll,
+      .work = args.work,
+      .score = replicas.score(choice.replica),
+      .candidates = replicas.size(),
+      .runner_up_score = choice.runner_up_score,
+      .redirect_threshold = args.is_long_poll ? 0 : redirect_threshold_for(replicas, choice)};
 }
 
 // Returns the load at which the picked replica should send the request back unexecuted, because the
@@ -198,21 +189,6 @@ std::uint32_t replica_set::redirect_threshold_for(const candidates& replicas,
 }
 
 // --- Accessors ---
-
-duration replica_set::median_round_trip(std::uint32_t group) const {
-  const method_stats* method = stats_.find_group(group);
-  return method != nullptr ? method->p50() : duration{0};
-}
-
-duration replica_set::p95_round_trip(std::uint32_t group) const {
-  const method_stats* method = stats_.find_group(group);
-  return method != nullptr ? method->p95() : duration{0};
-}
-
-duration replica_set::p99_round_trip(std::uint32_t group) const {
-  const method_stats* method = stats_.find_group(group);
-  return method != nullptr ? method->p99() : duration{0};
-}
 
 bool replica_set::is_keeping_up(replica_index replica, std::uint32_t group, duration window,
                                 time_point now) const {

@@ -38,10 +38,6 @@
 
 namespace troupe::balancing {
 
-class candidates;
-class policy;
-struct pick_result;
-
 class replica_set {
  public:
   static constexpr std::uint32_t max_groups = service_stats::max_groups;
@@ -137,11 +133,7 @@ class replica_set {
   replica_estimates estimates(std::uint32_t group) const {
     return {*settings_, table_, stats_, stats_.for_group(group)};
   }
-  /// These return percentiles of a method's round-trip time over about the last 10 s, or 0 if unknown.
-  /// `group` is the index under which the method's statistics are kept.
-  duration median_round_trip(std::uint32_t group) const;
-  duration p95_round_trip(std::uint32_t group) const;
-  duration p99_round_trip(std::uint32_t group) const;
+  round_trip_times round_trip(std::uint32_t group) const { return stats_.round_trip(group); }
   /// Returns true if the replica is still responding promptly: it has sent a load report within the last
   /// `window`, and its expected latency is at most `window`.
   bool is_keeping_up(replica_index replica, std::uint32_t group, duration window, time_point now) const;
@@ -168,8 +160,6 @@ class replica_set {
   void expire_ejections(std::uint32_t group, time_point now);
   /// Returns the replicas that may take the call described by `args`. The list may be empty.
   candidates candidates_for(const pick_args& args, time_point now);
-  picked_replica apply_policy(policy& pick_policy, const candidates& replicas, const pick_args& args,
-                              random_source& random);
   std::uint32_t redirect_threshold_for(const candidates& replicas, const pick_result& picked) const;
 
   const options* settings_;

@@ -48,8 +48,4 @@ bool replica_table::set_flag(replica_index replica, health_flag flag, bool value
   return true;
 }
 
-std::optional<replica_index> replica_table::owner_of(std::uint64_t key) const {
-  return highest_ranked(key, by_hash_, [](replica_index) { return true; });
-}
-
 }  // namespace troupe::balancing

@@ -45,7 +45,9 @@ class replica_table {
   replica_index nth_by_hash(std::uint32_t n) const { return by_hash_[n]; }
   /// Returns the replica that ranks highest for the affinity key `key`, even if it is unreachable. Returns
   /// `nullopt` if there are no replicas. O(replicas).
-  std::optional<replica_index> owner_of(std::uint64_t key) const;
+  std::optional<replica_index> owner_of(std::uint64_t key) const {
+    return highest_ranked(key, by_hash_, [](replica_index) { return true; });
+  }
   /// Like `owner_of`, but considers only the members of `replicas` that satisfy `is_acceptable`. If most of
   /// them do, the predicate is called O(log replicas) times.
   template <class Predicate>

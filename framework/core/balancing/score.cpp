@@ -1,6 +1,7 @@
 #include "balancing/score.hpp"
 
 #include <cmath>
+#include <string_view>
 
 namespace troupe::balancing {
 
@@ -17,10 +18,6 @@ term_values weights_by_term(const weights& weight) {
 }
 
 }  // namespace
-
-std::string_view to_string(score_term term) { return term_names[index_of(term)]; }
-
-double weight_of(const weights& weight, score_term term) { return weights_by_term(weight)[index_of(term)]; }
 
 term_values terms_of(const score_inputs& inputs) {
   const double excess = inputs.load - inputs.median_load;
@@ -40,6 +37,13 @@ double weighted_sum(const weights& weight, const term_values& terms) {
 #pragma GCC unroll score_term_count
   for (std::size_t t = 0; t < score_term_count; ++t) sum += factors[t] * terms[t];
   return sum;
+}
+
+std::vector<term> describe_terms(const weights& weight, const term_values& values, std::size_t count) {
+  std::vector<term> terms;
+  for (std::size_t t = 0; t < count; ++t)
+    terms.push_back({std::string(term_names[t]), values[t], weights_by_term(weight)[t]});
+  return terms;
 }
 
 }  // namespace troupe::balancing

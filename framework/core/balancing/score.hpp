@@ -10,7 +10,9 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
-#include <string_view>
+#include <vector>
+
+#include <troupe/balancing/explanation.hpp>
 
 #include "balancing/options.hpp"
 #include "balancing/replica.hpp"
@@ -55,8 +57,6 @@ inline constexpr std::size_t score_term_count = 7, built_in_term_count = score_t
 /// The unweighted value of each term, indexed by `score_term`.
 using term_values = std::array<double, score_term_count>;
 
-std::string_view to_string(score_term term);
-
 /// Normalizes costs (expected times until a call succeeds) so that replicas can be compared. It subtracts the
 /// network latency that all replicas share, and adds a constant floor so that tiny differences do not matter.
 /// All values are in seconds.
@@ -100,7 +100,7 @@ term_values terms_of(const score_inputs& inputs);
 /// Returns a replica's score: the sum of each term times its weight, added in enumeration order.
 double weighted_sum(const weights& weight, const term_values& terms);
 
-/// Returns the weight of `term`.
-double weight_of(const weights& weight, score_term term);
+/// Returns the first `count` terms with their names and weights, for display.
+std::vector<term> describe_terms(const weights& weight, const term_values& values, std::size_t count);
 
 }  // namespace troupe::balancing

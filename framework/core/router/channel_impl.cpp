@@ -43,19 +43,31 @@ std::size_t channel_impl::router_of(outgoing_call& call) const {
 
 void channel_impl::submit(call_ptr call) {
   call->started = runtime::now();
-  if (call->gate) return hold(std::move(call));
   call->spec.deadline = std::min(call->started + clamp_delay(call->spec.traits.timeout), call->spec.deadline);
+  if (call->gate) return hold(std::move(call));
   if (auto* const hooks = interception_of(*call); hooks != nullptr && hooks->intercept(call)) return;
   enqueue(std::move(call));
 }
 
 void channel_impl::hold(call_ptr call) {
   const auto gate = std::move(call->gate);
-  gate->when_resolved([self = shared_from_this(), &resolved = *gate, call = std::move(call)] {
-    if (!resolved.is_open() && !call->failure())
-      call->fail(call->make_error(
-          code::unavailable, "the call was not sent, because the calling actor could not commit its state"));
-    self->submit(call);
+  const auto deadline = call->spec.deadline;
+  const auto held = std::make_shared<call_ptr>(std::move(call));
+  const auto release = [self = shared_from_this(), &awaited = *gate, held] {
+    const auto released = std::exchange(*held, nullptr);
+    if (!released) return;
+    if (!awaited.is_open() && !released->failure())
+      released->fail(released->make_error(
+          awaited.is_pending() ? code::deadline_exceeded : code::unavailable,
+          "the call was not sent, because the calling actor could not commit its state to the actor store"));
+    self->submit(released);
+  };
+  gate->when_resolved(release);
+  gate->queue->post([gate, deadline, release] {
+    if (!gate->is_pending()) return;
+    auto& timers = gate->queue->timers();
+    const auto timer = timers.add(deadline - runtime::now(), release);
+    gate->when_resolved([&timers, timer] { timers.cancel(timer); });
   });
 }
 

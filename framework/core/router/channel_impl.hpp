@@ -86,7 +86,7 @@ class channel_impl final : public channel, public std::enable_shared_from_this<c
   std::atomic<std::size_t> open_stream_count{0};
 
  private:
-  /// Submits `call` once its gate is resolved.
+  /// Submits `call` once its gate is resolved or its deadline has passed.
   void hold(call_ptr call);
   /// Keeps the inboxes of different loops on different cache lines.
   struct alignas(64) aligned_inbox : runtime::inbox<item> {};

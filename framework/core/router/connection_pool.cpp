@@ -55,7 +55,7 @@ std::size_t max_partial_bytes(const wire::frame_limits& limits) {
 
 /// Frees partly received messages whose attempts are no longer in flight, without waiting for more data from
 /// the peer.
-void discard_abandoned_messages(net::connection& connection, const connection_pool::attempt_owner& attempts) {
+void discard_abandoned_messages(net::connection& connection, const connection_pool::listener& attempts) {
   connection.filter_partial_messages([&](std::span<const capnp::word> received, std::size_t) {
     const auto attempt = wire::peek_attempt(received);
     return !attempt || attempts.is_in_flight(*attempt, node_id{connection.tag});
@@ -70,12 +70,11 @@ void connection_pool::update_node(const node_change& change, time_point now) {
   const auto id = change.view.self.node;
   auto& remote = peers_[id];
   const auto has_moved = remote.connection && remote.address != change.address;
-  const auto is_gone = change.view.status == router::node_status::gone;
+  const auto is_gone = change.view.status == node_status::gone;
   // A draining node closes its connections itself, so do not close the connection here when such a node
   // leaves. The membership update that reports the node's exit may arrive before the node's last responses.
-  const auto was_draining = remote.view.status == router::node_status::draining;
+  const auto was_draining = remote.view.status == node_status::draining;
   remote.id = id;
-  remote.name = change.view.name;
   remote.address = change.address;
   remote.view = change.view;
   // Notify the router before closing. Otherwise it would still consider the node usable and redial at once.
@@ -90,7 +89,7 @@ connection_pool::node_label connection_pool::label_of(node_id node) const {
   if (node == context_.self.node()) return {context_.name, "local"};
   const auto found = peers_.find(node);
   if (found == peers_.end()) return {to_hex(node.value), ""};
-  return {found->second.name, to_string(found->second.address)};
+  return {found->second.view.name, to_string(found->second.address)};
 }
 
 // --- Opening and closing connections -------------------------------------------------------------------
@@ -103,14 +102,21 @@ void connection_pool::dial(node_id node, time_point now) {
     if (remote.is_established) listener_.on_connection_up(node, now);
     return;
   }
-  auto dialed = context_.connector_for(loop_).dial(remote.address, *this);
-  if (!dialed) return listener_.on_connection_down(node, dialed.error().message, now);
-  remote.connection = std::move(*dialed);
-  remote.connection->tag = node.value;
-  remote.is_established = false;
-  remote.dial_deadline = now + connect_timeout;
-  remote.connection->start();
+  if (const auto dialed = open_connection(remote, remote.connection, now); !dialed)
+    return listener_.on_connection_down(node, dialed.error().message, now);
+  dialed_peers_.insert(node);
   next_check_ = std::min(next_check_, now + check_interval);
+}
+
+result<void> connection_pool::open_connection(peer& remote, std::unique_ptr<net::connection>& slot,
+                                              time_point now) {
+  remote.dial_deadline = now + connect_timeout;
+  auto dialed = context_.connector_for(loop_).dial(remote.address, *this);
+  if (!dialed) return dialed.error();
+  slot = std::move(*dialed);
+  slot->tag = remote.id.value;
+  slot->start();
+  return {};
 }
 
 void connection_pool::disconnect(node_id node, const std::string& reason) {
@@ -118,16 +124,8 @@ void connection_pool::disconnect(node_id node, const std::string& reason) {
   if (found != peers_.end() && found->second.connection) found->second.connection->close(reason);
 }
 
-std::optional<connection_pool::established_connection> connection_pool::find(node_id node) {
-  const auto found = peers_.find(node);
-  if (found == peers_.end() || !found->second.is_established || !found->second.connection)
-    return std::nullopt;
-  return established_connection{found->second.connection.get(), found->second.features,
-                                found->second.max_message_size};
-}
-
-std::optional<connection_pool::established_connection> connection_pool::assign(node_id node,
-                                                                               attempt_id attempt) {
+std::optional<connection_pool::established_connection> connection_pool::find(node_id node,
+                                                                             attempt_id attempt) {
   const auto found = peers_.find(node);
   if (found == peers_.end() || !found->second.is_established || !found->second.connection)
     return std::nullopt;
@@ -171,7 +169,8 @@ void connection_pool::on_closed(net::connection& connection, const std::string& 
     old.connection->close(reason);
     loop_.dispose(std::move(old.connection));
   }
-  context_.log->debug("connection to {} at {} closed: {}", remote.name, to_string(remote.address), reason);
+  context_.log->debug("connection to {} at {} closed: {}", remote.view.name, to_string(remote.address),
+                      reason);
   loop_.dispose(std::move(remote.connection));
   remote.is_established = false;
   remote.dial_deadline = never;
@@ -268,7 +267,7 @@ void connection_pool::complete_handshake(peer& remote, const wire::message& mess
   remote.max_message_size = welcome.max_message_size;
   remote.connection->complete_handshake();
   remote.dial_deadline = never;
-  remote.renewal = router::link_renewal(remaining_validity(*remote.connection), random_.between(.9, 1));
+  remote.renewal = link_renewal(remaining_validity(*remote.connection), random_.between(.9, 1));
   context_.log->debug("connected to {} at {} with features {}", welcome.name, to_string(remote.address),
                       to_string(features));
   remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
@@ -276,9 +275,9 @@ void connection_pool::complete_handshake(peer& remote, const wire::message& mess
 }
 
 void connection_pool::on_go_away(peer& remote, wire::go_away notice, time_point now) {
-  if (remote.view.status == router::node_status::gone) return;  // a newer membership update arrived first
-  context_.log->info("node {} is draining and accepts no new calls: {}", remote.name, notice.reason);
-  remote.view.status = router::node_status::draining;
+  if (remote.view.status == node_status::gone) return;  // a newer membership update arrived first
+  context_.log->info("node {} is draining and accepts no new calls: {}", remote.view.name, notice.reason);
+  remote.view.status = node_status::draining;
   listener_.on_node_change(remote.view, now);
 }
 
@@ -288,25 +287,19 @@ void connection_pool::check_replacement(peer& remote, time_point now, close_list
   if (remote.replacement) {
     if (now >= remote.dial_deadline)
       to_close.emplace_back(remote.replacement.get(), "timed out while connecting to the node");
-  } else if (remote.health.keepalive.is_unresponsive()) {
-    // The peer may be healthy, for example if a firewall has lost the state of this connection.
-    if (remote.dial_deadline == never || now >= remote.dial_deadline) dial_replacement(remote, now);
-  } else if (const auto validity = remaining_validity(*remote.connection);
-             remote.renewal.is_due(validity, is_outdated(*remote.connection), now)) {
-    remote.renewal.on_dial(validity, now);
-    dial_replacement(remote, now);
+    return;
   }
-}
-
-void connection_pool::dial_replacement(peer& remote, time_point now) {
-  remote.dial_deadline = now + connect_timeout;
-  auto dialed = context_.connector_for(loop_).dial(remote.address, *this);
-  if (!dialed)
-    return context_.log->debug("could not replace the connection to {}: {}", remote.name,
-                               dialed.error().message);
-  remote.replacement = std::move(*dialed);
-  remote.replacement->tag = remote.id.value;
-  remote.replacement->start();
+  if (remote.health.keepalive.is_unresponsive()) {
+    // The peer may be healthy, for example if a firewall has lost the state of this connection.
+    if (remote.dial_deadline != never && now < remote.dial_deadline) return;
+  } else {
+    const auto validity = remaining_validity(*remote.connection);
+    if (!remote.renewal.is_due(validity, is_outdated(*remote.connection), now)) return;
+    remote.renewal.on_dial(validity, now);
+  }
+  if (const auto dialed = open_connection(remote, remote.replacement, now); !dialed)
+    context_.log->debug("could not replace the connection to {}: {}", remote.view.name,
+                        dialed.error().message);
 }
 
 result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame welcome, time_point now) {
@@ -325,7 +318,7 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
     return remote.replacement->close("the certificate has not been renewed yet"), result<void>{};
   remote.replacement->complete_handshake();
   std::set<attempt_id> attempts;
-  for (const auto attempt : attempt_owner_.attempts_on(remote.id))
+  for (const auto attempt : listener_.attempts_on(remote.id))
     if (connection_for(remote.id, attempt) == remote.connection.get()) attempts.insert(attempt);
   const bool was_congested = remote.connection->is_congested();
   const auto time_left = remaining_validity(*remote.connection);
@@ -335,10 +328,10 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
   remote.instance = negotiated->first.from;
   remote.max_message_size = negotiated->first.max_message_size;
   remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
-  remote.renewal = router::link_renewal(remaining_validity(*remote.connection), random_.between(.9, 1));
+  remote.renewal = link_renewal(remaining_validity(*remote.connection), random_.between(.9, 1));
   listener_.on_activity(remote.id, now);
   // A silent connection stays open in case it recovers, but streams that can be resumed leave it at once.
-  attempt_owner_.on_connection_replaced(remote.id, attempts, is_silent ? duration::zero() : time_left, now);
+  listener_.on_connection_replaced(remote.id, attempts, is_silent ? duration::zero() : time_left, now);
   if (was_congested) listener_.on_congestion(remote.id, congestion::cleared, now);
   return {};
 }
@@ -346,15 +339,14 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
 void connection_pool::check_draining(peer& remote, duration local_pause, time_point now,
                                      close_list& to_close) {
   for (auto& [connection, health, attempts, stranded_at] : remote.draining) {
-    while (!attempts.empty() && !attempt_owner_.is_in_flight(*attempts.begin(), remote.id))
+    while (!attempts.empty() && !listener_.is_in_flight(*attempts.begin(), remote.id))
       attempts.erase(attempts.begin());
-    discard_abandoned_messages(*connection, attempt_owner_);
+    discard_abandoned_messages(*connection, listener_);
     health.update(*connection, local_pause, now);
     const auto status = health.keepalive.check(now);
     if (now >= stranded_at) {
       stranded_at = never;
-      if (status == keepalive_status::unresponsive)
-        attempt_owner_.on_attempts_stranded(remote.id, attempts, now);
+      if (status == keepalive_status::unresponsive) listener_.on_attempts_stranded(remote.id, attempts, now);
     }
     if (attempts.empty())
       to_close.emplace_back(connection.get(), "the connection was replaced");
@@ -370,7 +362,7 @@ void connection_pool::check_draining(peer& remote, duration local_pause, time_po
 void connection_pool::on_secondary_closed(peer& remote, const net::connection& connection,
                                           const std::string& reason, time_point now) {
   if (&connection == remote.replacement.get()) {
-    context_.log->debug("could not replace the connection to {}: {}", remote.name, reason);
+    context_.log->debug("could not replace the connection to {}: {}", remote.view.name, reason);
     return loop_.dispose(std::move(remote.replacement));
   }
   const auto found =
@@ -381,7 +373,7 @@ void connection_pool::on_secondary_closed(peer& remote, const net::connection& c
   remote.draining.erase(found);
   loop_.dispose(std::move(closed.connection));
   if (closed.attempts.empty()) return;
-  attempt_owner_.on_attempts_lost(remote.id, closed.attempts, explain_close(connection, reason), now);
+  listener_.on_attempts_lost(remote.id, closed.attempts, explain_close(connection, reason), now);
   listener_.on_batch_end(now);
 }
 
@@ -391,12 +383,17 @@ void connection_pool::check(time_point now) {
   const bool was_paused = now - next_check_ > local_stall_threshold;
   const auto local_pause = was_paused ? now - next_check_ + check_interval : duration::zero();
   next_check_ = never;
-  std::erase_if(peers_, [](const auto& entry) {
-    return entry.second.view.status == router::node_status::gone && !entry.second.connection;
+  std::erase_if(dialed_peers_, [this](node_id id) {
+    const auto found = peers_.find(id);
+    if (found == peers_.end()) return true;
+    if (found->second.connection) return false;
+    if (found->second.view.status == node_status::gone) peers_.erase(found);
+    return true;
   });
   close_list to_close;
   std::vector<identity> alive_peers;
-  for (auto& [id, remote] : peers_) {
+  for (const auto id : dialed_peers_) {
+    auto& remote = peers_.at(id);
     if (!remote.connection) continue;
     next_check_ = now + check_interval;
     if (remaining_validity(*remote.connection) <= 0s) {
@@ -408,7 +405,7 @@ void connection_pool::check(time_point now) {
         to_close.emplace_back(remote.connection.get(), "timed out while connecting to the node");
       continue;
     }
-    discard_abandoned_messages(*remote.connection, attempt_owner_);
+    discard_abandoned_messages(*remote.connection, listener_);
     check_replacement(remote, now, to_close);
     check_draining(remote, local_pause, now, to_close);
     if (remote.health.update(*remote.connection, local_pause, now)) alive_peers.push_back(remote.instance);
@@ -442,7 +439,7 @@ const char* connection_pool::check_keepalive(peer& remote, time_point now) {
       return nullptr;
     case keepalive_status::became_unresponsive:
       ++keepalive_timeouts_;
-      context_.log->warn("node {} at {} is unresponsive; routing calls to other replicas", remote.name,
+      context_.log->warn("node {} at {} is unresponsive; routing calls to other replicas", remote.view.name,
                          to_string(remote.address));
       listener_.on_unresponsive(remote.id, now);
       return nullptr;
@@ -464,10 +461,10 @@ void connection_pool::collect_stats(std::vector<runtime::connection_stats>& conn
     const auto* state = !remote.is_established                      ? "connecting"
                         : remote.health.keepalive.is_unresponsive() ? "unresponsive"
                                                                     : "open";
-    connection_list.push_back(
-        runtime::make_connection_stats(*remote.connection, remote.name, to_string(remote.address), state));
+    connection_list.push_back(runtime::make_connection_stats(*remote.connection, remote.view.name,
+                                                             to_string(remote.address), state));
     for (const auto& old : remote.draining)
-      connection_list.push_back(runtime::make_connection_stats(*old.connection, remote.name,
+      connection_list.push_back(runtime::make_connection_stats(*old.connection, remote.view.name,
                                                                to_string(remote.address), "draining"));
   }
   using enum metric_kind;

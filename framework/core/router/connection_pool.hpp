@@ -27,13 +27,19 @@
 #include "net/connection.hpp"
 #include "net/keepalive.hpp"
 #include "router/calls/connection_renewal.hpp"
-#include "router/node_change.hpp"
+#include "router/calls/node_table.hpp"
 #include "wire/control_frames.hpp"
 #include "wire/features.hpp"
 #include "wire/hello.hpp"
 #include "wire/message.hpp"
 
 namespace troupe::router {
+
+/// A membership update: a node's current state and the address that it listens on.
+struct node_change {
+  node_view view;
+  endpoint address;
+};
 
 class connection_pool final : public net::connection::owner {
  public:
@@ -42,7 +48,7 @@ class connection_pool final : public net::connection::owner {
   class listener {
    public:
     virtual ~listener() = default;
-    virtual void on_node_change(const router::node_view& view, time_point now) = 0;
+    virtual void on_node_change(const node_view& view, time_point now) = 0;
     /// The handshake has completed, and the connection is ready for requests.
     virtual void on_connection_up(node_id node, time_point now) = 0;
     /// The connection was closed or could not be established. `reason` is human-readable.
@@ -64,13 +70,10 @@ class connection_pool final : public net::connection::owner {
     virtual void on_unresponsive(node_id node, time_point now) = 0;
     /// Called after a group of related callbacks, such as those for the frames of one read.
     virtual void on_batch_end(time_point now) = 0;
-  };
 
-  /// Tells the pool which call attempts are in flight. After the pool replaces a connection, it keeps the old
-  /// one open until the attempts on it have completed.
-  class attempt_owner {
-   public:
-    virtual ~attempt_owner() = default;
+    // After the pool replaces a connection, it keeps the old one open until the attempts on it have
+    // completed.
+
     /// Returns the attempts that are in flight on `node`, including open streams.
     virtual std::vector<attempt_id> attempts_on(node_id node) const = 0;
     virtual bool is_in_flight(attempt_id attempt, node_id node) const = 0;
@@ -88,9 +91,8 @@ class connection_pool final : public net::connection::owner {
   };
 
   /// All arguments must outlive the pool.
-  connection_pool(const runtime::node_context& context, net::event_loop& loop, listener& event_listener,
-                  attempt_owner& attempt_tracker)
-      : context_(context), loop_(loop), listener_(event_listener), attempt_owner_(attempt_tracker) {}
+  connection_pool(const runtime::node_context& context, net::event_loop& loop, listener& event_listener)
+      : context_(context), loop_(loop), listener_(event_listener) {}
   connection_pool(const connection_pool&) = delete;
   connection_pool& operator=(const connection_pool&) = delete;
 
@@ -114,9 +116,8 @@ class connection_pool final : public net::connection::owner {
     std::uint64_t max_message_size;  // the peer's limit in bytes
   };
   /// Returns the current connection to `node`, or nullopt if its handshake has not completed.
-  std::optional<established_connection> find(node_id node);
-  /// Like `find`, but also records that `attempt` is about to be sent on the returned connection.
-  std::optional<established_connection> assign(node_id node, attempt_id attempt);
+  /// Pass `attempt` if it is about to be sent on that connection.
+  std::optional<established_connection> find(node_id node, attempt_id attempt = {});
   /// Returns the connection that carries `attempt`, which may be an old connection that is draining. Returns
   /// null if there is no established connection to `node`.
   net::connection* connection_for(node_id node, attempt_id attempt);
@@ -158,9 +159,8 @@ class connection_pool final : public net::connection::owner {
 
   struct peer {
     node_id id;
-    std::string name;
     endpoint address;
-    router::node_view view;
+    node_view view;
     std::unique_ptr<net::connection> connection;
     bool is_established = false;
     identity instance;           // the process instance that completed the handshake
@@ -168,7 +168,7 @@ class connection_pool final : public net::connection::owner {
     std::uint64_t max_message_size = 0;
     time_point dial_deadline = never;
     liveness health;
-    router::link_renewal renewal;
+    link_renewal renewal;
     // The new connection that is being dialed to replace `connection`, or null.
     std::unique_ptr<net::connection> replacement;
     std::vector<draining_connection> draining;
@@ -188,7 +188,7 @@ class connection_pool final : public net::connection::owner {
                                                                        const net::connection& connection,
                                                                        const wire::message& message) const;
   void on_go_away(peer& remote, wire::go_away notice, time_point now);
-  void dial_replacement(peer& remote, time_point now);
+  result<void> open_connection(peer& remote, std::unique_ptr<net::connection>& slot, time_point now);
   result<void> switch_to_replacement(peer& remote, wire::frame welcome, time_point now);
   void check_replacement(peer& remote, time_point now, close_list& to_close);
   void check_draining(peer& remote, duration local_pause, time_point now, close_list& to_close);
@@ -202,10 +202,12 @@ class connection_pool final : public net::connection::owner {
   const runtime::node_context& context_;
   net::event_loop& loop_;
   listener& listener_;
-  attempt_owner& attempt_owner_;
   /// Jitters pings and renewals, so that connections that were opened together are not all due at once.
   random_source random_{context_.seed_for(loop_)};
   std::unordered_map<node_id, peer> peers_;
+  /// The peers that have had a connection since the last `check`. It visits only these, so that its cost does
+  /// not grow with the cluster.
+  std::set<node_id> dialed_peers_;
   std::function<void(std::vector<identity>)> on_peers_alive_;
   time_point next_check_ = never;
   std::uint64_t malformed_frames_ = 0;

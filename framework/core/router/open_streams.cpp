@@ -116,7 +116,7 @@ bool open_streams::admit_partial(attempt_id attempt, std::size_t bytes, const ru
 void open_streams::cancel(attempt_id attempt, const error& reason) {
   const auto entry = std::move(streams_.extract(attempt.value).mapped());
   report_loss(attempt, reason.code, reason.message);
-  fail_stream(entry, reason.code, reason.message);
+  fail_stream(entry, {.code = reason.code, .message = reason.message});
   hooks_.cancel_attempt(attempt, entry.node);
 }
 
@@ -184,19 +184,16 @@ void open_streams::handle_command(stream_command command) {
   }
 }
 
-bool open_streams::has_streams_on(node_id node) const {
-  return std::any_of(streams_.begin(), streams_.end(),
-                     [node](const auto& element) { return element.second.node == node; });
-}
-
 bool open_streams::is_open(attempt_id attempt, node_id node) const {
   const auto found = streams_.find(attempt.value);
   return found != streams_.end() && found->second.node == node;
 }
 
-void open_streams::list_attempts(node_id node, std::vector<attempt_id>& attempts) const {
+std::vector<attempt_id> open_streams::attempts_on(node_id node) const {
+  std::vector<attempt_id> attempts;
   for (const auto& [attempt, entry] : streams_)
     if (entry.node == node) attempts.push_back({attempt});
+  return attempts;
 }
 
 // --- Ending and resuming streams -----------------------------------------------------------------------
@@ -245,19 +242,8 @@ std::string_view open_streams::resume_reason(const outgoing_call& call) const {
   return found != resuming_.end() ? std::string_view(found->second.description) : std::string_view();
 }
 
-std::unordered_map<std::uint64_t, open_streams::stream> open_streams::extract(node_id node) {
-  std::unordered_map<std::uint64_t, stream> extracted;
-  for (auto it = streams_.begin(); it != streams_.end();) {
-    const auto next = std::next(it);
-    if (it->second.node == node) extracted.insert(streams_.extract(it));
-    it = next;
-  }
-  return extracted;
-}
-
 void open_streams::on_connection_lost(node_id node, const std::string& reason, time_point now) {
-  for (auto& [attempt, entry] : extract(node))
-    resume_or_fail({attempt}, std::move(entry), code::unavailable, "the connection was lost: " + reason, now);
+  for (const auto attempt : attempts_on(node)) on_attempt_lost(attempt, node, reason, now);
 }
 
 void open_streams::on_attempt_lost(attempt_id attempt, node_id node, const std::string& reason,
@@ -334,16 +320,14 @@ void open_streams::move_to_other_replica(attempt_id attempt) {
 }
 
 void open_streams::move_away_from(node_id node) {
-  std::vector<attempt_id> attempts;
-  list_attempts(node, attempts);
-  for (const auto attempt : attempts) move_to_other_replica(attempt);
+  for (const auto attempt : attempts_on(node)) move_to_other_replica(attempt);
 }
 
 void open_streams::fail_all(const std::string& reason) {
   for (const auto& [attempt, entry] : std::exchange(streams_, {}))
-    fail_stream(entry, code::unavailable, reason);
+    fail_stream(entry, {.code = code::unavailable, .message = reason});
   for (const auto& [reader, resuming] : std::exchange(resuming_, {}))
-    fail_stream(resuming.state, code::unavailable, reason);
+    fail_stream(resuming.state, {.code = code::unavailable, .message = reason});
 }
 
 streaming::upload_state open_streams::stream::upload() const {
@@ -357,7 +341,8 @@ void open_streams::resume_or_fail(attempt_id attempt, stream entry, code code, c
   const auto [delay, explanation] = entry.policy.on_lost(entry.upload(), now);
   report_loss(attempt, delay ? code::cancelled : code, reason);
   if (delay) return resume(attempt, std::move(entry), reason, *delay);
-  fail_stream(entry, code, explanation.empty() ? reason : reason + "; " + std::string(explanation));
+  const auto message = explanation.empty() ? reason : reason + "; " + std::string(explanation);
+  fail_stream(entry, {.code = code, .message = message});
 }
 
 void open_streams::resume(attempt_id attempt, stream entry, const std::string& reason, duration delay,
@@ -365,7 +350,7 @@ void open_streams::resume(attempt_id attempt, stream entry, const std::string& r
   auto description = hooks_.describe_attempt(attempt, entry.node) + ", after " +
                      format_item_count(entry.policy.items()) + ": " + reason;
   const auto cloned = clone_after(*entry.call, entry.last_item);
-  if (!cloned) return fail_stream(entry, cloned.error().code, cloned.error().message);
+  if (!cloned) return fail_stream(entry, {.code = cloned.error().code, .message = cloned.error().message});
   const auto& next_call = *cloned;
   entry.last_item = {};  // the resume position is now in the new call's parameters
   if (target) next_call->spec.pinned_node = target;

@@ -121,10 +121,9 @@ class open_streams {
   /// Sends the client stream items that were batched since the previous flush.
   void flush();
 
-  bool has_streams_on(node_id node) const;
+  std::vector<attempt_id> attempts_on(node_id node) const;
+  bool has_streams_on(node_id node) const { return !attempts_on(node).empty(); }
   bool is_open(attempt_id attempt, node_id node) const;
-  /// Appends the attempt ids of the open streams on `node` to `attempts`.
-  void list_attempts(node_id node, std::vector<attempt_id>& attempts) const;
 
  private:
   struct stream {
@@ -176,11 +175,6 @@ class open_streams {
         {.outcome = rpc::attempt_outcome::lost, .code = code, .message = reason, .stream_items = items});
   }
   void fail_stream(const stream& entry, const wire::failure& cause) const;
-  void fail_stream(const stream& entry, code code, const std::string& reason) const {
-    fail_stream(entry, {.code = code, .message = reason});
-  }
-  /// Removes and returns the streams on `node`.
-  std::unordered_map<std::uint64_t, stream> extract(node_id node);
 
   router_hooks hooks_;
   streaming::rebalancer rebalancer_;

@@ -88,19 +88,19 @@ call_subject outgoing_call::read_subject() {
 
 void outgoing_call::receive_final_metadata(rpc::response_metadata received) {
   if (response_stream) return response_stream->receive_final_metadata(std::move(received));
-  outcome_.metadata.set(std::move(received));
+  response_metadata_.set(std::move(received));
 }
 
 const received_metadata& outgoing_call::response_metadata() const {
-  return response_stream ? response_stream->metadata() : outcome_.metadata;
+  return response_stream ? response_stream->metadata() : response_metadata_;
 }
 
 void outgoing_call::succeed(wire::message_ptr message, capnp::AnyPointer::Reader results) {
   // The response that opens a stream usually has only default results, and an empty reader returns the same
   // defaults. In that case, free the message instead of keeping it for the lifetime of the stream.
   if (response_stream && wire::is_default_value(results)) return;
-  outcome_.message = std::move(message);
-  outcome_.results = results;
+  response_ = std::move(message);
+  results_ = results;
 }
 
 call_error outgoing_call::make_error(code code, std::string message) const {
@@ -114,8 +114,8 @@ call_error outgoing_call::make_error(code code, std::string message) const {
 
 void outgoing_call::fail(call_error reason) {
   response_memory = {};
-  outcome_.failure = std::make_unique<call_error>(std::move(reason));
-  if (response_stream) response_stream->end(std::make_unique<call_error>(*outcome_.failure));
+  failure_ = std::make_unique<call_error>(std::move(reason));
+  if (response_stream) response_stream->end(std::make_unique<call_error>(*failure_));
 }
 
 call_ptr outgoing_call::clone() {

@@ -93,7 +93,7 @@ class outgoing_call final : public runtime::completed_call, public subject_sourc
   std::unique_ptr<const partial_admission> admission;
   /// The router sets this flag if the call fails after a retry, or with a final error. It may be null.
   std::shared_ptr<std::atomic<bool>> failed_after_retry;
-  /// If set, the call and its timeout start only once this gate is open. If it never opens, the call fails.
+  /// If set, the call is sent only once this gate is open. If it does not open in time, the call fails.
   std::shared_ptr<runtime::output_gate> gate;
 
   /// `on_done` runs on the actor that owns this queue, or on the event loop if the queue is null.
@@ -134,28 +134,24 @@ class outgoing_call final : public runtime::completed_call, public subject_sourc
 
   // --- Read by the caller after completion ------------------------------------------------------------
 
-  const std::unique_ptr<call_error>& failure() const { return outcome_.failure; }
+  const std::unique_ptr<call_error>& failure() const { return failure_; }
   /// Returns the results. Reading them throws `kj::Exception` if the peer sent malformed data.
   /// REQUIRES: `failure()` is null.
-  capnp::AnyPointer::Reader results() const { return outcome_.results; }
+  capnp::AnyPointer::Reader results() const { return results_; }
   /// Returns the headers and trailers of the response, or of its stream.
   const received_metadata& response_metadata() const;
   /// Returns the size of the response message, or 0 without a response.
-  std::size_t response_bytes() const { return outcome_.message ? outcome_.message->bytes() : 0; }
+  std::size_t response_bytes() const { return response_ ? response_->bytes() : 0; }
 
   /// Blocks until the call completes. Must not be called from an actor.
   void wait() const;
 
  private:
-  struct call_outcome {
-    wire::message_ptr message;
-    capnp::AnyPointer::Reader results;  // points into `message`
-    std::unique_ptr<call_error> failure;
-    received_metadata metadata;  // unused if the call has a stream
-  };
-
   wire::request_envelope envelope_;
-  call_outcome outcome_;
+  wire::message_ptr response_;
+  capnp::AnyPointer::Reader results_;  // points into `response_`
+  std::unique_ptr<call_error> failure_;
+  received_metadata response_metadata_;  // unused if the call has a stream
 };
 
 }  // namespace troupe::router

@@ -13,7 +13,6 @@
 
 #include "actors/clock.hpp"
 #include "actors/rate_limited_logger.hpp"
-#include "router/broadcast.hpp"
 #include "router/calls/attempt_format.hpp"
 #include "router/incoming_stream.hpp"
 #include "wire/call.hpp"
@@ -25,13 +24,13 @@ namespace troupe::router {
 
 namespace {
 
-std::string summarize_attempt(std::span<const router::attempt_record> history, std::size_t attempt,
+std::string summarize_attempt(std::span<const attempt_record> history, std::size_t attempt,
                               rpc::idempotency idempotency) {
   const auto& record = history[attempt];
   const auto* next = attempt + 1 < history.size() ? &history[attempt + 1] : nullptr;
-  auto text = router::describe_outcome(record);
+  auto text = describe_outcome(record);
   if (record.outcome != rpc::attempt_outcome::responded || record.is_discarded)
-    text += " -> " + router::describe_next_step(record, next, idempotency);
+    text += " -> " + describe_next_step(record, next, idempotency);
   return text;
 }
 
@@ -57,6 +56,23 @@ attempt_response to_attempt_response(const wire::reply& reply, node_id node) {
   return response;
 }
 
+/// Fails `broadcast` if any of its calls has failed.
+void summarize_failures(outgoing_call& broadcast, const connection_pool& connections) {
+  const auto& calls = *broadcast.replica_calls;
+  const auto has_failed = [](const call_ptr& call) { return call->failure() != nullptr; };
+  const auto first = std::find_if(calls.begin(), calls.end(), has_failed);
+  if (first == calls.end()) return;
+  auto summary = *(*first)->failure();
+  summary.message = std::to_string(std::count_if(first, calls.end(), has_failed)) + " of " +
+                    std::to_string(calls.size()) + " replicas failed, among them " +
+                    connections.label_of((*first)->spec.pinned_node).name + ": " + summary.message;
+  summary.is_message_public = false;  // It now names a node.
+  summary.may_have_executed = std::any_of(calls.begin(), calls.end(), [](const call_ptr& call) {
+    return !call->failure() || call->failure()->may_have_executed;
+  });
+  broadcast.fail(std::move(summary));
+}
+
 /// Runs `user_code`, and returns a description of the exception that it throws, if any.
 std::optional<std::string> catch_exception(const auto& user_code) {
   try {
@@ -69,36 +85,36 @@ std::optional<std::string> catch_exception(const auto& user_code) {
   }
 }
 
-error unknown_service_error(const std::string& service) {
-  return {code::not_found,
-          "unknown service '" + service + "': no known node hosts it, and this node has never called it"};
-}
-
 /// Wraps a user-defined policy so that an exception cannot stop the router. If the policy throws, the
 /// exception is logged and a random replica is picked.
 class guarded_policy final : public balancing::policy {
  public:
   guarded_policy(std::unique_ptr<balancing::policy> custom_policy, const runtime::node_context& context)
       : custom_policy_(std::move(custom_policy)),
+        context_(context),
         error_log_(context.log, "load-balancing policy " + std::string(custom_policy_->name())) {}
 
   std::string_view name() const override { return custom_policy_->name(); }
   balancing::pick_result pick(const balancing::candidates& candidates, const balancing::pick_args& args,
                               random_source& random) override {
-    try {
-      return custom_policy_->pick(candidates, args, random);
-    } catch (const std::exception& exception) {
-      error_log_(std::string("threw an exception: ") + exception.what());
-    } catch (...) {
-      error_log_("threw an exception that does not derive from std::exception");
-    }
+    balancing::pick_result choice;
+    const auto thrown = catch_exception([&] { choice = custom_policy_->pick(candidates, args, random); });
+    if (!thrown) return choice;
+    error_log_("threw " + *thrown);
     return {candidates[random.below(candidates.size())]};
+  }
+  std::unique_ptr<policy> clone_for_explain() const override {
+    std::unique_ptr<policy> copy;
+    if (const auto thrown = catch_exception([&] { copy = custom_policy_->clone_for_explain(); }))
+      error_log_("threw " + *thrown);
+    return copy ? std::make_unique<guarded_policy>(std::move(copy), context_) : nullptr;
   }
   bool uses_load_reports() const override { return custom_policy_->uses_load_reports(); }
 
  private:
   std::unique_ptr<balancing::policy> custom_policy_;
-  runtime::rate_limited_logger error_log_;
+  const runtime::node_context& context_;
+  mutable runtime::rate_limited_logger error_log_;
 };
 
 }  // namespace
@@ -117,12 +133,10 @@ router_actor::router_actor(const runtime::node_context& context, net::event_loop
       error_log_(context.log, "calls"),
       core_(options, context.self.node(), context.zone, seed_, runtime::now(), loop.index(),
             std::move(make_budget)),
-      connections_(context, loop, *this, *this),
+      connections_(context, loop, *this),
       streams_(make_stream_hooks(), options.stream_rebalance_window, seed_) {
   timer_ = std::make_unique<net::timer>(loop_, [this] { on_timer(); });
 }
-
-router_actor::~router_actor() = default;
 
 open_streams::router_hooks router_actor::make_stream_hooks() {
   return {
@@ -142,27 +156,26 @@ open_streams::router_hooks router_actor::make_stream_hooks() {
           [this](attempt_id attempt, node_id node) {
             if (auto* const connection = connections_.connection_for(node, attempt))
               connection->drop_stream(attempt.value);
-            perform(router::cancel_attempt{attempt, node});
+            perform(cancel_attempt{attempt, node});
             core_.on_stream_end(attempt, {.outcome = rpc::attempt_outcome::lost, .code = code::cancelled},
                                 runtime::now());
           },
       .has_other_replica =
           [this](node_id excluded, std::string_view service) {
-            return core_.is_served_by_other(excluded, service);
+            return core_.peers().is_served_by_other(excluded, service);
           },
       .can_move_stream =
           [this](node_id source, identity target, std::string_view service) {
-            return core_.can_move_stream(source, target, service);
+            return core_.peers().can_move_stream(source, target, service);
           },
       .describe_attempt =
           [this](attempt_id attempt, node_id node) {
-            return "call " + call_name(node_context_.self, router::router_core::call_of(attempt)) + " from " +
+            return "call " + call_name(node_context_.self, router_core::call_of(attempt)) + " from " +
                    connections_.label_of(node).name;
           },
-      .on_end =
-          [this](attempt_id attempt, const router::attempt_response& ending) {
-            core_.on_stream_end(attempt, ending, runtime::now());
-          },
+      .on_end = [this](
+                    attempt_id attempt,
+                    const attempt_response& ending) { core_.on_stream_end(attempt, ending, runtime::now()); },
       .max_message_size = [this](node_id node) -> std::uint64_t {
         const auto target = connections_.find(node);
         return target ? target->max_message_size : node_context_.connection_limits.frames.max_message_size;
@@ -230,7 +243,7 @@ void router_actor::start_call(call_ptr call, time_point now) {
   if (!spec.trace)
     spec.trace = rpc::trace_context::start(seed_, mix(++random_counter_), node_context_.trace_sample_ratio);
   spec.service = core_.intern(spec.service_name);
-  if (!spec.policy.empty()) core_.declare_policy(spec.service, spec.policy);
+  if (!spec.policy.empty()) core_.services().declare_policy(spec.service, spec.policy);
   if (request.replica_calls) return start_broadcast(call, now);
   if (envelope.is_forwarded())
     envelope.set_shedding_priority(rpc::assigned_priority::draw(mix(seed_ ^ mix(++random_counter_))));
@@ -255,16 +268,27 @@ void router_actor::start_call(call_ptr call, time_point now) {
   run_actions();
 }
 
+// A broadcast becomes one call for each replica, pinned to that replica's node.
 void router_actor::start_broadcast(const call_ptr& broadcast, time_point now) {
-  const auto nodes = core_.broadcast_targets(broadcast->spec.service_name);
+  const auto nodes = core_.peers().broadcast_targets(broadcast->spec.service_name);
   if (!nodes) {
     broadcast->fail(broadcast->make_error(nodes.error().code, nodes.error().message));
     return complete_call(broadcast);
   }
-  for (auto& call : split_broadcast(
-           broadcast, *nodes, [this](node_id node) { return connections_.label_of(node).name; },
-           [this](call_ptr completed) { complete_call(std::move(completed)); }))
+  const auto outstanding = std::make_shared<std::size_t>(nodes->size());
+  for (const auto node : *nodes) {
+    auto call = broadcast->clone();
+    call->metadata.clear();  // The envelope already contains it.
+    call->spec.pinned_node = call->replica = node;
+    call->started = broadcast->started;
+    call->on_done = [this, broadcast, outstanding](const call_ptr&) {
+      if (--*outstanding > 0) return;
+      summarize_failures(*broadcast, connections_);
+      complete_call(broadcast);
+    };
+    broadcast->replica_calls->push_back(call);
     start_call(std::move(call), now);
+  }
 }
 
 // --- Performing the core's actions -----------------------------------------------------------------
@@ -278,12 +302,12 @@ void router_actor::run_actions() {
   running_actions_ = false;
 }
 
-void router_actor::perform(router::disconnect command) {
+void router_actor::perform(disconnect command) {
   if (!streams_.has_streams_on(command.to))
     connections_.disconnect(command.to, "the connection is no longer needed");
 }
 
-void router_actor::perform(router::send_attempt command) {
+void router_actor::perform(send_attempt command) {
   // The attempt may already have ended, if a connection broke while an earlier action was performed.
   if (!core_.is_in_flight(command.attempt, command.to)) return;
   const auto now = core_.now();
@@ -296,7 +320,7 @@ void router_actor::perform(router::send_attempt command) {
       core_.on_send_failed(command.attempt, "this node is stopping", now, actions_);
     return;
   }
-  const auto target = connections_.assign(command.to, command.attempt);
+  const auto target = connections_.find(command.to, command.attempt);
   if (!target) return core_.on_send_failed(command.attempt, "not connected", now, actions_);
   stamp_request(call, command, now);
   const auto message = call.envelope().message();
@@ -319,8 +343,7 @@ void router_actor::perform(router::send_attempt command) {
   }
 }
 
-void router_actor::stamp_request(outgoing_call& call, const router::send_attempt& command,
-                                 time_point now) const {
+void router_actor::stamp_request(outgoing_call& call, const send_attempt& command, time_point now) const {
   const auto& spec = call.spec;
   auto trace = spec.trace;
   trace.span = rpc::span_of(command.attempt, node_context_.self);
@@ -345,7 +368,7 @@ void router_actor::stamp_request(outgoing_call& call, const router::send_attempt
       {router_id_, call.sequence, oldest_open, command.lost_attempts, now - call.started});
 }
 
-void router_actor::perform(router::cancel_attempt command) {
+void router_actor::perform(cancel_attempt command) {
   // If a large request has been sent only in part, discard the rest instead of sending a cancel frame. The
   // replica never executes an incomplete request.
   auto* const connection = connections_.connection_for(command.to, command.attempt);
@@ -364,10 +387,10 @@ void router_actor::send_control_frame(node_id node, attempt_id attempt,
 }
 
 // Load probes are best effort. A probe that cannot be sent now is dropped, because another one will follow.
-void router_actor::perform(router::probe command) {
+void router_actor::perform(probe command) {
   if (const auto target = connections_.find(command.to))
     (void)target->connection->send(
-        wire::encode(wire::load_query{core_.name_of(command.service), command.service}),
+        wire::encode(wire::load_query{core_.services()[command.service].name, command.service}),
         net::connection::when_full::reject);
 }
 
@@ -464,7 +487,7 @@ call_error router_actor::build_call_error(const outgoing_call& call, error cause
   if (!history.empty() && failure.code == code::resource_exhausted)
     failure.retry_after = history.back().retry_after;
   failure.may_have_executed = call.has_stream_started() || router::may_have_executed(history);
-  router::append_unknown_outcome_warning(failure.message, history, idempotency);
+  append_unknown_outcome_warning(failure.message, history, idempotency);
   for (std::size_t i = 0; i < history.size(); ++i) {
     const auto& attempt = history[i];
     auto [name, address] = connections_.label_of(attempt.node);
@@ -575,16 +598,16 @@ void router_actor::stop() {
 
 // --- Events of the connection pool ---------------------------------------------------------------------
 
-void router_actor::on_node_change(const router::node_view& view, time_point now) {
+void router_actor::on_node_change(const node_view& view, time_point now) {
   std::vector<std::string_view> added_services;
   for (const auto& service : view.services)
-    if (!core_.is_served_by(view.self, service.name)) added_services.push_back(service.name);
+    if (!core_.peers().is_served_by(view.self, service.name)) added_services.push_back(service.name);
   core_.on_node_changed(view, now, actions_);
   run_actions();
   for (const auto service : added_services)
-    if (core_.is_served_by(view.self, service))
-      streams_.on_replica_added(service, view.self, core_.replica_count(service), now);
-  if (view.status == router::node_status::draining) move_streams_off_draining_node(view.self.node, now);
+    if (core_.peers().is_served_by(view.self, service))
+      streams_.on_replica_added(service, view.self, core_.peers().replica_count(service), now);
+  if (view.status == node_status::draining) move_streams_off_draining_node(view.self.node, now);
 }
 
 // Moves the streams that are open or opening now. A stream that starts after the drain has begun is not
@@ -620,10 +643,7 @@ void router_actor::on_connection_down(node_id node, const std::string& reason, t
 }
 
 void router_actor::on_congestion(node_id node, net::connection::owner::congestion state, time_point now) {
-  const auto is_congested = state == net::connection::owner::congestion::started;
-  core_.on_link_congested(
-      node, is_congested ? router::router_core::congested::yes : router::router_core::congested::no, now,
-      actions_);
+  core_.on_link_congested(node, state == net::connection::owner::congestion::started, now, actions_);
   run_actions();
 }
 
@@ -652,7 +672,7 @@ void router_actor::on_load_response(node_id node, const wire::load_response& res
 bool router_actor::on_partial_message(node_id node, attempt_id attempt, std::size_t bytes, time_point now) {
   if (streams_.is_open(attempt, node)) return streams_.admit_partial(attempt, bytes, node_context_.memory);
   if (!core_.is_in_flight(attempt, node)) return false;
-  const auto id = router::router_core::call_of(attempt);
+  const auto id = router_core::call_of(attempt);
   const auto admitted = call_of(attempt)->admit_partial(bytes, node_context_.memory);
   if (admitted) return true;
   // End the call as a cancellation, so that it does not count as a failure of the replica. Then replace
@@ -670,7 +690,7 @@ bool router_actor::on_partial_message(node_id node, attempt_id attempt, std::siz
 
 std::vector<attempt_id> router_actor::attempts_on(node_id node) const {
   auto attempts = core_.attempts_on(node);
-  streams_.list_attempts(node, attempts);
+  for (const auto attempt : streams_.attempts_on(node)) attempts.push_back(attempt);
   return attempts;
 }
 
@@ -704,94 +724,40 @@ void router_actor::on_attempts_lost(node_id node, const std::set<attempt_id>& at
 
 // --- Inspection and configuration ----------------------------------------------------------------------
 
-void router_actor::collect_stats(std::function<void(stats_snapshot)> on_result) {
-  post([this, on_result = std::move(on_result)] {
-    const auto& counters = core_.stats();
-    stats_snapshot snapshot{.services = core_.snapshot_metrics(runtime::now())};
-    using enum metric_kind;
-    snapshot.counters = {
-        {counter, "calls", counters.calls, "Calls made"},
-        {counter, "attempts", counters.attempts, "Attempts started"},
-        {counter, "failovers", counters.failovers, "Retries after a rejected or lost attempt"},
-        {counter, "stall_hedges", counters.stall_hedges, "Hedged attempts sent because an attempt stalled"},
-        {counter, "hedges", counters.hedges, "Hedged attempts for methods that enable hedging"},
-        {counter, "calls_throttled", counters.throttled, "Calls that client-side throttling rejected"},
-        {counter, "calls_failed", counters.failed, "Calls that ended without a handler's response"},
-        {counter, "retry_budget_exhausted", counters.budget_exhausted, "Attempts that the budget prevented"},
-        {counter, "redirects", counters.redirects, "Attempts that a busy replica returned"},
-        {counter, "misrouted_responses", counters.misrouted_responses, "Responses from the wrong node"},
-        {counter, "probes", counters.probes, "Queries for a replica's load sent"},
-        {counter, "probe_responses", counters.probe_responses, "Responses to queries for a replica's load"}};
-    connections_.collect_stats(snapshot.connections, snapshot.counters);
-    on_result(std::move(snapshot));
-  });
-}
-
-void router_actor::explain(std::string service, std::optional<method_id> method,
-                           std::optional<std::uint64_t> key, std::string declared_policy,
-                           std::function<void(result<service_view>)> on_result) {
-  post([this, service = std::move(service), method, key, declared_policy = std::move(declared_policy),
-        on_result = std::move(on_result)] {
-    // Reject unknown services before calling `intern`, which stores each name permanently. Otherwise,
-    // requests with arbitrary names would leak memory.
-    if (!core_.has_service(service)) return on_result(unknown_service_error(service));
-    const auto interned = core_.intern(service);
-    service_view view;
-    view.times = core_.method_latencies(interned);
-    view.method = method ? *method : view.times.empty() ? method_id() : view.times.front().method;
-    view.replicas = core_.explain(interned, runtime::now(), view.method, key, declared_policy);
-    on_result(std::move(view));
-  });
-}
-
-void router_actor::find_call(std::string name, std::function<void(result<router::recent_call>)> on_result) {
-  post([this, name = std::move(name), on_result = std::move(on_result)] {
-    const auto parsed = parse_call_name(name);
-    if (!parsed)
-      return on_result(
-          error{code::invalid_argument,
-                "'" + name + "' is not a valid call id; use the id from the 'call:' line of an error"});
-    if (parsed->caller != caller_tag(node_context_.self))
-      return on_result(
-          error{code::not_found, "call " + name + " was not made by node " + node_context_.name});
-    if (const auto* call = core_.recent().find(parsed->call)) return on_result(*call);
-    on_result(error{code::not_found,
-                    "node " + node_context_.name + " has no record of call " + name +
-                        "; the call may still be running, or newer calls may have evicted its record. Only "
-                        "slow, retried and failed calls are recorded"});
-  });
+router_actor::stats_snapshot router_actor::stats() const {
+  const auto& counters = core_.stats();
+  stats_snapshot snapshot{.services = core_.snapshot_metrics(runtime::now())};
+  using enum metric_kind;
+  snapshot.counters = {
+      {counter, "calls", counters.calls, "Calls made"},
+      {counter, "attempts", counters.attempts, "Attempts started"},
+      {counter, "failovers", counters.failovers, "Retries after a rejected or lost attempt"},
+      {counter, "stall_hedges", counters.stall_hedges, "Hedged attempts sent because an attempt stalled"},
+      {counter, "hedges", counters.hedges, "Hedged attempts for methods that enable hedging"},
+      {counter, "calls_throttled", counters.throttled, "Calls that client-side throttling rejected"},
+      {counter, "calls_failed", counters.failed, "Calls that ended without a handler's response"},
+      {counter, "retry_budget_exhausted", counters.budget_exhausted, "Attempts that the budget prevented"},
+      {counter, "redirects", counters.redirects, "Attempts that a busy replica returned"},
+      {counter, "misrouted_responses", counters.misrouted_responses, "Responses from the wrong node"},
+      {counter, "probes", counters.probes, "Queries for a replica's load sent"},
+      {counter, "probe_responses", counters.probe_responses, "Responses to queries for a replica's load"}};
+  connections_.collect_stats(snapshot.connections, snapshot.counters);
+  return snapshot;
 }
 
 void router_actor::list_calls(call_selector selector,
-                              std::function<void(std::vector<router::recent_call>)> on_result) {
+                              std::function<void(std::vector<recent_call>)> on_result) {
   post([this, selector = std::move(selector), on_result = std::move(on_result)] {
-    std::vector<router::recent_call> calls;
+    std::vector<recent_call> calls;
     for (const auto* call : selector(core_.recent())) calls.push_back(*call);
     on_result(std::move(calls));
   });
 }
 
-void router_actor::open_tap(router::tap tap_config) {
-  post([this, tap_config = std::move(tap_config)] { core_.open_tap(tap_config, runtime::now()); });
-}
-
-void router_actor::set_options(std::string service, service_options overrides,
-                               std::function<void(result<void>)> on_applied) {
-  post([this, service = std::move(service), overrides = std::move(overrides),
-        on_applied = std::move(on_applied)] {
-    (void)core_.intern(service);
-    on_applied(core_.set_options(service, overrides));
-  });
-}
-
-void router_actor::set_policy(std::string service, std::unique_ptr<balancing::policy> custom_policy,
-                              std::function<void(result<void>)> on_applied) {
-  const auto shared_policy = std::make_shared<std::unique_ptr<balancing::policy>>(
-      std::make_unique<guarded_policy>(std::move(custom_policy), node_context_));
-  post([this, service = std::move(service), shared_policy, on_applied = std::move(on_applied)] {
-    (void)core_.intern(service);
-    on_applied(core_.set_policy(service, std::move(*shared_policy)));
-  });
+result<void> router_actor::set_policy(std::string_view service, std::unique_ptr<balancing::policy> policy,
+                                      const std::vector<weight_setting>& weights) {
+  return core_.services().set_policy(
+      service, std::make_unique<guarded_policy>(std::move(policy), node_context_), weights);
 }
 
 }  // namespace troupe::router

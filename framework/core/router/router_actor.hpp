@@ -8,7 +8,6 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -25,7 +24,6 @@
 #include "router/calls/router_core.hpp"
 #include "router/channel_impl.hpp"
 #include "router/connection_pool.hpp"
-#include "router/node_change.hpp"
 #include "router/open_actor_calls.hpp"
 #include "router/open_streams.hpp"
 #include "router/outgoing_call.hpp"
@@ -33,13 +31,10 @@
 
 namespace troupe::router {
 
-class router_actor final : public runtime::pinned_actor,
-                           private connection_pool::listener,
-                           private connection_pool::attempt_owner {
+class router_actor final : public runtime::pinned_actor, private connection_pool::listener {
  public:
   router_actor(const runtime::node_context& context, net::event_loop& loop, const router::options& options,
                std::shared_ptr<channel_impl> call_channel, retry::budget_factory make_budget);
-  ~router_actor() override;
 
   // The public functions are thread-safe unless noted otherwise. They take effect asynchronously, and their
   // callbacks run on the event loop.
@@ -54,41 +49,29 @@ class router_actor final : public runtime::pinned_actor,
   /// most once.
   void set_liveness_callback(std::function<void(std::vector<identity>)> on_peers_alive);
 
-  // Inspection and runtime configuration.
-
   struct service_view {
     balancing::explanation replicas;
     method_id method;  // the method for which `replicas` was computed
-    std::vector<router::router_core::method_latency> times;
+    std::vector<method_latency> times;
   };
-  /// Explains how the next call to `service` would be routed. `method` defaults to the first method with
-  /// latency measurements, and `key` is the call's affinity key. Fails with `not_found` if the service is
-  /// unknown.
-  void explain(std::string service, std::optional<method_id> method, std::optional<std::uint64_t> key,
-               std::string declared_policy, std::function<void(result<service_view>)> on_result);
-  /// Looks up a recent call of this node by the call id shown in errors. Fails with `invalid_argument` if
-  /// `name` is malformed, and with `not_found` if another node made the call or the call was not recorded.
-  void find_call(std::string name, std::function<void(result<router::recent_call>)> on_result);
   /// Selects the recent calls that `list_calls` copies. Runs on the event loop.
-  using call_selector = std::function<std::vector<const router::recent_call*>(const router::recent_calls&)>;
-  void list_calls(call_selector selector, std::function<void(std::vector<router::recent_call>)> on_result);
-  /// Starts recording the calls that match the filter `tap_config`, for inspection with `list_calls`.
-  void open_tap(router::tap tap_config);
-  /// Changes this node's own options for `service`, which its traffic policy overrides.
-  void set_options(std::string service, service_options overrides,
-                   std::function<void(result<void>)> on_applied);
-  /// Installs a custom load-balancing policy, which is used and destroyed on the event loop.
-  void set_policy(std::string service, std::unique_ptr<balancing::policy> custom_policy,
-                  std::function<void(result<void>)> on_applied);
+  using call_selector = std::function<std::vector<const recent_call*>(const recent_calls&)>;
+  void list_calls(call_selector selector, std::function<void(std::vector<recent_call>)> on_result);
+
+  /// Fails all calls, closes all connections and stops the actor.
+  void stop();
+
+  // Only the actor itself may call the following functions.
 
   struct stats_snapshot {
     std::vector<service_snapshot> services;
     std::vector<runtime::connection_stats> connections;
     runtime::counters counters;
   };
-  void collect_stats(std::function<void(stats_snapshot)> on_result);
-  /// Fails all calls, closes all connections and stops the actor.
-  void stop();
+  stats_snapshot stats() const;
+  router_core& core() { return core_; }
+  result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> policy,
+                          const std::vector<weight_setting>& weights);
 
  protected:
   void begin() override;
@@ -96,7 +79,7 @@ class router_actor final : public runtime::pinned_actor,
 
  private:
   // Called by the connection pool.
-  void on_node_change(const router::node_view& view, time_point now) override;
+  void on_node_change(const node_view& view, time_point now) override;
   void on_connection_up(node_id node, time_point now) override;
   void on_connection_down(node_id node, const std::string& reason, time_point now) override;
   void on_congestion(node_id node, net::connection::owner::congestion state, time_point now) override;
@@ -126,12 +109,12 @@ class router_actor final : public runtime::pinned_actor,
   void on_local_frame(wire::frame frame, time_point now);
   void run_actions();
   // Performing an action can append to `actions_`, which invalidates references to it.
-  void perform(router::send_attempt command);
-  void stamp_request(outgoing_call& call, const router::send_attempt& command, time_point now) const;
-  void perform(router::cancel_attempt command);
-  void perform(router::probe command);
-  void perform(router::dial command) { connections_.dial(command.to, core_.now()); }
-  void perform(router::disconnect command);
+  void perform(send_attempt command);
+  void stamp_request(outgoing_call& call, const send_attempt& command, time_point now) const;
+  void perform(cancel_attempt command);
+  void perform(probe command);
+  void perform(dial command) { connections_.dial(command.to, core_.now()); }
+  void perform(disconnect command);
   void perform(router::finish&& command);
   /// Sends a small frame on the connection that carries `attempt`. Drops the frame if there is no connection.
   void send_control_frame(node_id node, attempt_id attempt, const wire::outgoing_message& message);
@@ -166,7 +149,7 @@ class router_actor final : public runtime::pinned_actor,
   std::shared_ptr<channel_impl> channel_;
   runtime::inbox<channel_impl::item>& inbox_;
   runtime::rate_limited_logger error_log_;
-  router::router_core core_;
+  router_core core_;
   std::unique_ptr<net::timer> timer_;
   std::shared_ptr<runtime::inbox<wire::frame>> local_requests_;
   connection_pool connections_;
@@ -180,7 +163,7 @@ class router_actor final : public runtime::pinned_actor,
   open_actor_calls open_actor_calls_;
   /// See `wire::deduplication::router`.
   const std::uint64_t router_id_ = seed_ ^ runtime::wall_micros();
-  router::actions actions_;
+  actions actions_;
   std::uint64_t wall_seconds_ = runtime::wall_seconds();  // as of the latest batch of calls
   std::uint64_t random_counter_ = 0;  // hashed to generate trace ids and random load-shedding priorities
   bool running_actions_ = false;

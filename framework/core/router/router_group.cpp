@@ -44,21 +44,30 @@ view_result merge_views(std::vector<view_result> views) {
   return std::move(busiest);
 }
 
+/// Runs `query` on each of `actors`, and passes the results to `on_all`.
+template <class Result>
+void query_routers(const std::vector<std::shared_ptr<router_actor>>& actors, auto query, auto on_all) {
+  const auto start = [&](router_actor& actor, auto respond) {
+    actor.post([&actor, query, respond] { respond(query(actor)); });
+  };
+  runtime::gather<Result>(actors, start, std::move(on_all));
+}
+
 }  // namespace
 
 router_group::router_group(const runtime::node_context& context, const options& settings)
-    : engine_(context.engine) {
+    : context_(context) {
   std::vector<const net::event_loop*> loops;
-  while (loops.size() < engine_.loop_count()) loops.push_back(&engine_.loop(loops.size()));
+  while (loops.size() < context_.engine.loop_count()) loops.push_back(&context_.engine.loop(loops.size()));
   channel_ = std::make_shared<channel_impl>(loops);
   const auto make_budget = make_shared_budgets();
   for (std::size_t loop = 0; loop < loops.size(); ++loop)
     actors_.push_back(
-        std::make_shared<router_actor>(context, engine_.loop(loop), settings, channel_, make_budget));
+        std::make_shared<router_actor>(context, context_.engine.loop(loop), settings, channel_, make_budget));
 }
 
 void router_group::start() {
-  for (const auto& actor : actors_) engine_.start(actor, engine_.loop(actor->loop_index()));
+  for (const auto& actor : actors_) context_.engine.start(actor, context_.engine.loop(actor->loop_index()));
 }
 
 void router_group::stop() {
@@ -81,19 +90,37 @@ void router_group::set_traffic_policies(std::shared_ptr<const rpc::traffic_polic
 void router_group::explain(const std::string& service, std::optional<method_id> method,
                            std::optional<std::uint64_t> key, const std::string& declared_policy,
                            std::function<void(view_result)> on_result) {
-  runtime::gather<view_result>(
-      actors_,
-      [&](router_actor& actor, auto respond) {
-        actor.explain(service, method, key, declared_policy, respond);
-      },
-      [on_result = std::move(on_result)](auto views) { on_result(merge_views(std::move(views))); });
+  const auto describe_service = [=](router_actor& actor) -> view_result {
+    const auto ref = actor.core().services().find(service);
+    if (!ref)
+      return error{code::not_found, "unknown service '" + service +
+                                        "': no known node hosts it, and this node has never called it"};
+    router_actor::service_view view{.times = actor.core().services().method_latencies(*ref)};
+    view.method = method ? *method : view.times.empty() ? method_id() : view.times.front().method;
+    view.replicas = actor.core().explain(*ref, runtime::now(), view.method, key, declared_policy);
+    return view;
+  };
+  query_routers<view_result>(actors_, describe_service, [on_result = std::move(on_result)](auto views) {
+    on_result(merge_views(std::move(views)));
+  });
 }
 
 void router_group::find_call(const std::string& name, std::function<void(result<recent_call>)> on_result) {
-  // Any router can explain what is wrong with an invalid id.
   const auto parsed = parse_call_name(name);
-  actors_[parsed ? router_core::router_of(parsed->call) % actors_.size() : 0]->find_call(
-      name, std::move(on_result));
+  if (!parsed)
+    return on_result(
+        error{code::invalid_argument,
+              "'" + name + "' is not a valid call id; use the id from the 'call:' line of an error"});
+  if (parsed->caller != caller_tag(context_.self))
+    return on_result(error{code::not_found, "call " + name + " was not made by node " + context_.name});
+  auto& actor = *actors_[router_core::router_of(parsed->call) % actors_.size()];
+  actor.post([this, &actor, name, id = parsed->call, on_result = std::move(on_result)] {
+    if (const auto* call = actor.core().recent().find(id)) return on_result(*call);
+    on_result(error{code::not_found,
+                    "node " + context_.name + " has no record of call " + name +
+                        "; the call may still be running, or newer calls may have evicted its record. Only "
+                        "slow, retried and failed calls are recorded"});
+  });
 }
 
 void router_group::list_calls(const router_actor::call_selector& selector,
@@ -111,43 +138,33 @@ void router_group::list_calls(const router_actor::call_selector& selector,
 }
 
 void router_group::open_tap(const tap& filter) {
-  for (const auto& actor : actors_) actor->open_tap(filter);
+  for (const auto& actor : actors_)
+    actor->post([&target = *actor, filter] { target.core().open_tap(filter, runtime::now()); });
 }
 
 void router_group::collect_stats(std::function<void(std::vector<router_actor::stats_snapshot>)> on_result) {
-  runtime::gather<router_actor::stats_snapshot>(actors_, std::mem_fn(&router_actor::collect_stats),
-                                                std::move(on_result));
+  query_routers<router_actor::stats_snapshot>(actors_, std::mem_fn(&router_actor::stats),
+                                              std::move(on_result));
 }
 
 // --- Runtime configuration -----------------------------------------------------------------------------
 
-void router_group::apply_to_all(const std::function<void(router_actor&, status_callback)>& command,
-                                status_callback on_applied) {
-  const std::lock_guard lock(command_mutex_);
-  runtime::gather<result<void>>(actors_, command, [on_applied = std::move(on_applied)](const auto& results) {
-    on_applied(results.front());
-  });
-}
-
-void router_group::set_options(const std::string& service, const service_options& overrides,
-                               status_callback on_applied) {
-  apply_to_all([&](router_actor& actor, auto respond) { actor.set_options(service, overrides, respond); },
-               std::move(on_applied));
-}
-
 void router_group::set_policy(const std::string& service, const balancing::policy_factory& make_policy,
-                              status_callback on_applied) {
-  std::vector<std::unique_ptr<balancing::policy>> policies;
-  while (policies.size() < actors_.size())
-    if (!make_policy || !policies.emplace_back(make_policy()))
+                              const std::vector<weight_setting>& weights,
+                              std::function<void(result<void>)> on_applied) {
+  const auto policies = std::make_shared<std::vector<std::unique_ptr<balancing::policy>>>();
+  while (policies->size() < actors_.size())
+    if (!make_policy || !policies->emplace_back(make_policy()))
       return on_applied(error{
           code::invalid_argument,
           "set_policy needs a function that returns a new policy, but the function or its result is null"});
-  apply_to_all(
-      [&](router_actor& actor, auto respond) {
-        actor.set_policy(service, std::move(policies[actor.loop_index()]), respond);
-      },
-      std::move(on_applied));
+  const auto install = [=](router_actor& actor) {
+    return actor.set_policy(service, std::move((*policies)[actor.loop_index()]), weights);
+  };
+  const std::lock_guard lock(command_mutex_);
+  query_routers<result<void>>(actors_, install, [on_applied = std::move(on_applied)](const auto& results) {
+    on_applied(results.front());  // All routers have the same result.
+  });
 }
 
 }  // namespace troupe::router

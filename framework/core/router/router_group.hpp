@@ -19,8 +19,7 @@
 
 namespace troupe::router {
 
-/// Thread-safe. Callbacks run on any of the event loops. `router_actor` documents the functions of the same
-/// name.
+/// Thread-safe. Callbacks run on any of the event loops, or at once if an argument is invalid.
 class router_group {
  public:
   router_group(const runtime::node_context& context, const options& settings);
@@ -38,31 +37,32 @@ class router_group {
   /// The number of calls to `update_nodes` so far, including those that have not yet taken effect.
   std::uint64_t membership_version() const { return membership_version_; }
 
+  /// Explains how the next call to `service` would be routed. `method` defaults to the first method with
+  /// latency measurements, and `key` is the call's affinity key. Fails with `not_found` if the service is
+  /// unknown.
+  ///
   /// The calls in flight and the shares of traffic are those of the whole node. The scores, probabilities and
   /// exclusions are those of the router that has recently made the most calls to the service.
   void explain(const std::string& service, std::optional<method_id> method, std::optional<std::uint64_t> key,
                const std::string& declared_policy,
                std::function<void(result<router_actor::service_view>)> on_result);
+  /// Looks up a recent call of this node by the call id shown in errors. Fails with `invalid_argument` if
+  /// `name` is malformed, and with `not_found` if another node made the call or the call was not recorded.
   void find_call(const std::string& name, std::function<void(result<recent_call>)> on_result);
   /// Applies `selector` to each router, and reports all selected calls in the order in which they ended.
   void list_calls(const router_actor::call_selector& selector,
                   std::function<void(std::vector<recent_call>)> on_result);
+  /// Starts recording the calls that match `filter`, for inspection with `list_calls`.
   void open_tap(const tap& filter);
   /// Reports one snapshot for each event loop.
   void collect_stats(std::function<void(std::vector<router_actor::stats_snapshot>)> on_result);
 
-  using status_callback = std::function<void(result<void>)>;
-  void set_options(const std::string& service, const service_options& overrides, status_callback on_applied);
-  /// Calls `make_policy` once for each router, on the calling thread.
+  /// Calls `make_policy` once for each router, on the calling thread. See `service_table::set_policy`.
   void set_policy(const std::string& service, const balancing::policy_factory& make_policy,
-                  status_callback on_applied);
+                  const std::vector<weight_setting>& weights, std::function<void(result<void>)> on_applied);
 
  private:
-  /// Runs `command` for each router. All of them have the same result.
-  void apply_to_all(const std::function<void(router_actor&, status_callback)>& command,
-                    status_callback on_applied);
-
-  runtime::actor_runtime& engine_;
+  const runtime::node_context& context_;
   std::shared_ptr<channel_impl> channel_;
   std::vector<std::shared_ptr<router_actor>> actors_;
   std::atomic<std::uint64_t> membership_version_{0};

@@ -1,10 +1,14 @@
-# Every policy in policies.def must have a test file named policies/<policy>_test.cpp.
-file(STRINGS "${PROJECT_SOURCE_DIR}/framework/core/balancing/policies.def" policy_tests REGEX "^TROUPE_POLICY\\(")
-list(TRANSFORM policy_tests REPLACE "^TROUPE_POLICY\\(([a-z0-9_]+)\\).*" "policies/\\1_test.cpp")
-
 troupe_add_test(balancing
   SOURCES
-    ${policy_tests}
+    policies/dynamic_score_test.cpp
+    policies/by_load_test.cpp
+    policies/by_latency_test.cpp
+    policies/by_success_rate_test.cpp
+    policies/round_robin_test.cpp
+    policies/weighted_test.cpp
+    policies/weighted_by_metrics_test.cpp
+    policies/least_request_test.cpp
+    policies/consistent_hash_test.cpp
     allocation_test.cpp
     aperture_test.cpp
     redirect_threshold_test.cpp

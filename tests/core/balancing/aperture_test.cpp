@@ -33,7 +33,7 @@ std::vector<std::uint32_t> count_routers_per_replica(const topology& shape) {
   std::vector<std::uint32_t> router_counts(shape.replicas);
   for (std::uint32_t rank = 0; rank < shape.routers; ++rank) {
     const aperture window(shape.replicas, {rank, shape.routers}, shape.subset_size);
-    for (std::uint32_t n = 0; n < window.size(); ++n) ++router_counts[window.at(n)];
+    for (std::uint32_t n = 0; n < shape.replicas; ++n) router_counts[n] += window.includes(n);
   }
   return router_counts;
 }
@@ -43,15 +43,14 @@ std::vector<std::uint32_t> count_routers_per_replica(const topology& shape) {
 /// replica count if none was removed.
 std::set<std::uint32_t> replica_ids(const aperture& window, std::uint32_t removed) {
   std::set<std::uint32_t> ids;
-  for (std::uint32_t n = 0; n < window.size(); ++n)
-    ids.insert(window.at(n) + (window.at(n) >= removed ? 1 : 0));
+  for (std::uint32_t n = 0; ids.size() < window.size(); ++n)
+    if (window.includes(n)) ids.insert(n + (n >= removed ? 1 : 0));
   return ids;
 }
 
 }  // namespace
 
-TEST_CASE(
-    "a window has at least the requested size and includes exactly the distinct replicas that it lists") {
+TEST_CASE("a window has at least the requested size and includes exactly that many replicas") {
   for (const auto& shape : make_topologies()) {
     CAPTURE(shape.replicas);
     CAPTURE(shape.routers);
@@ -60,14 +59,10 @@ TEST_CASE(
       const aperture window(shape.replicas, {rank, shape.routers}, shape.subset_size);
       CHECK(window.size() >= std::min(shape.subset_size, shape.replicas));
       CHECK(window.size() <= shape.replicas);
-      std::vector<bool> is_in_window(shape.replicas);
-      for (std::uint32_t n = 0; n < window.size(); ++n) {
-        REQUIRE(window.at(n) < shape.replicas);
-        REQUIRE_FALSE(is_in_window[window.at(n)]);
-        is_in_window[window.at(n)] = true;
-      }
+      std::uint32_t included = 0;
       for (std::uint32_t position = 0; position < shape.replicas; ++position)
-        REQUIRE(window.includes(position) == is_in_window[position]);
+        included += window.includes(position);
+      CHECK(included == window.size());
     }
   }
 }

@@ -12,7 +12,7 @@
 using namespace troupe;
 using namespace troupe::balancing;
 
-TEST_CASE("every policy in policies.def has a unique name that parses back to it") {
+TEST_CASE("every built-in policy has a unique name that parses back to it") {
   std::set<std::string_view> names;
   for (const auto kind : policy_kinds()) {
     const auto parsed = parse_policy_kind(to_string(kind));

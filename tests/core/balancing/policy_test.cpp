@@ -1,4 +1,4 @@
-// Tests for the guarantees that every policy in policies.def must meet, and for custom policies.
+// Tests for the guarantees that every built-in policy must meet, and for custom policies.
 #include <memory>
 #include <string_view>
 

@@ -23,10 +23,7 @@ TEST_CASE("invalid balancing options are rejected") {
   CHECK(is_rejected([](options& config) { config.weight.cost = -1; }));
   CHECK(is_rejected([](options& config) { config.weight.load = 100; }));
   CHECK(is_rejected([](options& config) { config.outlier_detection.consecutive_failures = 0; }));
-  CHECK(is_rejected([](options& config) { config.min_success_rate = 0; }));
-  CHECK(is_rejected([](options& config) { config.success_rate_stdev_factor = 0; }));
   CHECK(is_rejected([](options& config) { config.outlier_detection.base_ejection_time = 0ms; }));
-  CHECK(is_rejected([](options& config) { config.ejection_jitter = 1; }));
   CHECK(is_rejected([](options& config) { config.success_prior = 0; }));
   CHECK(is_rejected([](options& config) { config.score_tolerance = 1; }));
   CHECK(is_rejected([](options& config) { config.redirect_cost = -1ms; }));
@@ -391,7 +388,7 @@ TEST_CASE("replicas that a call has already tried are picked last or not at all"
   args.tried = {tried, 1};
   CHECK(fixture.count_picks(50, args)[1] == 50);
   args.tried = {tried, 2};
-  CHECK(fixture.pick(args).history == picked_replica::attempt_history::tried);
+  CHECK(fixture.replicas.pick(*fixture.pick_policy, args, fixture.random, fixture.now));
   args.reuse_tried = pick_args::reuse_policy::no;
   CHECK_FALSE(fixture.replicas.pick(*fixture.pick_policy, args, fixture.random, fixture.now));
 }

@@ -39,8 +39,9 @@ struct score_cache_fixture {
   void rebuild() {
     const auto current = estimates();
     for (replica_index i = 0; i < table.size(); ++i)
-      if (!table.has_flag(i, health_flag::unreachable)) stats.expire_ejection(i, 0, now);
-    cache.rebuild(current, {stats.ejection_version(0), stats.next_expiry(0, now)});
+      if (!table.has_flag(i, health_flag::unreachable)) stats.outliers(0).expire_ejection(i, now);
+    cache.rebuild(current,
+                  {stats.for_group(0).outliers().version(), stats.for_group(0).outliers().next_expiry(now)});
   }
   void eject(replica_index i) {
     for (int n = 0; n < 5; ++n) {
@@ -54,7 +55,7 @@ struct score_cache_fixture {
   }
   bool is_valid() {
     const auto seconds = estimates().baseline().now_seconds;
-    return cache.is_valid(seconds, stats.ejection_version(0), now);
+    return cache.is_valid(seconds, stats.for_group(0).outliers().version(), now);
   }
   float score(replica_index i) const { return cache.score(i); }
   indices eligible_for(const pick_args& args) {
@@ -144,7 +145,7 @@ TEST_CASE("the cache is valid until a replica or an ejection changes or a second
   SUBCASE("the end of an ejection invalidates the cache") {
     fixture.eject(1);
     CHECK(fixture.rebuild_and_list() == indices{0, 2});
-    const auto ejection_end = fixture.stats.next_expiry(0, fixture.now);
+    const auto ejection_end = fixture.stats.for_group(0).outliers().next_expiry(fixture.now);
     while (fixture.now + 500ms < ejection_end) {
       fixture.now += 500ms;
       CHECK(fixture.is_valid());

@@ -27,7 +27,7 @@ namespace troupe::router {
 using router::node_status;
 
 /// Stands in for the router and records the pool's callbacks.
-struct fake_router : connection_pool::listener, connection_pool::attempt_owner {
+struct fake_router : connection_pool::listener {
   void on_node_change(const router::node_view& view, time_point) override { views.push_back(view); }
   void on_connection_up(node_id node, time_point) override { connected.push_back(node); }
   void on_connection_down(node_id, const std::string& reason, time_point) override {
@@ -160,7 +160,7 @@ class pool_fixture {
   wire::welcome welcome{.from = {replica, {1}}, .name = "pay-2"};
   time_point now = runtime::now();
   fake_router events;
-  connection_pool pool{context, event_loop.loop(), events, events};
+  connection_pool pool{context, event_loop.loop(), events};
 };
 
 TEST_CASE("a successful handshake opens the connection with the features that both sides support") {

@@ -355,7 +355,7 @@ class stream_simulation {
   void read() {
     now_ += 20s;  // Let the resume backoff reset, so that repeated losses do not make the stream fail.
     while (const auto item = reader_->take())
-      REQUIRE(wire::read_item(*item)->content.getAs<wire::idl::Identity>().getNode() == ++items_read_);
+      REQUIRE(wire::read_item(*item).value().content.getAs<wire::idl::Identity>().getNode() == ++items_read_);
   }
 
   random_source random_;

@@ -6,8 +6,7 @@
 #include <utility>
 
 #include "balancing/cost_model.hpp"
-#include "balancing/stats/decay.hpp"
-#include "balancing/stats/quantile.hpp"
+#include "balancing/stats/math.hpp"
 
 namespace troupe::balancing {
 

@@ -4,8 +4,7 @@
 #include <array>
 
 #include "balancing/cost_model.hpp"
-#include "balancing/stats/decay.hpp"
-#include "balancing/stats/quantile.hpp"
+#include "balancing/stats/math.hpp"
 
 namespace troupe::balancing {
 
@@ -35,11 +34,6 @@ void method_stats::reset(replica_index replica, bool present) {
   outliers_.reset(replica, present);
 }
 
-void method_stats::record_outcome(replica_index replica, outcome_counts::outcome_kind kind,
-                                  double now_seconds) {
-  counts_[replica].record(kind, now_seconds);
-}
-
 void method_stats::record_timing(const timing& sample, time_point now, double now_seconds) {
   // The round-trip percentiles determine the hedging delay and the time that the load balancer charges for a
   // failure. To keep fast errors from lowering the percentiles, record an error as taking at least as long as
@@ -64,7 +58,7 @@ bool method_stats::record_response(replica_index replica, const error_streaks::r
   // Errors can return faster than successes for requests that were sent at the same time. Report a streak of
   // errors only once it has lasted for the p99 latency, by which time such successes would have arrived.
   return error_streaks_.is_outlier(replica) &&
-         response.received - error_streaks_.streak_start(replica) >= to_seconds(p99_);
+         response.received - error_streaks_.streak_start(replica) >= to_seconds(percentiles_.p99);
 }
 
 bool method_stats::is_slow(double seconds) const {
@@ -74,9 +68,7 @@ bool method_stats::is_slow(double seconds) const {
 
 void method_stats::refresh_percentiles(double now_seconds) {
   refreshed_at_ = now_seconds;
-  p50_ = round_trip_.quantile(.5);
-  p95_ = round_trip_.quantile(.95);
-  p99_ = round_trip_.quantile(.99);
+  percentiles_ = {round_trip_.quantile(.5), round_trip_.quantile(.95), round_trip_.quantile(.99)};
 }
 
 void method_stats::refresh(const fleet_baseline& fleet, std::span<const replica_stats> replicas,
@@ -88,7 +80,8 @@ void method_stats::refresh(const fleet_baseline& fleet, std::span<const replica_
   const double weight = replica_service_sum_ > 0 ? group_service_sum_ / replica_service_sum_ : 0;
   typical_latency_ = success_samples_ > 0 ? median.network + weight * median.service : 0;
   baseline_.failure_penalty =
-      std::max(to_seconds(p99_), latencies_per_failure * std::max(to_seconds(p50_), median.service));
+      std::max(to_seconds(percentiles_.p99),
+               latencies_per_failure * std::max(to_seconds(percentiles_.median), median.service));
   baseline_.success_latency = success_latency_;
   refresh_errors(scratch);
   refresh_costs(replicas, scratch);

@@ -24,6 +24,11 @@
 
 namespace troupe::balancing {
 
+/// Percentiles of a method's round-trip time over about the last 10 s. Each is 0 if unknown.
+struct round_trip_times {
+  duration median{0}, p95{0}, p99{0};
+};
+
 /// The load-balancing statistics of one RPC method, or of several methods that share statistics. Times of
 /// type `double` are in seconds on the clock of `service_stats::seconds_at`.
 class method_stats {
@@ -38,7 +43,7 @@ class method_stats {
 
   // --- Recording ---
 
-  void record_outcome(replica_index replica, outcome_counts::outcome_kind kind, double now_seconds);
+  outcome_counts& counts(replica_index replica) { return counts_[replica]; }
   /// Clears the replica's counts of successes and failures, which are obsolete once the replica returns from
   /// an ejection.
   void clear_outcomes(replica_index replica, double now_seconds) { counts_[replica] = {0, 0, now_seconds}; }
@@ -91,10 +96,7 @@ class method_stats {
   const balancing::outlier_detector& outliers() const { return outliers_; }
   const stream_stats& streams() const { return streams_; }
   const outcome_counts& counts(replica_index replica) const { return counts_[replica]; }
-  /// Round-trip time percentiles over about the last 10 s. Each is 0 if unknown.
-  duration p50() const { return p50_; }
-  duration p95() const { return p95_; }
-  duration p99() const { return p99_; }
+  round_trip_times round_trip() const { return percentiles_; }
 
  private:
   void refresh_errors(std::vector<double>& scratch);
@@ -117,7 +119,7 @@ class method_stats {
   pick_baseline baseline_;
   double refreshed_at_ = -1;
   bool has_stale_loads_ = false;
-  duration p50_{0}, p95_{0}, p99_{0};
+  round_trip_times percentiles_;
 };
 
 }  // namespace troupe::balancing

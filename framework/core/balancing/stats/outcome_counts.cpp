@@ -2,14 +2,14 @@
 
 #include <algorithm>
 #include <cmath>
+#include <numbers>
 
-#include "balancing/stats/decay.hpp"
+#include "balancing/stats/math.hpp"
 
 namespace troupe::balancing {
 
 namespace {
 
-constexpr double ln2 = 0.6931471805599453;
 // A replica that has just failed a call gets an extra penalty only if failures are rare, meaning that the
 // failure rate of the whole service is below this value.
 constexpr double common_failure_rate = .03;
@@ -21,7 +21,9 @@ constexpr duration success_half_life = 10s;
 constexpr duration failure_penalty_time = 10s;
 
 /// Returns the factor by which a count decays in `elapsed` seconds.
-double decay_factor(double elapsed) { return decay_after(elapsed * ln2, to_seconds(success_half_life)); }
+double decay_factor(double elapsed) {
+  return decay_after(elapsed * std::numbers::ln2, to_seconds(success_half_life));
+}
 
 }  // namespace
 

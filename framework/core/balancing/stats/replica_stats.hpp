@@ -15,7 +15,7 @@
 #include <cstdint>
 
 #include "balancing/replica.hpp"
-#include "balancing/stats/decay.hpp"
+#include "balancing/stats/math.hpp"
 #include "base/rpc/freshness.hpp"
 #include "base/rpc/load_report.hpp"
 

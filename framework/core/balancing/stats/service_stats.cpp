@@ -143,13 +143,12 @@ void service_stats::record_outcome(replica_index replica, const attempt_result& 
   method_stats& method = get_or_create_group(attempt.group);
   const double now_seconds = seconds_at(now);
   if (attempt.outcome == outcome::failure) {
-    method.record_outcome(replica, outcome_counts::outcome_kind::failure, now_seconds);
+    method.counts(replica).record(outcome_counts::outcome_kind::failure, now_seconds);
     return method.outliers().on_failure(replica, attempt.started, now);
   }
   const bool is_error = attempt.outcome == outcome::error;
-  method.record_outcome(
-      replica, is_error ? outcome_counts::outcome_kind::error : outcome_counts::outcome_kind::success,
-      now_seconds);
+  method.counts(replica).record(
+      is_error ? outcome_counts::outcome_kind::error : outcome_counts::outcome_kind::success, now_seconds);
   if (method.record_response(replica, {is_error, attempt.key, seconds_at(attempt.started), now_seconds}))
     return method.outliers().on_error_streak(replica, attempt.started, now);
   if (!method.outliers().on_success(replica, attempt.started, now)) return;
@@ -161,7 +160,7 @@ void service_stats::record_outcome(replica_index replica, const attempt_result& 
 void service_stats::on_connection_lost(replica_index replica, time_point now) {
   const double now_seconds = seconds_at(now);
   for (const std::uint32_t group : used_groups_)
-    methods_[group]->record_outcome(replica, outcome_counts::outcome_kind::failure, now_seconds);
+    methods_[group]->counts(replica).record(outcome_counts::outcome_kind::failure, now_seconds);
   replicas_[replica].reported_at = -1;
 }
 
@@ -197,8 +196,7 @@ void service_stats::record_latency(replica_index i, method_stats& method, const 
     fleet_.record_relative_latency(at_replica / attempt.work / stats.latency);
   // Exclude queue time. Otherwise one slow request would make all those queued after it count as slow.
   const bool is_slow = method.is_slow(to_seconds(round_trip - spent.queued) / std::max(attempt.work, 1.f));
-  method.outliers().on_latency(i, is_slow ? outlier_detector::speed::slow : outlier_detector::speed::normal,
-                               now);
+  method.outliers().on_latency(i, is_slow, now);
 }
 
 // If the replica has sent nothing since a cancelled or failed attempt started, the elapsed time is a lower
@@ -248,14 +246,6 @@ bool service_stats::has_fresh_report(replica_index replica, time_point now) cons
   const bool is_idle = stats.other_load == 0 && fleet.median_other_load == 0;
   return stats.reported_at >= 0 && seconds_at(now) - stats.reported_at <
                                        std::max(fleet.report_fresh_time, is_idle ? idle_fresh_seconds : 0);
-}
-
-void service_stats::expire_ejection(replica_index replica, std::uint32_t group, time_point now) {
-  methods_[group]->outliers().expire_ejection(replica, now);
-}
-
-time_point service_stats::next_expiry(std::uint32_t group, time_point now) const {
-  return for_group(group).outliers().next_expiry(now);
 }
 
 std::uint64_t service_stats::ejection_count() const {

@@ -67,9 +67,8 @@ class service_stats {
   /// Updates and returns the statistics for `group`, a group of RPC methods that are tracked together
   /// (normally just one method). The first use of a group allocates memory.
   const method_stats& prepare_pick(std::uint32_t group, time_point now);
-  /// If the replica was ejected as an outlier and its ejection time is over, allows one call to it. The
-  /// outcome of that call decides whether the replica gets traffic again.
-  void expire_ejection(replica_index replica, std::uint32_t group, time_point now);
+  /// REQUIRES: as for `for_group`.
+  outlier_detector& outliers(std::uint32_t group) { return methods_[group]->outliers(); }
 
   // --- Accessors ---
 
@@ -81,21 +80,14 @@ class service_stats {
   /// Returns the statistics of one method group, which is normally a single RPC method. REQUIRES: a replica
   /// has been picked, or an attempt recorded, for the group.
   const method_stats& for_group(std::uint32_t group) const { return *methods_[group]; }
-  /// Returns the statistics of a method group (normally a single RPC method), or null if no call has used
-  /// that group yet.
-  const method_stats* find_group(std::uint32_t group) const {
-    return methods_[group] ? &*methods_[group] : nullptr;
+  round_trip_times round_trip(std::uint32_t group) const {
+    return methods_[group] ? methods_[group]->round_trip() : round_trip_times();
   }
   /// Returns the indices of the method groups that have been used. A method group is the unit for which
   /// statistics are kept, and is normally a single RPC method.
   std::span<const std::uint32_t> groups() const { return used_groups_; }
   /// Returns the total number of times that a replica was ejected as an outlier, summed over all methods.
   std::uint64_t ejection_count() const;
-  /// Returns a counter that increases whenever a replica's ejection state changes for `group`, a method group
-  /// (normally a single RPC method).
-  std::uint64_t ejection_version(std::uint32_t group) const { return for_group(group).outliers().version(); }
-  /// Returns the earliest time after `now` at which an ejection ends, or `never`.
-  time_point next_expiry(std::uint32_t group, time_point now) const;
   /// Converts `now` to seconds since this object was created, which is the clock that all statistics use.
   double seconds_at(time_point now) const { return to_seconds(now - created_at_); }
 

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <utility>
 
-#include "balancing/stats/quantile.hpp"
+#include "balancing/stats/math.hpp"
 
 namespace troupe::balancing {
 

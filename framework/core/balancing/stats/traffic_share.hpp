@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "balancing/replica.hpp"
-#include "balancing/stats/decay.hpp"
+#include "balancing/stats/math.hpp"
 
 namespace troupe::balancing {
 

@@ -1,6 +1,6 @@
 // Per-attempt bookkeeping. These functions pick a replica for an attempt and report the attempt's start and
 // outcome to the service's load-balancing statistics, client-side throttle and hedging limiter.
-// `call_manager` decides whether another attempt follows.
+// `router_core` decides whether another attempt follows.
 #pragma once
 
 #include <cstddef>

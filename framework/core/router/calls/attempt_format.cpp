@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "base/strings.hpp"
 #include "router/calls/attempt.hpp"
 #include "router/retry/retry_policy.hpp"
 
@@ -17,35 +18,12 @@ std::string reason_to_retry(rpc::attempt_outcome outcome, rpc::idempotency idemp
   return idempotency == rpc::idempotency::read_only ? "the method is read-only" : "the method is idempotent";
 }
 
-const attempt_record* find_by_outcome(std::span<const attempt_record> attempts,
-                                      rpc::attempt_outcome outcome) {
-  const auto found = std::find_if(attempts.begin(), attempts.end(), [outcome](const attempt_record& attempt) {
-    return attempt.outcome == outcome;
-  });
-  return found != attempts.end() ? &*found : nullptr;
-}
-
 }  // namespace
 
 std::string describe_outcome(const attempt_record& record) {
-  std::string text;
-  switch (record.outcome) {
-    case rpc::attempt_outcome::never_sent:
-      text = "not sent";
-      break;
-    case rpc::attempt_outcome::redirected:
-      text = "redirected, not executed";
-      break;
-    case rpc::attempt_outcome::rejected:
-      text = "rejected, not executed";
-      break;
-    case rpc::attempt_outcome::lost:
-      text = "no response";
-      break;
-    case rpc::attempt_outcome::responded:
-      text = to_string(record.code);
-      break;
-  }
+  std::string text(
+      strings::enum_name(record.outcome, {"not sent", "redirected, not executed", "rejected, not executed",
+                                          "no response", to_string(record.code)}));
   if (!record.note.empty()) text += ": " + record.note;
   return text;
 }
@@ -82,13 +60,13 @@ bool may_have_executed(std::span<const attempt_record> attempts) {
 void append_unknown_outcome_warning(std::string& message, std::span<const attempt_record> attempts,
                                     rpc::idempotency idempotency) {
   constexpr std::string_view warning = "may or may not have been executed";
-  const auto* const lost = find_by_outcome(attempts, rpc::attempt_outcome::lost);
-  if (lost == nullptr || message.find(warning) != std::string::npos) return;
+  const auto lost = std::ranges::find(attempts, rpc::attempt_outcome::lost, &attempt_record::outcome);
+  if (lost == attempts.end() || message.find(warning) != std::string::npos) return;
   if (idempotency == rpc::idempotency::read_only &&
-      find_by_outcome(attempts, rpc::attempt_outcome::responded) != nullptr)
+      std::ranges::count(attempts, rpc::attempt_outcome::responded, &attempt_record::outcome) > 0)
     return;
   if (!message.empty()) message += message.ends_with('.') ? " " : ". ";
-  message += "The outcome of attempt " + std::to_string(lost - attempts.data() + 1) +
+  message += "The outcome of attempt " + std::to_string(lost - attempts.begin() + 1) +
              " is unknown, so the call " + std::string(warning) + ".";
 }
 

@@ -16,23 +16,14 @@ void record_attempt(recorded_attempt& entry, const call_state& call, std::size_t
   const attempt_state& state = call.states[attempt];
   entry.id = call.attempt(attempt);
   entry.record = call.records[attempt];
-  if (const node_state* node = nodes.find(entry.record.node)) {
-    entry.name = node->name;
-    entry.address = node->address;
-  } else {
-    entry.name = to_hex(entry.record.node.value);
-    entry.address.clear();
+  const node_state* node = nodes.find(entry.record.node);
+  entry.name = node != nullptr ? node->name : to_hex(entry.record.node.value);
+  if (node != nullptr) entry.address = node->address;
+  if (state.terms) {
+    const bool has_metrics = !service.balancing.metrics.empty() || state.terms->back() != 0;
+    entry.terms = balancing::describe_terms(service.balancing.weight, *state.terms,
+                                            balancing::built_in_term_count + has_metrics);
   }
-  entry.terms.clear();
-  if (state.terms)
-    for (std::size_t i = 0; i < balancing::score_term_count; ++i) {
-      const auto term = static_cast<balancing::score_term>(i);
-      if (term == balancing::score_term::metrics && service.balancing.metrics.empty() &&
-          (*state.terms)[i] == 0)
-        continue;
-      entry.terms.push_back(
-          {std::string(to_string(term)), (*state.terms)[i], weight_of(service.balancing.weight, term)});
-    }
   entry.time_at_replica = state.time_at_replica;
   entry.hedge = state.hedge;
   entry.candidates = state.picked.candidates;
@@ -55,7 +46,7 @@ std::optional<recent_call::reason> reason_to_record(const call_state& call, atte
   if (call.was_retried()) return recent_call::reason::retried;
   if (winner && call.records.back().code != code::ok) return recent_call::reason::error_response;
   if (!call.spec.resumption.empty()) return recent_call::reason::resumed;
-  const duration p99 = service.replicas.p99_round_trip(call.group());
+  const duration p99 = service.replicas.round_trip(call.group()).p99;
   if (p99 > 0s && now - call.started > p99) return recent_call::reason::slow;
   if (call.sampled) return recent_call::reason::sampled;
   return std::nullopt;
@@ -87,6 +78,7 @@ void record_call(recent_calls& recent, recent_call::reason reason, const call_st
   const bool is_foreign = !call.records.empty() && is_denial(call.records.back());
   entry.message = is_foreign ? summarize_message(failure.message) : failure.message;
   entry.was_retried = call.was_retried();
+  entry.is_provisional = call.has_stream;
   entry.resumption = call.spec.resumption;
   // A new vector, or every entry would eventually have the capacity for the longest call.
   entry.attempts = std::vector<recorded_attempt>(call.records.size());

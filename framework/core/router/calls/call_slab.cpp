@@ -16,11 +16,10 @@ void call_slab::reset_slot(std::uint32_t slot) {
   call.attempts_in_flight = 0;
   call.retries = {};
   call.redirected = false;
-  call.stall_hedge = call_state::stall_hedge::none;
+  call.has_stalled = false;
   call.hedge = call_state::hedge::none;
   call.advice = rpc::retry_advice::may_retry;
   call.unknown_outcomes = 0;
-  call.node_filter = 0;
   call.records.clear();
   call.states.clear();
 }

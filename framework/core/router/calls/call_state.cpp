@@ -40,7 +40,6 @@ std::size_t call_state::open_attempt(const balancing::picked_replica& picked, no
   // Until an outcome is reported, assume that the attempt may have been executed.
   record.outcome = rpc::attempt_outcome::lost;
   states.push_back({.picked = picked, .in_flight = true, .terms = {}});
-  node_filter |= filter_bit(node);
   ++attempts_in_flight;
   return records.size() - 1;
 }

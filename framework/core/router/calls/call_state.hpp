@@ -58,15 +58,14 @@ struct call_state {
   std::uint8_t attempts_in_flight = 0;
   retry::target_kind target = retry::target_kind::any_replica;
   retry::history retries;
-  bool redirected = false;  // a busy replica has returned the request unexecuted
-  bool sampled = false;     // the trace is sampled, so the call is always recorded
-  bool has_stream = false;  // the response has opened a stream
-  enum class stall_hedge : std::uint8_t { none, needed, sent } stall_hedge = stall_hedge::none;
+  bool redirected = false;   // a busy replica has returned the request unexecuted
+  bool sampled = false;      // the trace is sampled, so the call is always recorded
+  bool has_stream = false;   // the response has opened a stream, which has not ended
+  bool has_stalled = false;  // the call has needed a stall hedge
   enum class hedge : std::uint8_t { none, scheduled, decided } hedge = hedge::none;
   rpc::retry_advice advice = rpc::retry_advice::may_retry;
   std::uint32_t unknown_outcomes = 0;   // attempts that were lost, or that the replica abandoned
   std::size_t pending_bytes = 0;        // parameter size while waiting for send buffer space; otherwise 0
-  std::uint64_t node_filter = 0;        // Bloom filter of the attempts' nodes, to speed up scans by node
   std::vector<attempt_record> records;  // one per attempt, in the same order as `states`
   std::vector<attempt_state> states;
 
@@ -83,9 +82,6 @@ struct call_state {
   /// virtual actor. A rejection of such a call does not indicate that the whole service is overloaded.
   bool is_pinned() const { return target >= retry::target_kind::node; }
   bool has_owner() const { return target == retry::target_kind::owner; }
-  /// Returns true if the call may have an attempt on `node`. False positives are possible, but false
-  /// negatives are not.
-  bool may_have_attempt_on(node_id node) const { return (node_filter & filter_bit(node)) != 0; }
   /// Returns true if the attempt counts against `max_attempts`. It does not count if it was never sent, if
   /// the replica returned it unexecuted for another replica to run (`redirected`), or if it is marked
   /// `exempt`.
@@ -114,9 +110,6 @@ struct call_state {
     --attempts_in_flight;
     records[index].ended = now;
   }
-
- private:
-  static std::uint64_t filter_bit(node_id node) { return std::uint64_t{1} << (mix(node.value) % 64); }
 };
 
 }  // namespace troupe::router

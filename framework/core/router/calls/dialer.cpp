@@ -9,7 +9,7 @@ namespace {
 /// The reconnect backoff is reset once a connection has stayed up for this long.
 constexpr duration backoff_reset_uptime = 5s;
 /// The backoff doubles after each failure. The actual delay is a random 50% to 100% of the backoff.
-constexpr duration initial_reconnect_backoff = 50ms;
+constexpr duration initial_reconnect_backoff = 50ms, max_reconnect_backoff = 5s;
 
 }  // namespace
 
@@ -17,7 +17,7 @@ bool dialer::is_needed(const node_state& node, time_point now) const {
   if (node.status == node_status::gone) return false;
   if (now < node.needed_until) return true;
   return std::any_of(node.replicas.begin(), node.replicas.end(), [&](const node_state::replica& replica) {
-    return !replica.is_outside_subset() && services_[replica.service].usage == service_state::use::called;
+    return replica.is_in_subset && services_[replica.service].was_called;
   });
 }
 
@@ -54,7 +54,7 @@ void dialer::retire(node_state& node) {
 void dialer::begin_backoff(node_state& node, time_point now) {
   const auto doublings = std::min(node.failed_dials, 20u);
   const duration backoff =
-      std::min(initial_reconnect_backoff * (std::int64_t{1} << doublings), settings_.max_reconnect_backoff);
+      std::min(initial_reconnect_backoff * (std::int64_t{1} << doublings), max_reconnect_backoff);
   const double jitter = random_.between(.5, 1);
   set_link(node, link_state::broken);
   node.redial_at = now + duration{static_cast<duration::rep>(static_cast<double>(backoff.count()) * jitter)};

@@ -13,7 +13,6 @@
 
 #include "router/calls/call.hpp"
 #include "router/calls/node_table.hpp"
-#include "router/calls/options.hpp"
 #include "router/calls/service_table.hpp"
 
 namespace troupe::router {
@@ -21,8 +20,8 @@ namespace troupe::router {
 class dialer {
  public:
   /// All arguments must outlive this object.
-  dialer(const options& settings, node_table& nodes, const service_table& services, random_source& random)
-      : settings_(settings), nodes_(nodes), services_(services), random_(random) {}
+  dialer(node_table& nodes, const service_table& services, random_source& random)
+      : nodes_(nodes), services_(services), random_(random) {}
 
   /// Returns true if a connection to the node is needed: it hosts a replica that this router balances calls
   /// over, or a recent call had to go to this particular node.
@@ -49,7 +48,6 @@ class dialer {
   void set_link(node_state& node, link_state state);
   void begin_backoff(node_state& node, time_point now);
 
-  const options& settings_;
   node_table& nodes_;
   const service_table& services_;
   random_source& random_;

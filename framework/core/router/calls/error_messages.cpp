@@ -163,74 +163,49 @@ error cancelled_error(const failure_view& view) {
   return {code::cancelled, view.service().name + ": the caller cancelled the call."};
 }
 
-error non_idempotent_error(const failure_view& view, const attempt_record& last) {
-  return {code::unavailable, describe_last_attempt(view, last) +
-                                 ", after the request had been sent. The call was not retried because the "
-                                 "method is non-idempotent. It may or may not have been executed. If "
-                                 "retrying is safe, declare $Troupe.idempotency(idempotent) in the IDL."};
-}
-
-error attempts_exhausted_error(const failure_view& view, const attempt_record& last) {
-  const auto code = last.code == code::ok ? code::unavailable : last.code;
-  return {code, view.service().name + ": all " + pluralize(view.call.counted_attempts(), "attempt") +
-                    " failed, the last on " + node_label(last.node, view.nodes) + ": " + reason_of(last) +
-                    ". " + describe_replicas(view) +
-                    (code == code::resource_exhausted ? " Reduce the request rate or add replicas."
-                                                      : " Check the logs of these nodes.")};
-}
-
-error unimplemented_error(const failure_view& view, const attempt_record& last) {
-  return {code::unimplemented,
-          describe_last_attempt(view, last) + ". " + describe_replicas(view) +
-              " Run 'troupe idl check FILE --running' to compare your schema with the running replicas."};
-}
-
-error poison_call_error(const failure_view& view, const attempt_record& last) {
-  return {code::unavailable, view.service().name + ": " + pluralize(view.call.lost_attempts(), "replica") +
-                                 " were lost while executing this call, most recently " +
-                                 node_label(last.node, view.nodes) +
-                                 ". The call was not retried because it may be crashing them (a poison "
-                                 "call). Check the logs of these nodes and the call's parameters. " +
-                                 describe_replicas(view)};
-}
-
-error budget_exhausted_error(const failure_view& view, const attempt_record& last) {
-  const auto code = last.code == code::ok ? code::unavailable : last.code;
-  return {code, describe_last_attempt(view, last) +
-                    "; no further attempt was made, because the service's retry budget is exhausted. Retries "
-                    "are limited to a fraction of recent calls (retry.budget_ratio). " +
-                    describe_replicas(view)};
-}
-
-error rate_limited_error(const failure_view& view, const attempt_record& last) {
-  return {code::resource_exhausted, view.service().name + ": " + reason_of(last) + "."};
-}
-
-error service_overloaded_error(const failure_view& view, const attempt_record& last) {
-  return {code::resource_exhausted,
-          describe_last_attempt(view, last) +
-              "; no further attempt was made, because no other replica is likely to have spare capacity."};
-}
-
 error stop_error(const failure_view& view, const attempt_record& last, retry::stop_reason reason) {
   using enum retry::stop_reason;
+  const auto status = last.code == code::ok ? code::unavailable : last.code;
   switch (reason) {
     case final_rejection:
-      return is_rate_limited(last) ? rate_limited_error(view, last) : error{last.code, last.note};
+      if (!is_rate_limited(last)) return {last.code, last.note};
+      return {code::resource_exhausted, view.service().name + ": " + reason_of(last) + "."};
     case non_idempotent:
-      return non_idempotent_error(view, last);
+      return {code::unavailable,
+              describe_last_attempt(view, last) +
+                  ", after the request had been sent. The call was not retried because the "
+                  "method is non-idempotent. It may or may not have been executed. If "
+                  "retrying is safe, declare $Troupe.idempotency(idempotent) in the IDL."};
     case wrong_node:
       return {code::failed_precondition, last.note};
     case unimplemented:
-      return unimplemented_error(view, last);
+      return {code::unimplemented,
+              describe_last_attempt(view, last) + ". " + describe_replicas(view) +
+                  " Run 'troupe idl check FILE --running' to compare your schema with the running replicas."};
     case overloaded:
-      return service_overloaded_error(view, last);
+      return {
+          code::resource_exhausted,
+          describe_last_attempt(view, last) +
+              "; no further attempt was made, because no other replica is likely to have spare capacity."};
     case poison_call:
-      return poison_call_error(view, last);
+      return {code::unavailable,
+              view.service().name + ": " + pluralize(view.call.lost_attempts(), "replica") +
+                  " were lost while executing this call, most recently " + node_label(last.node, view.nodes) +
+                  ". The call was not retried because it may be crashing them (a poison "
+                  "call). Check the logs of these nodes and the call's parameters. " +
+                  describe_replicas(view)};
     case budget_exhausted:
-      return budget_exhausted_error(view, last);
+      return {status,
+              describe_last_attempt(view, last) +
+                  "; no further attempt was made, because the service's retry budget is exhausted. Retries "
+                  "are limited to a fraction of recent calls (retry.budget_ratio). " +
+                  describe_replicas(view)};
     case attempts_exhausted:
-      return attempts_exhausted_error(view, last);
+      return {status, view.service().name + ": all " + pluralize(view.call.counted_attempts(), "attempt") +
+                          " failed, the last on " + node_label(last.node, view.nodes) + ": " +
+                          reason_of(last) + ". " + describe_replicas(view) +
+                          (status == code::resource_exhausted ? " Reduce the request rate or add replicas."
+                                                              : " Check the logs of these nodes.")};
     case deadline:
     case none:
       break;

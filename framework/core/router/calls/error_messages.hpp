@@ -42,19 +42,7 @@ error deadline_exceeded_error(const failure_view& view);
 error still_unavailable_error(const failure_view& view);
 error cancelled_error(const failure_view& view);
 
-// Errors for calls that the router did not retry. `last` is the call's final, failed attempt.
-
-/// Returns the error below that belongs to `reason`.
+/// Returns the error for a call that the router did not retry. `last` is the call's final, failed attempt.
 error stop_error(const failure_view& view, const attempt_record& last, retry::stop_reason reason);
-error non_idempotent_error(const failure_view& view, const attempt_record& last);
-error attempts_exhausted_error(const failure_view& view, const attempt_record& last);
-error unimplemented_error(const failure_view& view, const attempt_record& last);
-/// Returns the error for a call that may be crashing its replicas, because two or more were lost while
-/// executing it.
-error poison_call_error(const failure_view& view, const attempt_record& last);
-error budget_exhausted_error(const failure_view& view, const attempt_record& last);
-error service_overloaded_error(const failure_view& view, const attempt_record& last);
-/// A replica rejected the call because the caller has exceeded its rate limit.
-error rate_limited_error(const failure_view& view, const attempt_record& last);
 
 }  // namespace troupe::router

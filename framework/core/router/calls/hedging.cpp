@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "router/calls/attempt.hpp"
-#include "router/calls/hedge_delay.hpp"
 #include "router/calls/timer_wheel.hpp"
 #include "router/retry/retry_policy.hpp"
 
@@ -54,11 +53,66 @@ hedge_plan pick_within_budget(const call_state& call, service_state& service, co
   return {.replica = picked};
 }
 
+/// Returns the longest wait before an attempt without a response is hedged. This is a third of the time to
+/// the deadline, so that the second attempt still has time to finish. The result is never below the method's
+/// p99 latency, so that normal calls are not hedged.
+duration max_stall_delay(const call_state& call, duration p99, time_point since) {
+  return std::max((call.spec.deadline - since) / 3, std::max(p99, timer_wheel::tick));
+}
+
 }  // namespace
+
+duration stall_delay(const options& settings, const call_state& call, const service_state& service,
+                     time_point since) {
+  const duration p99 = service.replicas.round_trip(call.group()).p99;
+  const duration baseline = p99 > 0s
+                                ? duration{static_cast<duration::rep>(static_cast<double>(p99.count()) *
+                                                                      settings.stall_hedge_p99_multiplier)}
+                                : settings.default_stall_hedge_delay;
+  return std::min(std::max(baseline, settings.min_stall_hedge_delay), max_stall_delay(call, p99, since));
+}
+
+bool is_slow_work(const call_state& call, const service_state& service, duration threshold, time_point now) {
+  for (std::size_t i = 0; i < call.states.size(); ++i) {
+    const attempt_state& state = call.states[i];
+    if (!state.in_flight) continue;
+    const time_point started = call.records[i].started;
+    if (now - started >= max_stall_delay(call, service.replicas.round_trip(call.group()).p99, started))
+      return false;
+    if (!is_replica_present(state, service) ||
+        !service.replicas.is_keeping_up(state.picked.replica, call.group(), threshold, now))
+      return false;
+  }
+  return true;
+}
+
+bool had_enough_time(const call_state& call, std::size_t attempt, const service_state& service,
+                     time_point now) {
+  const attempt_state& state = call.states[attempt];
+  const duration p99 = service.replicas.round_trip(call.group()).p99;
+  if (p99 <= 0s || !is_replica_present(state, service)) return false;
+  const duration queue_time = service.replicas.queue_time(state.picked.replica, call.group());
+  return now - call.records[attempt].started >= 2 * std::max(p99, queue_time);
+}
+
+hedge_check first_hedge_check(const options& settings, const call_state& call, const service_state& service,
+                              time_point now) {
+  if (call.has_owner() || call.spec.traits.is_long_poll) return {};
+  if (!retry::may_overlap(call.spec.traits.idempotency) ||
+      call.spec.traits.hedge_on_stall == rpc::stall_hedging::off)
+    return {};
+  const time_point stall_time = now + stall_delay(settings, call, service, now);
+  if (call.spec.traits.hedge == rpc::hedging::off || call.hedge == call_state::hedge::decided)
+    return {stall_time};
+  const duration p95 = service.replicas.round_trip(call.group()).p95;
+  if (p95 <= 0s || now + p95 >= stall_time) return {stall_time};
+  return {now + p95, true};
+}
 
 hedge_plan plan_stall_hedge(const options& settings, call_state& call, service_state& service,
                             const node_table& nodes, random_source& random, time_point now) {
   call.wake_at = never;
+  call.has_stalled = true;
   for (auto& state : call.states)
     if (state.in_flight && !std::exchange(state.has_stalled, true))
       service.hedges.record_stall({call.method_index, state.picked.replica}, now);
@@ -66,7 +120,6 @@ hedge_plan plan_stall_hedge(const options& settings, call_state& call, service_s
   const auto plan = pick_within_budget(call, service, nodes, random, now);
   call.wake_at =
       now + (plan.replica ? stall_delay(settings, call, service, now) : settings.min_stall_hedge_delay);
-  if (plan.replica) call.stall_hedge = call_state::stall_hedge::sent;
   return plan;
 }
 
@@ -88,12 +141,7 @@ hedge_plan plan_hedge(const options& settings, call_state& call, service_state& 
 }
 
 bool needs_stall_hedge(const call_state& call, node_id node, const node_table& nodes) {
-  if (call.phase != phase::in_flight || !retry::may_overlap(call.spec.traits.idempotency)) return false;
-  if (!call.may_have_attempt_on(node)) return false;
-  bool is_on_node = false;
-  for (std::size_t i = 0; i < call.states.size(); ++i)
-    is_on_node |= call.states[i].in_flight && call.records[i].node == node;
-  return is_on_node && !has_responsive_attempt(call, node, nodes);
+  return retry::may_overlap(call.spec.traits.idempotency) && !has_responsive_attempt(call, node, nodes);
 }
 
 }  // namespace troupe::router

@@ -2,7 +2,7 @@
 //
 // There are two kinds. A regular hedge is sent when a call exceeds the method's p95 latency. A stall hedge is
 // sent when the call's attempts take several times the p99, or when their node becomes unresponsive.
-// hedge_delay.hpp computes the delays, and `call_manager` sends the attempts.
+// A delay must exceed the method's normal latency, yet leave the second attempt enough time to finish.
 #pragma once
 
 #include <optional>
@@ -18,6 +18,37 @@
 #include "router/calls/service_state.hpp"
 
 namespace troupe::router {
+
+/// Returns how long an attempt that started at `since` may go without a response before it is presumed stuck
+/// and hedged. The delay is `stall_hedge_p99_multiplier` times the method's p99 latency
+/// (`default_stall_hedge_delay` if the p99 is unknown), and at least `min_stall_hedge_delay`. It is then
+/// capped at a third of the time from `since` to the deadline, but the cap is never below the p99 or 1 ms.
+duration stall_delay(const options& settings, const call_state& call, const service_state& service,
+                     time_point since);
+
+/// Returns true if the call is probably expensive rather than stuck, so that a hedge would be just as slow.
+/// That is the case if each replica that the call waits for has reported its load within the last
+/// `threshold`, and responds to other calls faster than `threshold`. Always returns false once an attempt has
+/// run for max(the method's p99 latency, (deadline - start of the attempt) / 3).
+/// REQUIRES: an attempt is in flight.
+bool is_slow_work(const call_state& call, const service_state& service, duration threshold, time_point now);
+
+/// Returns true if an attempt that timed out counts as a failure of its replica. That requires the attempt to
+/// have run for twice the method's p99 and twice the replica's queueing time, so that an overloaded replica
+/// is not mistaken for a broken one.
+bool had_enough_time(const call_state& call, std::size_t attempt, const service_state& service,
+                     time_point now);
+
+/// When the router should first consider hedging a call. It is computed when an attempt starts and no other
+/// attempt of the call is in flight.
+struct hedge_check {
+  time_point time = never;  // `never` if the call must not be hedged
+  /// True if `time` is when the attempt exceeds the method's p95 latency, and false if it is when the attempt
+  /// is presumed stuck (see `stall_delay`).
+  bool is_p95_hedge = false;
+};
+hedge_check first_hedge_check(const options& settings, const call_state& call, const service_state& service,
+                              time_point now);
 
 struct hedge_plan {
   /// The replica to send the hedged attempt to, or empty if none should be sent now. The retry budget has
@@ -39,7 +70,7 @@ hedge_plan plan_hedge(const options& settings, call_state& call, service_state& 
                       const node_table& nodes, random_source& random, time_point now);
 
 /// Returns true if the call needs a hedged attempt because `node` has stopped responding. That is the case if
-/// the call is safe to hedge, has an attempt in flight on `node`, and has none on any other responsive node.
+/// the call is safe to hedge, and has no attempt in flight on any other responsive node.
 bool needs_stall_hedge(const call_state& call, node_id node, const node_table& nodes);
 
 }  // namespace troupe::router

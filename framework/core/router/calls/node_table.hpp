@@ -66,9 +66,8 @@ struct node_state {
     service_ref service = 0;
     balancing::replica_index index = 0;
     // Whether the replica is in the subset of the service's replicas that this router connects to.
-    enum class subset_position : bool { outside, inside } position = subset_position::inside;
+    bool is_in_subset = true;
     bool is_ready = true;
-    bool is_outside_subset() const { return position == subset_position::outside; }
   };
   std::vector<replica> replicas;  // at most one per service
 
@@ -93,10 +92,13 @@ struct node_state {
 class node_table {
  public:
   /// Returns null if the node is unknown.
-  node_state* find(node_id id);
-  const node_state* find(node_id id) const;
-  node_state& add(node_id id);
-  void erase(node_id id);
+  node_state* find(node_id id) {
+    const auto found = nodes_.find(id);
+    return found == nodes_.end() ? nullptr : &found->second;
+  }
+  const node_state* find(node_id id) const { return const_cast<node_table*>(this)->find(id); }
+  node_state& add(node_id id) { return nodes_[id]; }
+  void erase(node_id id) { nodes_.erase(id); }
 
   auto begin() { return nodes_.begin(); }
   auto end() { return nodes_.end(); }
@@ -110,6 +112,10 @@ class node_table {
 
 /// Returns whether two zones are the same, in the same region, or remote. The part of a name before the slash
 /// is the region, so "eu/a" and "eu/b" are in the same region. An empty name matches every zone.
-balancing::distance distance_between(std::string_view zone_a, std::string_view zone_b);
+inline balancing::distance distance_between(std::string_view zone_a, std::string_view zone_b) {
+  if (zone_a.empty() || zone_b.empty() || zone_a == zone_b) return balancing::distance::same_zone;
+  const auto region = [](std::string_view zone) { return zone.substr(0, zone.find('/')); };
+  return region(zone_a) == region(zone_b) ? balancing::distance::same_region : balancing::distance::remote;
+}
 
 }  // namespace troupe::router

@@ -24,36 +24,22 @@ constexpr std::array router_tuning_table = {
     internal_option<&tuning::stall_hedge_p99_multiplier>("stall_hedge_p99_multiplier", at_least(1)),
     internal_option<&tuning::min_stall_hedge_delay>("min_stall_hedge_delay", above(0s)),
     internal_option<&tuning::default_stall_hedge_delay>("default_stall_hedge_delay", above(0s)),
-    internal_option<&tuning::max_reconnect_backoff>("max_reconnect_backoff", at_least(50ms)),
 };
 static_assert(covers_all_members<tuning>(router_tuning_table, 2));
 
 }  // namespace
 
-balancing::policy_kind options::policy_of(std::string_view service) const {
-  return has_own_policy(service) ? *services.find(service)->second.policy : policy;
-}
-
-std::uint32_t options::aperture_of(std::string_view service) const {
+service_options options::overrides_of(std::string_view service) const {
   const auto entry = services.find(service);
-  return entry != services.end() ? entry->second.aperture.value_or(aperture) : aperture;
-}
-
-bool options::has_own_policy(std::string_view service) const {
-  const auto entry = services.find(service);
-  return entry != services.end() && entry->second.policy;
+  return entry != services.end() ? entry->second : service_options();
 }
 
 balancing::options options::balancing_options_of(std::string_view service) const {
-  const auto entry = services.find(service);
-  const balancing::options defaults{balancing, balancing_tuning};
-  return entry == services.end() ? defaults : with_overrides(defaults, entry->second).value();
+  return with_overrides(balancing::options{balancing, balancing_tuning}, overrides_of(service)).value();
 }
 
 retry::options options::retry_options_of(std::string_view service) const {
-  const auto entry = services.find(service);
-  const retry::options defaults{retry, retry_tuning};
-  return entry == services.end() ? defaults : with_overrides(defaults, entry->second).value();
+  return with_overrides(retry::options{retry, retry_tuning}, overrides_of(service)).value();
 }
 
 result<void> options::validate() const {

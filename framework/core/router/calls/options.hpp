@@ -43,9 +43,6 @@ struct tuning {
   /// How long a call waits before it is considered stuck and is also sent to another replica, as long as the
   /// method's latency has not been measured.
   duration default_stall_hedge_delay = 1s;
-
-  /// The upper bound of the exponential backoff between connection attempts.
-  duration max_reconnect_backoff = 5s;
 };
 
 struct options : routing_options, tuning {
@@ -56,10 +53,13 @@ struct options : routing_options, tuning {
   /// Notifies the trace exporter that a call has been recorded. Empty if the node does not export spans.
   std::function<void()> on_call_recorded{};
 
-  // The effective settings of one service: its overrides if it has any, and the defaults otherwise.
-  balancing::policy_kind policy_of(std::string_view service) const;
-  bool has_own_policy(std::string_view service) const;
-  std::uint32_t aperture_of(std::string_view service) const;
+  service_options overrides_of(std::string_view service) const;
+  balancing::policy_kind policy_of(std::string_view service) const {
+    return overrides_of(service).policy.value_or(policy);
+  }
+  std::uint32_t aperture_of(std::string_view service) const {
+    return overrides_of(service).aperture.value_or(aperture);
+  }
   /// Returns the load balancing options of `service`, with its overrides applied. REQUIRES: `validate()` has
   /// succeeded.
   balancing::options balancing_options_of(std::string_view service) const;

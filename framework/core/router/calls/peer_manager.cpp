@@ -3,16 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "router/calls/replica_health.hpp"
-
 namespace troupe::router {
 
-peer_manager::peer_manager(const options& settings, node_id self, std::string zone, service_table& services,
-                           random_source& random)
+peer_manager::peer_manager(node_id self, std::string zone, service_table& services, random_source& random)
     : self_(self),
       zone_(std::move(zone)),
       services_(services),
-      dialer_(settings, nodes_, services, random),
+      dialer_(nodes_, services, random),
       subsets_(self, nodes_, services, dialer_, random) {}
 
 // --- Membership -------------------------------------------------------------------------------------
@@ -36,7 +33,11 @@ peer_manager::update_result peer_manager::on_node_changed(const node_view& view,
     remove_replicas(*node);
     node->failed_dials = 0;
   }
-  apply_view(*node, view);
+  node->self = view.self;
+  node->name = view.name;
+  node->address = view.address;
+  node->status = view.status;
+  node->suspected = view.suspected;
   if (view.status == node_status::gone) {
     for (const node_state::replica& replica : node->replicas)
       services_[replica.service].record_lost_replica(node->name, now);
@@ -45,7 +46,7 @@ peer_manager::update_result peer_manager::on_node_changed(const node_view& view,
     return update_result::gone;
   }
   update_replicas(*node, view, now, out);
-  update_replica_health(*node, services_);
+  services_.update_health(*node);
   return update_result::present;
 }
 
@@ -54,14 +55,6 @@ void peer_manager::forget(node_id id) {
   if (node == nullptr || (node->link == link_state::up && id != self_)) return;
   dialer_.retire(*node);
   nodes_.erase(id);
-}
-
-void peer_manager::apply_view(node_state& node, const node_view& view) {
-  node.self = view.self;
-  node.name = view.name;
-  node.address = view.address;
-  node.status = view.status;
-  node.suspected = view.suspected;
 }
 
 void peer_manager::update_replicas(node_state& node, const node_view& view, time_point now, actions& out) {
@@ -95,10 +88,7 @@ void peer_manager::remove_stale_replicas(node_state& node, const node_view& view
         std::any_of(view.services.begin(), view.services.end(),
                     [&](const auto& advertised) { return advertised.name == service.name; });
     if (is_advertised) return false;
-    service.replicas.remove(replica.index);
-    service.availability.remove(replica.index);
-    service.split.update();
-    --service.replica_count;
+    service.remove_replica(replica.index);
     subsets_.schedule_update(now);
     return true;
   });
@@ -113,9 +103,9 @@ void peer_manager::add_replica(node_state& node, service_ref ref, balancing::rep
   const bool fits_aperture = service.aperture == 0 || service.replica_count <= service.aperture;
   // `aperture` limits how many of the service's replicas this router connects to. If the new replica exceeds
   // that limit, leave it out until the subset of replicas to connect to is recomputed.
-  if (!fits_aperture) added.position = node_state::replica::subset_position::outside;
+  added.is_in_subset = fits_aperture;
   node.replicas.push_back(added);
-  if (service.usage == service_state::use::never_called) return;
+  if (!service.was_called) return;
   if (fits_aperture) {
     dialer_.ensure_connected(node, out);
   } else if (!service.uses_subset) {
@@ -125,18 +115,8 @@ void peer_manager::add_replica(node_state& node, service_ref ref, balancing::rep
 }
 
 void peer_manager::remove_replicas(node_state& node) {
-  for (const node_state::replica& replica : node.replicas) {
-    services_[replica.service].replicas.remove(replica.index);
-    services_[replica.service].availability.remove(replica.index);
-    services_[replica.service].split.update();
-    --services_[replica.service].replica_count;
-  }
-  node.replicas.clear();
-}
-
-const node_state::replica* peer_manager::find_replica(node_id id, service_ref service) const {
-  const node_state* node = nodes_.find(id);
-  return node != nullptr ? node->find(service) : nullptr;
+  for (const auto& replica : std::exchange(node.replicas, {}))
+    services_[replica.service].remove_replica(replica.index);
 }
 
 // --- Connections ------------------------------------------------------------------------------------
@@ -146,7 +126,7 @@ bool peer_manager::on_link_up(node_id id, time_point now) {
   if (node == nullptr || node->link == link_state::up) return false;
   dialer_.on_connected(*node, now);
   node->congested = node->unresponsive = false;
-  update_replica_health(*node, services_);
+  services_.update_health(*node);
   return true;
 }
 
@@ -157,7 +137,7 @@ bool peer_manager::on_link_down(node_id id, std::string_view reason, time_point 
   const bool was_up = node->link == link_state::up;
   dialer_.on_disconnected(*node, reason, now);
   node->congested = node->unresponsive = false;
-  update_replica_health(*node, services_);
+  services_.update_health(*node);
   if (was_up)
     for (const node_state::replica& replica : node->replicas)
       services_[replica.service].replicas.on_connection_lost(replica.index, now);
@@ -169,22 +149,73 @@ void peer_manager::set_congested(node_id id, bool congested) {
   node_state* node = nodes_.find(id);
   if (node == nullptr) return;
   node->congested = congested;
-  update_replica_health(*node, services_);
+  services_.update_health(*node);
 }
 
 void peer_manager::mark_responsive(node_id id) {
   node_state* node = nodes_.find(id);
   if (node == nullptr || !node->unresponsive) return;
   node->unresponsive = false;
-  update_replica_health(*node, services_);
+  services_.update_health(*node);
 }
 
 bool peer_manager::mark_unresponsive(node_id id) {
   node_state* node = nodes_.find(id);
   if (node == nullptr || id == self_ || node->unresponsive) return false;
   node->unresponsive = true;
-  update_replica_health(*node, services_);
+  services_.update_health(*node);
   return true;
+}
+
+// --- Queries ----------------------------------------------------------------------------------------
+
+const node_state::replica* peer_manager::find_replica(node_id id, service_ref service) const {
+  const node_state* node = nodes_.find(id);
+  return node != nullptr ? node->find(service) : nullptr;
+}
+
+bool peer_manager::is_served_by_other(node_id excluded, std::string_view service) const {
+  const auto entry = nodes_.find(excluded);
+  return replica_count(service) > (entry != nullptr && is_served_by(entry->self, service) ? 1 : 0);
+}
+
+bool peer_manager::is_served_by(identity node, std::string_view service) const {
+  const auto* const entry = nodes_.find(node.node);
+  const auto ref = services_.find(service);
+  return entry != nullptr && entry->self == node && ref && entry->serves(*ref);
+}
+
+bool peer_manager::can_move_stream(node_id source, identity target, std::string_view service) const {
+  if (!is_served_by(target, service)) return false;
+  const service_ref ref = *services_.find(service);
+  const auto group_of = [&](node_id node) {
+    const auto* const replica = find_replica(node, ref);
+    return replica != nullptr ? services_[ref].split.group_of(replica->index) : traffic_split::stable_group;
+  };
+  return group_of(source) == group_of(target.node);
+}
+
+std::uint32_t peer_manager::replica_count(std::string_view service) const {
+  const auto ref = services_.find(service);
+  if (!ref) return 0;
+  return static_cast<std::uint32_t>(std::count_if(
+      nodes_.begin(), nodes_.end(), [&](const auto& entry) { return entry.second.serves(*ref); }));
+}
+
+result<std::vector<node_id>> peer_manager::broadcast_targets(std::string_view service) const {
+  const auto ref = services_.find(service);
+  if (ref && services_[*ref].owners)
+    return error{code::failed_precondition, "cannot broadcast to " + std::string(service) +
+                                                ", because only one replica may run a given virtual actor"};
+  std::vector<node_id> nodes;
+  for (const auto& [id, node] : nodes_)
+    if (ref && node.serves(*ref)) nodes.push_back(id);
+  if (nodes.empty())
+    return error{code::unavailable,
+                 "cannot broadcast to " + std::string(service) +
+                     ", because no replica is known; check the name with `troupe services`"};
+  std::sort(nodes.begin(), nodes.end());
+  return nodes;
 }
 
 // --- Timers -----------------------------------------------------------------------------------------

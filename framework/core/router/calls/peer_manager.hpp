@@ -2,13 +2,14 @@
 // applies membership and connection events to each service's replica set, and decides which nodes to connect
 // to.
 //
-// This class does not touch calls. Its return values indicate when `call_manager` has to react to an event.
+// This class does not touch calls. Its return values indicate when `router_core` has to react to an event.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <troupe/ids.hpp>
 #include <troupe/random.hpp>
@@ -17,7 +18,6 @@
 #include "router/calls/call.hpp"
 #include "router/calls/dialer.hpp"
 #include "router/calls/node_table.hpp"
-#include "router/calls/options.hpp"
 #include "router/calls/service_table.hpp"
 #include "router/calls/subsetting.hpp"
 
@@ -25,9 +25,8 @@ namespace troupe::router {
 
 class peer_manager {
  public:
-  /// `zone` is the local node's zone. `settings`, `services` and `random` must outlive this object.
-  peer_manager(const options& settings, node_id self, std::string zone, service_table& services,
-               random_source& random);
+  /// `zone` is the local node's zone. `services` and `random` must outlive this object.
+  peer_manager(node_id self, std::string zone, service_table& services, random_source& random);
   peer_manager(const peer_manager&) = delete;
   peer_manager& operator=(const peer_manager&) = delete;
 
@@ -63,6 +62,19 @@ class peer_manager {
   node_state* find(node_id id) { return nodes_.find(id); }
   /// Returns null if the node is unknown or does not host the service.
   const node_state::replica* find_replica(node_id id, service_ref service) const;
+  /// Returns true if a node other than `excluded` serves the service and is not draining.
+  bool is_served_by_other(node_id excluded, std::string_view service) const;
+  /// Returns true if the process that `node` identifies (by node ID and start timestamp) serves the service
+  /// and is not draining.
+  bool is_served_by(identity node, std::string_view service) const;
+  /// Returns true if a stream may move from `source` to `target` to balance the load. `target` must serve the
+  /// service, and the move must not change the share of a canary version.
+  bool can_move_stream(node_id source, identity target, std::string_view service) const;
+  /// Returns the number of nodes that serve the service and are not draining.
+  std::uint32_t replica_count(std::string_view service) const;
+  /// Returns those nodes, ordered by id. Fails with `unavailable` if there is none, and with
+  /// `failed_precondition` if the service consists of virtual actors.
+  result<std::vector<node_id>> broadcast_targets(std::string_view service) const;
   bool is_dialing() const { return dialer_.is_dialing(); }
   subsetting& subsets() { return subsets_; }
 
@@ -72,7 +84,6 @@ class peer_manager {
   time_point next_deadline() const { return std::min(dialer_.next_deadline(), subsets_.next_deadline()); }
 
  private:
-  void apply_view(node_state& node, const node_view& view);
   void update_replicas(node_state& node, const node_view& view, time_point now, actions& out);
   void remove_stale_replicas(node_state& node, const node_view& view, time_point now);
   void add_replica(node_state& node, service_ref ref, balancing::replica_info info, time_point now,

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <set>
 #include <utility>
 
 #include <troupe/balancing/policy.hpp>
 
+#include "base/strings.hpp"
 #include "router/calls/attempt_format.hpp"
 
 namespace troupe::router {
@@ -17,6 +19,16 @@ std::string format_score(double score) {
   std::array<char, 32> text{};
   std::snprintf(text.data(), text.size(), "%.2f", score);
   return text.data();
+}
+
+/// Removes the provisional records of the streams that have ended.
+std::vector<const recent_call*> without_superseded(std::vector<const recent_call*> calls) {
+  std::set<std::uint64_t> ended;
+  for (const auto* call : calls)
+    if (!call->is_provisional && !call->resumption.empty()) ended.insert(call->id.value);
+  std::erase_if(calls,
+                [&](const auto* call) { return call->is_provisional && ended.contains(call->id.value); });
+  return calls;
 }
 
 }  // namespace
@@ -44,35 +56,13 @@ std::string recent_call::next_step(std::size_t attempt) const {
 }
 
 std::string_view describe(hedge_reason reason) {
-  switch (reason) {
-    case hedge_reason::none:
-      break;
-    case hedge_reason::slow:
-      return "the call had taken longer than the method's p95 latency";
-    case hedge_reason::stalled:
-      return "the replica of an earlier attempt seemed to be stuck";
-  }
-  return "";
+  return strings::enum_name(reason, {"", "the call had taken longer than the method's p95 latency",
+                                     "the replica of an earlier attempt seemed to be stuck"});
 }
 
 std::string_view to_string(recent_call::reason value) {
-  switch (value) {
-    case recent_call::reason::failed:
-      return "failed";
-    case recent_call::reason::retried:
-      return "multiple attempts";
-    case recent_call::reason::error_response:
-      return "error response";
-    case recent_call::reason::resumed:
-      return "resumed stream";
-    case recent_call::reason::slow:
-      return "slow";
-    case recent_call::reason::sampled:
-      return "sampled";
-    case recent_call::reason::tapped:
-      return "tapped";
-  }
-  return "?";
+  return strings::enum_name(value, {"failed", "multiple attempts", "error response", "resumed stream", "slow",
+                                    "sampled", "tapped"});
 }
 
 recent_calls::recent_calls(std::function<void()> on_added) : on_added_(std::move(on_added)) {
@@ -121,7 +111,7 @@ std::vector<const recent_call*> recent_calls::collect(Predicate predicate) const
 
 const recent_call* recent_calls::find(call_id call) const {
   const auto found = collect([&](const recent_call& entry) { return entry.id == call; });
-  return found.empty() ? nullptr : found.back();  // A resumed stream that fails is recorded twice.
+  return found.empty() ? nullptr : found.back();  // An earlier record is provisional.
 }
 
 std::vector<const recent_call*> recent_calls::list(const call_filter& filter, std::size_t limit) const {
@@ -129,15 +119,16 @@ std::vector<const recent_call*> recent_calls::list(const call_filter& filter, st
     return (filter.service.empty() || entry.service == filter.service) &&
            (!filter.failed_only || entry.code != code::ok) && (!filter.retried_only || entry.was_retried);
   });
+  found = without_superseded(std::move(found));
   std::reverse(found.begin(), found.end());
   if (found.size() > limit) found.resize(limit);
   return found;
 }
 
 std::vector<const recent_call*> recent_calls::find_by_trace(const rpc::trace_context& trace) const {
-  return collect([&](const recent_call& entry) {
+  return without_superseded(collect([&](const recent_call& entry) {
     return entry.trace.high == trace.high && entry.trace.low == trace.low;
-  });
+  }));
 }
 
 std::vector<const recent_call*> recent_calls::since(std::uint64_t after_sequence, std::size_t limit) const {

@@ -71,6 +71,8 @@ struct recent_call {
   reason record_reason = reason::sampled;
   bool was_retried = false;    // true if the call was retried or hedged; a redirect does not count
   std::uint64_t sequence = 0;  // increases in the order in which calls end
+  /// True for a resumed stream that is still open. It is recorded again when it ends, and exported only then.
+  bool is_provisional = false;
   std::vector<recorded_attempt> attempts;
 
   /// Explains why the attempt's replica was picked, for example "lowest of 5 scores, next 0.41".

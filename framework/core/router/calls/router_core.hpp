@@ -2,11 +2,17 @@
 // hedges attempts, and enforces the deadline. The router's actor (router/router_actor.hpp) feeds it events
 // and does the I/O.
 //
-// This class only connects three components, each of which depends only on those listed before it:
+// A call is either parked (waiting for a usable replica), in flight (one attempt, or more if it was hedged),
+// or in backoff before a retry. Each call occupies one slot of a `call_slab` and has one timer in a
+// `timer_wheel`, set to the earlier of its `wake_at` time and its deadline. Every call emits exactly one
+// `finish` action, no later than its deadline.
 //
-//   service_table   per-service state: names, statistics, policies and budgets
-//   peer_manager    nodes and connections (uses dialer and subsetting)
-//   call_manager    calls, attempts, timers and failover (uses call_slab and timer_wheel)
+// When a node or connection fails or recovers, this class finds the affected calls by scanning all calls.
+// Such events are rare, whereas maintaining a list of calls per node would slow down every attempt.
+//
+// This class holds the state transitions. The decisions are free functions in targets.hpp, hedging.hpp
+// and router/retry/retry_policy.hpp. `service_table` has the state of each service, and `peer_manager` that
+// of the nodes and connections.
 //
 // Methods append actions to `out`, and the caller performs them in order. If an attempt cannot be sent, for
 // example because a send buffer is full, the caller reports that through `on_send_failed` with the same list.
@@ -23,10 +29,10 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include <troupe/balancing/explanation.hpp>
-#include <troupe/balancing/policy.hpp>
 #include <troupe/ids.hpp>
 #include <troupe/random.hpp>
 #include <troupe/result.hpp>
@@ -34,13 +40,16 @@
 
 #include "base/rpc/load_report.hpp"
 #include "router/calls/call.hpp"
-#include "router/calls/call_manager.hpp"
+#include "router/calls/call_slab.hpp"
+#include "router/calls/error_messages.hpp"
+#include "router/calls/hedging.hpp"
 #include "router/calls/node_table.hpp"
 #include "router/calls/options.hpp"
 #include "router/calls/peer_manager.hpp"
 #include "router/calls/recent_calls.hpp"
-#include "router/calls/service_options.hpp"
 #include "router/calls/service_table.hpp"
+#include "router/calls/targets.hpp"
+#include "router/calls/timer_wheel.hpp"
 
 namespace troupe::router {
 
@@ -55,8 +64,9 @@ class router_core {
 
   // --- Services, nodes and connections ----------------------------------------------------------------
 
+  service_table& services() { return services_; }
+  peer_manager& peers() { return peers_; }
   service_ref intern(std::string_view service) { return services_.intern(service); }
-  std::string_view name_of(service_ref service) const { return services_[service].name; }
 
   /// Applies a cluster membership update about one node. An update about an earlier run of the node (a lower
   /// epoch) is ignored, and one about a later run resets the statistics of the node's replicas. The local
@@ -67,11 +77,10 @@ class router_core {
   /// Tells the router that the connection to `node` broke or could not be established. All attempts in flight
   /// to the node count as lost. If the node is still needed, the router reconnects after a backoff.
   void on_link_down(node_id node, std::string_view reason, time_point now, actions& out);
-  /// Whether a connection's send buffer is full. A congested connection gets no new attempts until
-  /// `congested::no` is reported. If all established connections are congested, calls wait. Once the waiting
-  /// calls reach `options::max_pending_bytes`, further calls fail with RESOURCE_EXHAUSTED.
-  enum class congested : bool { no, yes };
-  void on_link_congested(node_id node, congested state, time_point now, actions& out);
+  /// Reports whether a connection's send buffer is full, in which case it gets no new attempts. If all
+  /// established connections are congested, calls wait. Once the waiting calls reach
+  /// `options::max_pending_bytes`, further calls fail with RESOURCE_EXHAUSTED.
+  void on_link_congested(node_id node, bool is_congested, time_point now, actions& out);
   /// Reports that a frame (a response or a keepalive) arrived from the node, which shows that it is
   /// responsive.
   void on_frame_received(node_id node, time_point now) {
@@ -83,55 +92,41 @@ class router_core {
   void on_keepalive_timeout(node_id node, time_point now, actions& out);
 
   /// Returns the attempts in flight on the node. O(calls).
-  std::vector<attempt_id> attempts_on(node_id node) const { return calls_.attempts_on(node); }
-  bool is_in_flight(attempt_id attempt, node_id node) const { return calls_.is_in_flight(attempt, node); }
+  std::vector<attempt_id> attempts_on(node_id node) const;
+  bool is_in_flight(attempt_id attempt, node_id node) const;
   /// Marks one attempt as lost because its connection closed while the node still has another connection.
   /// Does nothing if the attempt is not in flight on that node.
-  void lose_attempt(attempt_id attempt, node_id node, std::string_view reason, time_point now, actions& out) {
-    calls_.lose_attempt(attempt, node, reason, advance_clock(now), out);
-  }
+  void lose_attempt(attempt_id attempt, node_id node, std::string_view reason, time_point now, actions& out);
 
   /// Returns true if `attempt` is in flight, and its call may be executed twice.
-  bool is_repeatable(attempt_id attempt) { return calls_.is_repeatable(attempt); }
+  bool is_repeatable(attempt_id attempt);
 
   // --- Calls ------------------------------------------------------------------------------------------
 
   /// Starts a call. If `options::max_calls - 1` calls are already in flight, it fails immediately with
   /// RESOURCE_EXHAUSTED.
-  call_id begin(const call_spec& spec, time_point now, actions& out) {
-    return calls_.begin(spec, advance_clock(now), out);
-  }
+  call_id begin(const call_spec& spec, time_point now, actions& out);
   /// Finishes the call with CANCELLED. Does nothing if the call has already ended.
-  void cancel(call_id call, time_point now, actions& out) { calls_.cancel(call, advance_clock(now), out); }
+  void cancel(call_id call, time_point now, actions& out);
   /// Handles the response to an attempt. Ignored if the attempt is no longer in flight, or if the response
   /// comes from a node other than the attempt's. Returns true if the response is the result of its call.
-  bool on_response(attempt_id attempt, const attempt_response& response, time_point now, actions& out) {
-    return calls_.on_response(attempt, response, advance_clock(now), out);
-  }
+  bool on_response(attempt_id attempt, const attempt_response& response, time_point now, actions& out);
   /// Records the final status of a call whose `attempt` has opened a stream. Unless `ending.outcome` is
   /// `responded`, the status does not count for the replica's health. Only the first report counts.
-  void on_stream_end(attempt_id attempt, const attempt_response& ending, time_point now) {
-    calls_.on_stream_end(attempt, ending, advance_clock(now));
-  }
+  void on_stream_end(attempt_id attempt, const attempt_response& ending, time_point now);
   /// Records the response to a load probe. Ignored if the replica has been removed.
-  void on_probe_response(node_id node, service_ref service, const rpc::load_report& load, time_point now) {
-    calls_.on_probe_response(node, service, load, advance_clock(now));
-  }
+  void on_probe_response(node_id node, service_ref service, const rpc::load_report& load, time_point now);
   /// Reports that a `send_attempt` action failed before anything was sent.
-  void on_send_failed(attempt_id attempt, std::string_view reason, time_point now, actions& out) {
-    calls_.on_send_failed(attempt, reason, advance_clock(now), out);
-  }
+  void on_send_failed(attempt_id attempt, std::string_view reason, time_point now, actions& out);
   /// Reports that a `send_attempt` action was not performed because the request exceeds the replica's message
   /// size limit. This does not count against the replica. Unless another attempt is in flight, the call fails
   /// with RESOURCE_EXHAUSTED and the message `reason`.
-  void on_request_too_large(attempt_id attempt, std::string_view reason, time_point now, actions& out) {
-    calls_.on_request_too_large(attempt, reason, advance_clock(now), out);
-  }
+  void on_request_too_large(attempt_id attempt, std::string_view reason, time_point now, actions& out);
 
   /// Returns the latest time that was passed to any method.
   time_point now() const { return clock_; }
   void tick(time_point now, actions& out);
-  time_point next_deadline() const;
+  time_point next_deadline() const { return std::min(wheel_.next_deadline(), peers_.next_deadline()); }
 
   /// Returns a small index for the call (its slot), which the caller can use to index its own per-call
   /// tables. The index is below `options::max_calls` and is reused after the call ends. All calls that were
@@ -142,28 +137,11 @@ class router_core {
   static call_id call_of(attempt_id attempt) { return call_state::call_of(attempt); }
   /// Returns the attempts of a call that is in flight or has just ended. Returns an empty span once the
   /// call's storage has been reused for another call.
-  std::span<const attempt_record> history(call_id call) const { return calls_.history(call); }
-  std::uint32_t calls_in_flight() const { return calls_.calls_in_flight(); }
+  std::span<const attempt_record> history(call_id call) const;
+  std::uint32_t calls_in_flight() const { return slab_.live_count(); }
 
   // --- Introspection and runtime configuration --------------------------------------------------------
 
-  std::vector<std::string> services() const;
-  /// Looks up a service by name. Returns `nullopt` if the router has no entry for that name yet.
-  std::optional<service_ref> find_service(std::string_view name) const { return services_.find(name); }
-  /// Returns true if a node other than `excluded` serves the service and is not draining.
-  bool is_served_by_other(node_id excluded, std::string_view service) const;
-  /// Returns true if the process that `node` identifies (by node ID and start timestamp) serves the service
-  /// and is not draining.
-  bool is_served_by(identity node, std::string_view service) const;
-  /// Returns true if a stream may move from `source` to `target` to balance the load. `target` must serve the
-  /// service, and the move must not change the share of a canary version.
-  bool can_move_stream(node_id source, identity target, std::string_view service) const;
-  /// Returns the number of nodes that serve the service and are not draining.
-  std::uint32_t replica_count(std::string_view service) const;
-  /// Returns those nodes, ordered by id. Fails with `unavailable` if there is none, and with
-  /// `failed_precondition` if the service consists of virtual actors.
-  result<std::vector<node_id>> broadcast_targets(std::string_view service) const;
-  bool has_service(std::string_view service) const { return find_service(service).has_value(); }
   /// Describes the replicas as the load balancer would see them for the next call of `method`, with the
   /// affinity `key` if one is given.
   ///
@@ -175,36 +153,112 @@ class router_core {
                                  std::string_view declared = {}) const {
     return services_.explain(service, method, key, advance_clock(now), declared);
   }
-  using method_latency = router::method_latency;
-  /// Returns the recent latency of the service's methods, omitting those that have no measurements.
-  std::vector<method_latency> method_latencies(service_ref service) const {
-    return services_.method_latencies(service);
-  }
   /// Returns the metrics of every service that has been called.
   std::vector<service_snapshot> snapshot_metrics(time_point now) const {
     return services_.snapshot_metrics(advance_clock(now));
   }
-  const recent_calls& recent() const { return calls_.recent(); }
-  void open_tap(tap filter, time_point now) { calls_.open_tap(std::move(filter), advance_clock(now)); }
+  const recent_calls& recent() const { return recent_; }
+  void open_tap(tap filter, time_point now) { recent_.open_tap(std::move(filter), advance_clock(now)); }
 
-  // Changes to a service's settings. These methods forward to `service_table`, which
-  // documents them.
-  result<void> set_policy(std::string_view service, balancing::policy_kind kind);
-  result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> custom_policy);
-  result<void> set_options(std::string_view service, const service_options& overrides);
   void set_traffic_policies(std::shared_ptr<const rpc::traffic_policies> policies);
-  void declare_policy(service_ref service, std::string_view policy) {
-    services_.declare_policy(service, policy);
-  }
   /// Returns the balance of the service's retry budget, in attempts.
   double retry_budget(service_ref service, time_point now) const {
     return services_[service].budget->balance(advance_clock(now));
   }
 
-  using counters = call_manager::counters;
-  const counters& stats() const { return calls_.stats(); }
+  struct counters {
+    std::uint64_t calls = 0, attempts = 0, failovers = 0, stall_hedges = 0, hedges = 0, throttled = 0,
+                  failed = 0, budget_exhausted = 0, probes = 0, probe_responses = 0, redirects = 0,
+                  misrouted_responses = 0;
+  };
+  const counters& stats() const { return counters_; }
 
  private:
+  /// What a response says about its failed attempt, apart from the fields of `attempt_record`.
+  struct replica_report {
+    node_id owner{};            // the owner of the call's virtual actor, or 0 if it is unknown
+    bool is_abandoned = false;  // see `retry::facts`
+  };
+
+  // --- Node events ------------------------------------------------------------------------------------
+  /// Returns true if a call that only `node` may execute is waiting for that node to become usable.
+  bool has_parked_call_for(node_id node) const;
+  /// Handles a node that may have become usable. If any call is waiting for a replica of one of the node's
+  /// services, tries again to send all waiting (parked) calls.
+  void restart_parked(node_id id, time_point now, actions& out);
+  /// Handles a node that is unresponsive or has left. Immediately hedges the idempotent calls that have an
+  /// attempt on it and none on a responsive node.
+  void hedge_attempts_on(node_id node, time_point now, actions& out);
+
+  // --- Starting attempts ------------------------------------------------------------------------------
+  /// Starts an attempt on any eligible replica. If no replica is eligible, parks the call until one is.
+  void start(call_state& call, time_point now, actions& out);
+  void follow(call_state& call, const route& found, time_point now, actions& out);
+  void launch(call_state& call, const balancing::picked_replica& picked, time_point now, actions& out);
+  /// Makes the call wait for a usable replica, or `until` that time. Calls that wait because send buffers are
+  /// full may hold at most `max_pending_bytes` of parameters in total; a call that would exceed this limit
+  /// fails instead.
+  void park(call_state& call, time_point until, time_point now, actions& out);
+
+  /// Sends the load probes that are due for the service.
+  void send_probes(service_ref service, time_point now, actions& out);
+
+  // --- Timers -----------------------------------------------------------------------------------------
+  /// Changes the call's phase, and updates its service's count of calls that are waiting for a replica.
+  void set_phase(call_state& call, phase new_phase);
+  void unpark(call_state& call);
+  /// Sets the call's timer to the earlier of `wake_at` and the deadline.
+  void arm_timer(call_state& call);
+  /// Handles the call's timer. Depending on the call's state, this fails the call, starts an attempt, or
+  /// considers hedging.
+  void on_timer(call_state& call, time_point now, actions& out);
+
+  // --- Finishing calls --------------------------------------------------------------------------------
+  /// Fails a call whose deadline has passed, and records its in-flight attempts as timed out.
+  void expire(call_state& call, time_point now, actions& out);
+  /// Ends the call: cancels its in-flight attempts, frees its state and appends a `finish` action to `out`.
+  void finish_call(call_state& call, attempt_id winner, error failure, time_point now, actions& out);
+  /// Keeps what is needed to record the call when the stream that `winner` has opened ends.
+  void await_stream_end(const call_state& call, attempt_id winner, time_point now);
+  /// Adds the call to the log of recent calls, if it is of interest.
+  void add_to_recent_calls(const call_state& call, attempt_id winner, const error& failure, time_point now);
+
+  // --- Hedging ----------------------------------------------------------------------------------------
+  /// Handles a call whose attempts have gone unusually long without a response. Sends another attempt (a
+  /// stall hedge), unless the replica is responsive and this request merely seems to be expensive.
+  void check_stalled(call_state& call, time_point now, actions& out);
+  /// Sends an extra attempt to another replica, because the call's current attempts seem stuck or were lost.
+  /// If no replica or no retry budget is available, tries again later.
+  void try_stall_hedge(call_state& call, time_point now, actions& out);
+  void send_hedge(call_state& call, const hedge_plan& plan, hedge_reason reason, time_point now,
+                  actions& out);
+
+  // --- Retries ----------------------------------------------------------------------------------------
+  /// Handles an attempt that ended without a result: asks `retry::decide`, and carries out its decision.
+  /// Returns true if the attempt has a handler's error that is not retried, and so is the result after all.
+  bool on_attempt_failed(call_state& call, std::size_t attempt, replica_report report, time_point now,
+                         actions& out);
+  /// `untried` is the route to a replica that the call has not tried.
+  void carry_out(const retry::decision& next, call_state& call, const attempt_record& last,
+                 replica_report report, const route& untried, time_point now, actions& out);
+  /// Returns all facts except `has_untried_replica`.
+  retry::facts facts_of(const call_state& call, const attempt_record& last, replica_report report,
+                        time_point now);
+
+  service_state& service_of(const call_state& call) { return services_[call.spec.service]; }
+  failure_view view_of(const call_state& call, time_point now) const {
+    return {call, services_, peers_.nodes(), now};
+  }
+
+  /// A finished call whose final status is not known yet. It owns the data that `call.spec` refers to.
+  struct streaming_call final : subject_source {
+    call_subject read_subject() override { return subject; }
+
+    call_state call;
+    std::string method_name, resumption;
+    call_subject subject;
+  };
+
   /// Returns the latest time seen so far, including `now`. Every time that a caller passes goes through this
   /// function, so time never runs backward inside the router.
   time_point advance_clock(time_point now) const { return clock_ = std::max(clock_, now); }
@@ -214,7 +268,13 @@ class router_core {
   random_source random_;
   service_table services_;
   peer_manager peers_;
-  call_manager calls_;
+  call_slab slab_;
+  timer_wheel wheel_;              // one timer for each call in `slab_`
+  std::size_t pending_bytes_ = 0;  // total parameter size of the calls waiting for send buffer space
+  std::vector<std::uint32_t> due_slots_;
+  std::unordered_map<std::uint64_t, streaming_call> streams_;  // keyed by the attempt that opened the stream
+  counters counters_;
+  recent_calls recent_;
 };
 
 }  // namespace troupe::router

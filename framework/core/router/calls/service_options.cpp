@@ -1,10 +1,9 @@
 #include "router/calls/service_options.hpp"
 
-#include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "base/did_you_mean.hpp"
+#include "base/strings.hpp"
 
 namespace troupe::router {
 
@@ -95,8 +94,13 @@ std::vector<std::string> settable_option_names() {
 
 result<balancing::options> with_overrides(const balancing::options& defaults,
                                           const service_options& overrides) {
-  const auto merged = with_changes(defaults, overrides.overrides);
-  return merged ? with_weights(*merged, overrides.weights) : merged;
+  auto merged = with_changes(defaults, overrides.overrides);
+  if (!merged) return merged;
+  for (const auto& setting : overrides.weights)
+    if (find_term(setting.term) == nullptr) return unknown_term_error(setting.term);
+  set_weights(merged->weight, overrides.weights);
+  if (const auto status = merged->validate(); !status) return status.error();
+  return merged;
 }
 
 result<retry::options> with_overrides(const retry::options& defaults, const service_options& overrides) {
@@ -115,56 +119,19 @@ result<service_line> parse_service_line(std::string_view text) {
   service_line parsed;
   parsed.service = text.substr(0, colon);
   for (auto rest = text.substr(colon + 1); !rest.empty();) {
-    const auto comma = rest.find(',');
-    const auto entry = rest.substr(0, comma);
+    const auto entry = strings::take_until(rest, ',');
     const auto equals = entry.find('=');
     if (equals == std::string_view::npos)
       return invalid_option("service " + parsed.service + ": '" + std::string(entry) +
                             "' does not have the form KEY=VALUE, for example policy=round_robin or load=.5");
     parsed.settings.push_back({std::string(entry.substr(0, equals)), std::string(entry.substr(equals + 1))});
-    rest = comma == std::string_view::npos ? std::string_view{} : rest.substr(comma + 1);
   }
   return parsed;
-}
-
-result<named_service_options> parse_service_options(std::string_view text) {
-  const auto line = parse_service_line(text);
-  if (!line) return line.error();
-  named_service_options parsed{line->service, {}};
-  for (const auto& setting : line->settings)
-    if (const auto status = parsed.options.set(setting.name, setting.value); !status)
-      return invalid_option("service " + parsed.service + ": " + status.error().message);
-  return parsed;
-}
-
-std::string format_service_options(const named_service_options& named) {
-  std::string text;
-  if (named.options.policy) text.append(",policy=").append(to_string(*named.options.policy));
-  if (named.options.aperture) text.append(",aperture=").append(std::to_string(*named.options.aperture));
-  for (const auto& setting : named.options.weights) {
-    std::array<char, 32> digits{};
-    const auto end = std::to_chars(digits.data(), digits.data() + digits.size(), setting.weight).ptr;
-    text.append(",").append(setting.term).append("=").append(digits.data(), end);
-  }
-  for (const auto& [name, value] : named.options.overrides)
-    text.append(",").append(name).append("=").append(value);
-  if (!text.empty()) text.erase(0, 1);
-  return named.service + ":" + text;
 }
 
 void set_weights(balancing::weights& target, const std::vector<weight_setting>& weights) {
   for (const auto& setting : weights)
     if (const auto* spec = find_term(setting.term)) spec->write(&target, setting.weight);
-}
-
-result<balancing::options> with_weights(const balancing::options& defaults,
-                                        const std::vector<weight_setting>& weights) {
-  balancing::options merged = defaults;
-  for (const auto& setting : weights)
-    if (find_term(setting.term) == nullptr) return unknown_term_error(setting.term);
-  set_weights(merged.weight, weights);
-  if (const auto status = merged.validate(); !status) return status.error();
-  return merged;
 }
 
 }  // namespace troupe::router

@@ -6,8 +6,6 @@
 // such as `routing_options::policy`.
 #pragma once
 
-#include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,17 +31,6 @@ option_list<service_options> service_option_list();
 /// Returns all names that `service_options::set` accepts.
 std::vector<std::string> settable_option_names();
 
-/// A service's name and its overrides.
-struct named_service_options {
-  std::string service;
-  service_options options;
-};
-/// Parses a line such as "shop.Cart:policy=consistent_hash,aperture=64,load=.5". Returns `invalid_argument`
-/// if the syntax, a name or a value is invalid.
-result<named_service_options> parse_service_options(std::string_view text);
-/// Formats the options in the syntax that `parse_service_options` accepts.
-std::string format_service_options(const named_service_options& named);
-
 /// A line such as "shop.Cart:aperture=64", split into the service name and its option names and values. The
 /// options have not been validated yet.
 struct service_line {
@@ -56,10 +43,5 @@ result<service_line> parse_service_line(std::string_view text);
 
 /// Overwrites the listed weights without validating them. Unknown terms are ignored.
 void set_weights(balancing::weights& target, const std::vector<weight_setting>& weights);
-
-/// Returns `defaults` with the given score weights applied. Returns `invalid_argument` if a term is unknown,
-/// or if the result fails `balancing::options::validate`.
-result<balancing::options> with_weights(const balancing::options& defaults,
-                                        const std::vector<weight_setting>& weights);
 
 }  // namespace troupe::router

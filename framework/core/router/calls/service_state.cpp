@@ -11,8 +11,8 @@ service_state::service_state(std::string service_name, const options& settings, 
     : name(std::move(service_name)),
       own{settings.balancing_options_of(name), settings.retry_options_of(name),
           balancing::make_policy(settings.policy_of(name)),
-          settings.has_own_policy(name) ? balancing::policy_source::options
-                                        : balancing::policy_source::built_in_default},
+          settings.overrides_of(name).policy ? balancing::policy_source::options
+                                             : balancing::policy_source::built_in_default},
       balancing(own.balancing),
       replicas(balancing, salt, now),
       split(replicas, salt),

@@ -68,6 +68,12 @@ struct service_state {
   /// Recomputes the settings in effect. Call it after changing `own` or `traffic_policy`. The retry budget
   /// is reset only if its parameters change.
   void apply_settings(const retry::budget_factory& make_budget, time_point now);
+  void remove_replica(balancing::replica_index replica) {
+    replicas.remove(replica);
+    availability.remove(replica);
+    split.update();
+    --replica_count;
+  }
 
   /// Each flow (a pair of original caller and method) is hashed to one of these throttles. Flows may share
   /// the counts, but a throttle rejects only the calls of the flow that a replica rejected last.
@@ -116,7 +122,7 @@ struct service_state {
   std::vector<throttle_slot> throttles;
   /// Whether this node has called the service yet. The router connects to the replicas only on the first
   /// call.
-  enum class use : bool { never_called, called } usage = use::never_called;
+  bool was_called = false;
   std::uint32_t replica_count = 0;
   time_point first_attempt = never;  // when this router first sent a call to the service
   /// A node that hosted the service and has left the cluster. The last few are kept for error messages,

@@ -10,10 +10,6 @@ namespace troupe::router {
 
 namespace {
 
-error unknown_service_error(std::string_view service) {
-  return {code::not_found, "No service named " + std::string(service) + " is known to this node."};
-}
-
 // Returns each replica's probability of getting the next call, over all the version groups that the call may
 // be assigned to.
 std::vector<double> estimate_picks(balancing::replica_set& replicas, balancing::policy& policy,
@@ -83,6 +79,24 @@ std::optional<service_ref> service_table::find(std::string_view name) const {
   return found != by_name_.end() ? std::optional(found->second) : std::nullopt;
 }
 
+void service_table::update_health(const node_state& node) {
+  using balancing::health_flag;
+  for (const node_state::replica& replica : node.replicas) {
+    balancing::replica_set& replicas = states_[replica.service]->replicas;
+    replicas.set_flag(replica.index, health_flag::unreachable, !node.accepts_calls());
+    replicas.set_flag(replica.index, health_flag::draining,
+                      node.status == node_status::draining || !replica.is_ready);
+    replicas.set_flag(replica.index, health_flag::unresponsive, node.unresponsive);
+    replicas.set_flag(replica.index, health_flag::suspected, node.suspected);
+    replicas.set_flag(replica.index, health_flag::outside_aperture, !replica.is_in_subset);
+    // The router need not ask its own node for its load, because each of that node's responses carries a
+    // fresh load report.
+    replicas.set_flag(replica.index, health_flag::no_load_probes, node.is_local);
+    states_[replica.service]->split.set_congested(replica.index,
+                                                  node.congested && node.serves(replica.service));
+  }
+}
+
 // --- Runtime configuration --------------------------------------------------------------------------
 
 void service_table::set_traffic_policies(std::shared_ptr<const rpc::traffic_policies> policies) {
@@ -96,36 +110,17 @@ void service_table::update_traffic_policy(service_state& state) {
   if (std::exchange(state.traffic_policy, policy) != policy) state.apply_settings(make_budget_, created_at_);
 }
 
-result<void> service_table::set_policy(std::string_view service, balancing::policy_kind kind) {
-  return set_policy(service, balancing::make_policy(kind));
-}
-
-result<void> service_table::set_policy(std::string_view service,
-                                       std::unique_ptr<balancing::policy> custom_policy) {
-  const auto found = find(service);
-  if (!found) return unknown_service_error(service);
-  service_state& state = *states_[*found];
-  state.own.policy = std::move(custom_policy);
+result<void> service_table::set_policy(std::string_view service, std::unique_ptr<balancing::policy> policy,
+                                       const std::vector<weight_setting>& weights) {
+  service_state& state = (*this)[intern(service)];
+  const auto weighted = with_overrides(state.own.balancing, {.weights = weights});
+  if (!weighted) return weighted.error();
+  state.own.balancing = *weighted;
+  state.own.policy = std::move(policy);
   state.own.policy_source = balancing::policy_source::options;
   state.own.is_set_in_code = true;
   state.apply_settings(make_budget_, created_at_);
   return {};
-}
-
-result<void> service_table::set_options(std::string_view service, const service_options& overrides) {
-  const auto found = find(service);
-  if (!found) return unknown_service_error(service);
-  service_state& state = *states_[*found];
-  const auto balancing = with_overrides(state.own.balancing, overrides);
-  if (!balancing) return balancing.error();
-  const auto retries = with_overrides(state.own.retry, overrides);
-  if (!retries) return retries.error();
-  state.own.balancing = *balancing;
-  state.own.retry = *retries;
-  state.own.is_set_in_code = true;
-  state.apply_settings(make_budget_, created_at_);
-  if (overrides.aperture) state.aperture = *overrides.aperture;
-  return overrides.policy ? set_policy(service, *overrides.policy) : result<void>{};
 }
 
 void service_table::apply_declared_policy(service_ref service, std::string_view policy) {
@@ -168,7 +163,7 @@ balancing::explanation service_table::explain(service_ref service, method_id met
                                               std::optional<std::uint64_t> key, time_point now,
                                               std::string_view declared) const {
   service_state& actual = *states_[service];
-  const bool is_untried = actual.usage == service_state::use::never_called;
+  const bool is_untried = !actual.was_called;
   const auto preview = is_untried ? preview_state(actual, declared, now) : nullptr;
   service_state& state = preview ? *preview : actual;
   balancing::policy& policy = *state.policy;
@@ -218,8 +213,8 @@ std::vector<method_latency> service_table::method_latencies(service_ref service)
   const method_table& methods = states_[service]->methods;
   std::vector<method_latency> measured;
   for (std::uint32_t group = 0; group < std::min(methods.size(), balancing::replica_set::max_groups); ++group)
-    if (const duration median = replicas.median_round_trip(group); median > 0s)
-      measured.push_back({methods[group], median, replicas.p99_round_trip(group)});
+    if (const duration median = replicas.round_trip(group).median; median > 0s)
+      measured.push_back({methods[group], median, replicas.round_trip(group).p99});
   return measured;
 }
 

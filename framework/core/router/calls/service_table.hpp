@@ -17,6 +17,7 @@
 #include <troupe/time.hpp>
 
 #include "router/calls/call.hpp"
+#include "router/calls/node_table.hpp"
 #include "router/calls/options.hpp"
 #include "router/calls/service_options.hpp"
 #include "router/calls/service_state.hpp"
@@ -41,7 +42,7 @@ class service_table {
 
   /// Returns the handle of the service `name`, adding the service if necessary. Once the table has
   /// `reuse_threshold` entries, a new service may take over the handle of one that has no replicas, no calls
-  /// in flight and no settings from `set_policy` or `set_options`.
+  /// in flight and no settings from `set_policy`.
   service_ref intern(std::string_view name);
   static constexpr std::uint32_t reuse_threshold = 1'000;
   /// Returns the handle of the service `name`, or `nullopt` if the service is not in the table.
@@ -57,16 +58,17 @@ class service_table {
   auto begin() const { return states_.begin(); }
   auto end() const { return states_.end(); }
 
+  /// Copies the node's state to the health flags of all replicas that it hosts. Call this after any change to
+  /// `node` that affects whether it should receive calls.
+  void update_health(const node_state& node);
+
   /// Replaces all traffic policies, which also apply to services that are added later.
   void set_traffic_policies(std::shared_ptr<const rpc::traffic_policies> policies);
 
-  // The following three methods change this node's own settings, which a traffic policy overrides. They
-  // return `not_found` if the service is not in this table.
-  result<void> set_policy(std::string_view service, balancing::policy_kind kind);
-  result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> custom_policy);
-  /// Applies all of `overrides` to the service. Returns `invalid_argument` and changes nothing if a setting
-  /// is invalid. A new `aperture` takes effect when the replica subsets are next recomputed.
-  result<void> set_options(std::string_view service, const service_options& overrides);
+  /// Changes this node's own policy and weights, which a traffic policy overrides. Returns `invalid_argument`
+  /// and changes nothing if a weight is invalid.
+  result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> policy,
+                          const std::vector<weight_setting>& weights = {});
 
   /// Applies the load-balancing policy that the service's IDL declares, unless an option
   /// has already set one. The policy for virtual actors, which routes each call to the actor's

@@ -5,8 +5,6 @@
 
 #include <troupe/ids.hpp>
 
-#include "router/calls/replica_health.hpp"
-
 namespace troupe::router {
 
 namespace {
@@ -20,7 +18,7 @@ constexpr int fallback_dial_count = 8;          // replicas dialed at a time if 
 }  // namespace
 
 void subsetting::activate(service_ref service, actions& out) {
-  services_[service].usage = service_state::use::called;
+  services_[service].was_called = true;
   update_subset(service, out);
 }
 
@@ -30,7 +28,7 @@ void subsetting::schedule_update(time_point now) {
 
 void subsetting::update_all(actions& out) {
   for (service_ref service = 0; service < services_.size(); ++service)
-    if (services_[service].usage == service_state::use::called) update_subset(service, out);
+    if (services_[service].was_called) update_subset(service, out);
 }
 
 void subsetting::update_subset(service_ref ref, actions& out) {
@@ -59,10 +57,9 @@ void subsetting::update_subset(service_ref ref, actions& out) {
     const bool needs_ready = service.uses_subset && ring.ready_replicas > 0;
     const balancing::aperture subset(needs_ready ? ring.ready_replicas : ring.replicas, rank,
                                      service.aperture);
-    const bool is_inside = (replica.is_ready || !needs_ready) && subset.includes(ring.next_position++);
-    replica.position = node_state::replica::subset_position{is_inside};
-    service.replicas.set_flag(index, balancing::health_flag::outside_aperture, replica.is_outside_subset());
-    if (!replica.is_outside_subset()) dialer_.ensure_connected(node, out);
+    replica.is_in_subset = (replica.is_ready || !needs_ready) && subset.includes(ring.next_position++);
+    service.replicas.set_flag(index, balancing::health_flag::outside_aperture, !replica.is_in_subset);
+    if (replica.is_in_subset) dialer_.ensure_connected(node, out);
   }
 }
 
@@ -130,7 +127,7 @@ void subsetting::disconnect_unneeded(time_point now, actions& out) {
     // Mark the connection as no longer needed before closing it, so that the close does not count as a
     // failure of the replica.
     dialer_.retire(node);
-    update_replica_health(node, services_);
+    services_.update_health(node);
     out.push_back(disconnect{id});
   }
 }

@@ -6,6 +6,8 @@ namespace troupe::retry {
 
 namespace {
 
+/// The initial backoff is the median latency, clamped to this range. It doubles with each further retry.
+constexpr duration min_initial_backoff = 5ms, max_initial_backoff = 50ms;
 /// The upper bound of the exponential backoff between retries.
 constexpr duration max_backoff = 1s;
 constexpr duration poison_call_pause = 500ms;
@@ -21,31 +23,29 @@ duration jittered_delay(duration base, std::uint32_t doublings, duration max_del
 
 }  // namespace
 
-duration backoff(const options& settings, std::uint32_t failover, duration median, duration remaining,
-                 random_source& random) {
+duration backoff(std::uint32_t failover, duration median, duration remaining, random_source& random) {
   if (failover <= 1) return duration{0};
-  const duration base = std::clamp(median, settings.min_initial_backoff, settings.max_initial_backoff);
+  const duration base = std::clamp(median, min_initial_backoff, max_initial_backoff);
   return jittered_delay(base, failover - 2, max_backoff, remaining, random);
 }
 
-duration unavailable_backoff(const options& settings, std::uint32_t rejections, duration remaining,
-                             random_source& random) {
-  return jittered_delay(settings.initial_unavailable_backoff, std::max(1u, rejections) - 1,
-                        settings.max_unavailable_backoff, remaining, random);
+duration unavailable_backoff(std::uint32_t rejections, duration remaining, random_source& random) {
+  return jittered_delay(min_initial_backoff, std::max(1u, rejections) - 1, options::max_unavailable_backoff,
+                        remaining, random);
 }
 
-duration delay_of(const decision& next, const history& counts, const options& settings, duration median,
-                  duration remaining, random_source& random) {
+duration delay_of(const decision& next, const history& counts, duration median, duration remaining,
+                  random_source& random) {
   switch (next.delay) {
     case delay_kind::none:
       break;
     case delay_kind::backoff: {
       const std::uint32_t round =
           next.cost == retry_cost::none ? counts.consecutive_unsent + 1u : counts.failovers;
-      return backoff(settings, std::max(round, 2u), median, remaining, random);
+      return backoff(std::max(round, 2u), median, remaining, random);
     }
     case delay_kind::unavailable_backoff:
-      return unavailable_backoff(settings, counts.exempt_attempts, remaining, random);
+      return unavailable_backoff(counts.exempt_attempts, remaining, random);
     case delay_kind::poison_call_pause:
       return std::min(poison_call_pause, remaining / 2);
   }

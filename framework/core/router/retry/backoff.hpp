@@ -19,16 +19,14 @@ namespace troupe::retry {
 /// Returns the delay before retry number `failover`. The first retry is number 1 and has no delay. `median`
 /// is the median round-trip time, or 0 if it is unknown. The delay is at most half of `remaining`, which
 /// leaves time for the attempt itself.
-duration backoff(const options& settings, std::uint32_t failover, duration median, duration remaining,
-                 random_source& random);
+duration backoff(std::uint32_t failover, duration median, duration remaining, random_source& random);
 
 /// Returns the delay before retrying a replica that is starting, restarting or leaving. `rejections` is the
 /// number of such rejections so far. The delay is at most half of `remaining`.
-duration unavailable_backoff(const options& settings, std::uint32_t rejections, duration remaining,
-                             random_source& random);
+duration unavailable_backoff(std::uint32_t rejections, duration remaining, random_source& random);
 
 /// Returns the delay that `next` asks for. `counts` is the call's history after `apply`.
-duration delay_of(const decision& next, const history& counts, const options& settings, duration median,
-                  duration remaining, random_source& random);
+duration delay_of(const decision& next, const history& counts, duration median, duration remaining,
+                  random_source& random);
 
 }  // namespace troupe::retry

@@ -24,19 +24,8 @@ constexpr std::array retry_tuning_table = {
     internal_option<&tuning::budget_per_second>("budget_per_second", at_least(0).with_unit("attempts")),
     internal_option<&tuning::initial_budget>("initial_budget", at_least(0).with_unit("attempts")),
     internal_option<&tuning::max_budget>("max_budget", at_least(0).with_unit("attempts")),
-    internal_option<&tuning::min_initial_backoff>("min_initial_backoff", above(0s)),
-    internal_option<&tuning::max_initial_backoff>("max_initial_backoff", above(0s).up_to(to_bound(1s))),
-    internal_option<&tuning::initial_unavailable_backoff>("initial_unavailable_backoff", above(0s)),
-    internal_option<&tuning::max_unavailable_backoff>("max_unavailable_backoff", above(0s)),
 };
 static_assert(covers_all_members<tuning>(retry_tuning_table));
-
-/// Returns an error if the duration option `name` is less than the option `bound_name`.
-result<void> check_at_least(const char* name, duration value, const char* bound_name, duration bound) {
-  if (value >= bound) return {};
-  return option_error(std::string("retry.") + name, format_duration(value),
-                      std::string("at least retry.") + bound_name + ", " + format_duration(bound));
-}
 
 }  // namespace
 
@@ -49,12 +38,7 @@ result<void> options::validate() const {
   if (auto status = tuning_list().check(*this); !status) return status;
   if (max_budget < initial_budget)
     return {code::invalid_argument, "retry.max_budget must be at least retry.initial_budget"};
-  if (auto status = check_at_least("max_initial_backoff", max_initial_backoff, "min_initial_backoff",
-                                   min_initial_backoff);
-      !status)
-    return status;
-  return check_at_least("max_unavailable_backoff", max_unavailable_backoff, "initial_unavailable_backoff",
-                        initial_unavailable_backoff);
+  return {};
 }
 
 }  // namespace troupe::retry

@@ -35,17 +35,6 @@ struct tuning {
   double budget_per_second = 1;
   double initial_budget = 100;  // the retry tokens at startup; they decay like earned tokens
   double max_budget = 1000;     // the most tokens that the retry budget can hold
-
-  /// The bounds of the initial retry backoff, which is the median latency clamped to this range. The backoff
-  /// doubles with each further retry, and the actual delay is uniformly random between 0 and the backoff
-  /// (full jitter).
-  duration min_initial_backoff = 5ms;
-  duration max_initial_backoff = 50ms;
-
-  /// The backoff for a replica that rejects calls because it is starting, restarting or draining. The k-th
-  /// delay is uniform in [0, min(initial * 2^(k-1), max)).
-  duration initial_unavailable_backoff = 5ms;
-  duration max_unavailable_backoff = 200ms;
 };
 
 struct options : retry_options, tuning {
@@ -53,6 +42,8 @@ struct options : retry_options, tuning {
   /// The half-life of the retry tokens that calls earn. Because tokens decay, a service that was healthy for
   /// an hour cannot spend an hour's worth of retries at the start of an outage.
   static constexpr duration budget_half_life = 5s;
+  /// The longest backoff for a replica that rejects calls because it is starting, restarting or draining.
+  static constexpr duration max_unavailable_backoff = 200ms;
 
   budget_params retry_budget() const {
     return {budget_ratio, budget_per_second, initial_budget, max_budget, budget_half_life};

@@ -1,6 +1,6 @@
 // The retry policy: one function that decides what follows an attempt that ended without a result.
 //
-// It has no state and no side effects. `call_manager` gathers the facts and carries out the decision. Hedging
+// It has no state and no side effects. `router_core` gathers the facts and carries out the decision. Hedging
 // is separate, because it starts an attempt while another one is in flight (router/calls/hedging.hpp). See
 // framework/docs/guides/retries.md.
 #pragma once

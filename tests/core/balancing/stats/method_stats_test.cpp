@@ -45,8 +45,8 @@ struct method_fixture {
 TEST_CASE("method statistics use defaults before the first response") {
   method_fixture fixture;
   fixture.refresh();
-  CHECK(fixture.method.p50() == 0s);
-  CHECK(fixture.method.p99() == 0s);
+  CHECK(fixture.method.round_trip().median == 0s);
+  CHECK(fixture.method.round_trip().p99 == 0s);
   CHECK(fixture.method.baseline().failure_penalty > 0);
   CHECK_FALSE(fixture.method.is_slow(1000));
 }
@@ -56,15 +56,15 @@ TEST_CASE("round-trip percentiles reflect only recent responses") {
   fixture.record_responses(96, 9ms);
   fixture.record_responses(4, 499ms);
   fixture.refresh();
-  CHECK(fixture.method.p50() > 7ms);
-  CHECK(fixture.method.p50() < 13ms);
-  CHECK(fixture.method.p95() < 13ms);
-  CHECK(fixture.method.p99() > 350ms);
+  CHECK(fixture.method.round_trip().median > 7ms);
+  CHECK(fixture.method.round_trip().median < 13ms);
+  CHECK(fixture.method.round_trip().p95 < 13ms);
+  CHECK(fixture.method.round_trip().p99 > 350ms);
   fixture.now_seconds += 120;
   fixture.record_responses(100, 1ms);
   fixture.refresh();
-  CHECK(fixture.method.p50() < 3ms);
-  CHECK(fixture.method.p99() < 13ms);
+  CHECK(fixture.method.round_trip().median < 3ms);
+  CHECK(fixture.method.round_trip().p99 < 13ms);
 }
 
 TEST_CASE("the failure penalty is at least ten median round trips and rises with tail latency") {
@@ -113,8 +113,8 @@ TEST_CASE(
 TEST_CASE("outcomes are counted per replica and a new replica starts at the mean success rate") {
   method_fixture fixture;
   for (int i = 0; i < 20; ++i) {
-    fixture.method.record_outcome(0, outcome_counts::outcome_kind::success, fixture.now_seconds);
-    fixture.method.record_outcome(1, outcome_counts::outcome_kind::failure, fixture.now_seconds);
+    fixture.method.counts(0).record(outcome_counts::outcome_kind::success, fixture.now_seconds);
+    fixture.method.counts(1).record(outcome_counts::outcome_kind::failure, fixture.now_seconds);
   }
   fixture.refresh();
   const auto success_rate = [&](replica_index i) {
@@ -139,7 +139,7 @@ TEST_CASE("the cost percentiles come from replicas that have responded and rise 
   CHECK(fixture.method.baseline().median_cost <= healthy_cost);
   for (replica_index i = 0; i < 2; ++i)
     for (int n = 0; n < 20; ++n)
-      fixture.method.record_outcome(i, outcome_counts::outcome_kind::failure, fixture.now_seconds);
+      fixture.method.counts(i).record(outcome_counts::outcome_kind::failure, fixture.now_seconds);
   fixture.refresh();
   CHECK(fixture.method.baseline().median_cost > 2 * healthy_cost);
 }

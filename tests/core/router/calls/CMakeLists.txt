@@ -3,11 +3,11 @@ troupe_add_test(router_core
     attempt_test.cpp
     attempt_format_test.cpp
     hedge_delay_test.cpp
-    call_manager_hedging_test.cpp
-    call_manager_owners_test.cpp
-    call_manager_probes_test.cpp
-    call_manager_retries_test.cpp
-    call_manager_test.cpp
+    hedging_test.cpp
+    owner_routing_test.cpp
+    probes_test.cpp
+    retries_test.cpp
+    call_lifecycle_test.cpp
     call_sampler_test.cpp
     call_slab_test.cpp
     call_state_test.cpp

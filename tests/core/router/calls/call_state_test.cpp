@@ -47,8 +47,6 @@ TEST_CASE("an open attempt is in flight and has the provisional outcome lost") {
   CHECK(call.attempts_in_flight == 1);
   CHECK_FALSE(call.states[0].in_flight);
   CHECK(call.records[0].ended == time_point{5s});
-  CHECK(call.may_have_attempt_on(node_number(1)));
-  CHECK(call.may_have_attempt_on(node_number(2)));
 }
 
 TEST_CASE("an attempt does not count against max_attempts if it was unsent, redirected or exempted") {

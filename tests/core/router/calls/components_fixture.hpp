@@ -1,4 +1,4 @@
-// A test fixture that wires the router's components together without `router_core`, so that each can be
+// A test fixture that exposes the components of a `router_core`, so that each can be
 // tested directly. Nodes are identified by small numbers, time is virtual, and the actions that the
 // components request are collected in `out`.
 #pragma once
@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "router/calls/call_manager.hpp"
 #include "router/calls/peer_manager.hpp"
+#include "router/calls/router_core.hpp"
 #include "router/calls/service_table.hpp"
 #include "support/contains.hpp"
 
@@ -37,23 +37,23 @@ std::vector<Action> actions_of_type(const actions& out) {
   return found;
 }
 
-/// The router's components (service table, peer manager and call manager), running on node number 0.
+/// The router's components (service table and peer manager), running on node number 0.
 struct components_fixture {
   explicit components_fixture(options config = {}) : settings(std::move(config)) {}
 
   const options settings;
   time_point now{1000s};
   random_source random{1};
-  service_table services{settings, 7, now};
-  peer_manager peers{settings, node_number(0), "eu/a", services, random};
-  call_manager calls{settings, services, peers, random, now};
+  router_core calls{settings, node_number(0), "eu/a", 1, now};
+  service_table& services = calls.services();
+  peer_manager& peers = calls.peers();
   service_ref echo = services.intern("test.Echo");
   actions out;
 
   service_state& echo_state() { return services[echo]; }
 
   /// Adds nodes 1 to `count` and marks them as connected. Calls that were already waiting for a replica are
-  /// not sent until the test calls `restart_parked`.
+  /// not sent.
   void connect_nodes(int count) {
     for (int i = 1; i <= count; ++i) {
       peers.on_node_changed(view_of(i), now, out);

@@ -48,7 +48,7 @@ namespace {
 /// A `dialer` with its own node table, so that tests can change nodes without involving the peer manager.
 struct dialer_fixture : components_fixture {
   node_table nodes;
-  dialer node_dialer{settings, nodes, services, random};
+  dialer node_dialer{nodes, services, random};
 
   node_state& add_node(int number) {
     node_state& node = nodes.add(node_number(number));
@@ -141,11 +141,11 @@ TEST_CASE(
   CHECK_FALSE(fixture.node_dialer.is_needed(node, fixture.now));
   node.replicas.push_back({fixture.echo, 0});
   CHECK_FALSE(fixture.node_dialer.is_needed(node, fixture.now));
-  fixture.echo_state().usage = service_state::use::called;
+  fixture.echo_state().was_called = true;
   CHECK(fixture.node_dialer.is_needed(node, fixture.now));
-  node.replicas[0].position = node_state::replica::subset_position::outside;
+  node.replicas[0].is_in_subset = false;
   CHECK_FALSE(fixture.node_dialer.is_needed(node, fixture.now));
-  node.replicas[0].position = node_state::replica::subset_position::inside;
+  node.replicas[0].is_in_subset = true;
   node.status = node_status::gone;
   CHECK_FALSE(fixture.node_dialer.is_needed(node, fixture.now));
 }

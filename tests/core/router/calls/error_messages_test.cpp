@@ -72,13 +72,15 @@ TEST_CASE(
   failure_fixture fixture;
   fixture.connect_nodes(1);
   attempt_record last = fixture.add_rejected_attempt(1);
-  CHECK(contains(non_idempotent_error(fixture.view(), last).message,
+  CHECK(contains(stop_error(fixture.view(), last, retry::stop_reason::non_idempotent).message,
                  "test.Echo: too busy, on echo-1 (10.0.0.1:7000), after"));
-  CHECK(contains(budget_exhausted_error(fixture.view(), last).message, "too busy, on echo-1"));
-  CHECK(contains(service_overloaded_error(fixture.view(), last).message, "too busy, on echo-1"));
+  CHECK(contains(stop_error(fixture.view(), last, retry::stop_reason::budget_exhausted).message,
+                 "too busy, on echo-1"));
+  CHECK(contains(stop_error(fixture.view(), last, retry::stop_reason::overloaded).message,
+                 "too busy, on echo-1"));
   last.note.clear();
   last.node = node_number(7);
-  CHECK(contains(non_idempotent_error(fixture.view(), last).message,
+  CHECK(contains(stop_error(fixture.view(), last, retry::stop_reason::non_idempotent).message,
                  "rejected, not executed, on node 000000000000006b"));
 }
 
@@ -87,15 +89,17 @@ TEST_CASE("the error for exhausted attempts has the last attempt's code and matc
   fixture.connect_nodes(1);
   attempt_record& last = fixture.add_rejected_attempt(1);
   last.code = code::resource_exhausted;
-  CHECK(attempts_exhausted_error(fixture.view(), last).code == code::resource_exhausted);
-  CHECK(contains(attempts_exhausted_error(fixture.view(), last).message,
+  CHECK(stop_error(fixture.view(), last, retry::stop_reason::attempts_exhausted).code ==
+        code::resource_exhausted);
+  CHECK(contains(stop_error(fixture.view(), last, retry::stop_reason::attempts_exhausted).message,
                  "all 1 attempt failed, the last on echo-1"));
-  CHECK(contains(attempts_exhausted_error(fixture.view(), last).message,
+  CHECK(contains(stop_error(fixture.view(), last, retry::stop_reason::attempts_exhausted).message,
                  "Reduce the request rate or add replicas."));
   last.code = code::ok;  // the attempt has no error code
-  CHECK(attempts_exhausted_error(fixture.view(), last).code == code::unavailable);
-  CHECK(contains(attempts_exhausted_error(fixture.view(), last).message, "Check the logs of these nodes."));
-  CHECK(budget_exhausted_error(fixture.view(), last).code == code::unavailable);
+  CHECK(stop_error(fixture.view(), last, retry::stop_reason::attempts_exhausted).code == code::unavailable);
+  CHECK(contains(stop_error(fixture.view(), last, retry::stop_reason::attempts_exhausted).message,
+                 "Check the logs of these nodes."));
+  CHECK(stop_error(fixture.view(), last, retry::stop_reason::budget_exhausted).code == code::unavailable);
 }
 
 TEST_CASE("the error at a deadline states whether the call was sent or executed") {

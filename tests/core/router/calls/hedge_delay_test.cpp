@@ -1,10 +1,9 @@
 // Tests for how long the router waits before it hedges a call, either because the call exceeds its method's
 // p95 latency or because its replica appears to be stuck (a stall hedge).
-#include "router/calls/hedge_delay.hpp"
-
 #include <doctest/doctest.h>
 
 #include "components_fixture.hpp"
+#include "router/calls/hedging.hpp"
 
 namespace {
 

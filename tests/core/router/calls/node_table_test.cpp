@@ -43,6 +43,6 @@ TEST_CASE("a node's replica is found by its service") {
   node.replicas.push_back({3, 17});
   REQUIRE(node.find(3) != nullptr);
   CHECK(node.find(3)->index == 17);
-  CHECK_FALSE(node.find(3)->is_outside_subset());
+  CHECK(node.find(3)->is_in_subset);
   CHECK(node.find(4) == nullptr);
 }

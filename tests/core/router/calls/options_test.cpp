@@ -22,7 +22,6 @@ TEST_CASE("invalid routing options are rejected") {
   CHECK(is_rejected([](options& candidate) { candidate.wait_for_ready_timeout = -1s; }));
   CHECK(is_rejected([](options& candidate) { candidate.stall_hedge_p99_multiplier = .5; }));
   CHECK(is_rejected([](options& candidate) { candidate.min_stall_hedge_delay = 0s; }));
-  CHECK(is_rejected([](options& candidate) { candidate.max_reconnect_backoff = 1ms; }));
   CHECK(is_rejected([](options& candidate) { candidate.retry.max_attempts = 0; }));
   CHECK(is_rejected([](options& candidate) { candidate.balancing_tuning.score_tolerance = 2; }));
 }

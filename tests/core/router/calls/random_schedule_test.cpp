@@ -124,13 +124,11 @@ class schedule {
         fixture_.core.on_frame_received(node_number(number), fixture_.now);
         break;
       case 90:
-        fixture_.core.on_link_congested(node_number(number), router_core::congested::yes, fixture_.now,
-                                        fixture_.out);
+        fixture_.core.on_link_congested(node_number(number), true, fixture_.now, fixture_.out);
         break;
       case 91:
       case 92:
-        fixture_.core.on_link_congested(node_number(number), router_core::congested::no, fixture_.now,
-                                        fixture_.out);
+        fixture_.core.on_link_congested(node_number(number), false, fixture_.now, fixture_.out);
         break;
       case 93:
         fixture_.set_status(number, node_status::draining);

@@ -40,7 +40,7 @@ TEST_CASE("rate-limited calls are not retried, and cause neither throttling nor 
 TEST_CASE("a rate-limited trial call does not eject a recovering replica again") {
   router_fixture fixture;
   warm_up_replicas(fixture, 3);
-  REQUIRE(fixture.core.set_policy("test.Echo", balancing::policy_kind::round_robin));
+  REQUIRE(fixture.set_policy(balancing::policy_kind::round_robin));
   const auto ejections = [&] { return fixture.core.snapshot_metrics(fixture.now).front().ejections; };
   for (int i = 0; i < 60; ++i) {
     fixture.start_call();

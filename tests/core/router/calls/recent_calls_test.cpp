@@ -57,7 +57,7 @@ TEST_CASE("the pick reason names the policy and the number of candidates") {
   const auto reason = recorded_call(fixture, call).pick_reason(0);
   CHECK_MESSAGE(reason.find("of 3 scores") != reason.npos, reason);
 
-  REQUIRE(fixture.core.set_policy("test.Echo", balancing::policy_kind::round_robin));
+  REQUIRE(fixture.set_policy(balancing::policy_kind::round_robin));
   const auto next = fixture.start_call();
   fixture.respond(fixture.last<send_attempt>().attempt, code::not_found);
   CHECK(recorded_call(fixture, next).pick_reason(0) == "round_robin among 3");
@@ -84,5 +84,25 @@ TEST_CASE("a tap records all matching calls until it expires") {
     const auto call = fixture.start_call();
     fixture.respond(fixture.last<send_attempt>().attempt, code::ok);
     CHECK(fixture.core.recent().find(call) != nullptr);
+  }
+}
+
+TEST_CASE("a resumed stream is listed at once, and has one final record however it ends") {
+  for (const auto status : {code::ok, code::internal}) {
+    router_fixture fixture;
+    fixture.connect_nodes(1);
+    auto spec = fixture.spec();
+    spec.resumption = "call 1 from echo-2";
+    const auto call = fixture.core.begin(spec, fixture.now, fixture.out);
+    const auto attempt = fixture.last<send_attempt>().attempt;
+    fixture.core.on_response(attempt, {.opens_stream = true}, fixture.now, fixture.out);
+    const auto& recent = fixture.core.recent();
+    CHECK(recent.list({}, 10).size() == 1);
+    fixture.core.on_stream_end(attempt, {.code = status}, fixture.now);
+    CHECK(recent.list({}, 10).size() == 1);
+    CHECK(recent.find_by_trace(spec.trace).size() == 1);
+    CHECK(std::ranges::count(recent.since(0, 10), false, &recent_call::is_provisional) == 1);
+    CHECK(recorded_call(fixture, call).code == status);
+    CHECK(recorded_call(fixture, call).resumption == "call 1 from echo-2");
   }
 }

@@ -1,6 +1,4 @@
 // Tests for how a node's state is mapped to the health flags of its replicas.
-#include "router/calls/replica_health.hpp"
-
 #include <doctest/doctest.h>
 
 #include "components_fixture.hpp"
@@ -19,7 +17,7 @@ TEST_CASE("a replica's health flags follow the state of its node") {
   parts.connect_nodes(1);
   node_state& node = *parts.peers.find(node_number(1));
   const auto has_flag = [&](health_flag flag) {
-    update_replica_health(node, parts.services);
+    parts.services.update_health(node);
     return parts.echo_state().replicas.has_flag(node.replicas[0].index, flag);
   };
   for (const health_flag flag : {health_flag::unreachable, health_flag::draining, health_flag::unresponsive,
@@ -37,6 +35,6 @@ TEST_CASE("a replica's health flags follow the state of its node") {
   CHECK(has_flag(health_flag::unresponsive));
   node.suspected = true;
   CHECK(has_flag(health_flag::suspected));
-  node.replicas[0].position = node_state::replica::subset_position::outside;
+  node.replicas[0].is_in_subset = false;
   CHECK(has_flag(health_flag::outside_aperture));
 }

@@ -82,12 +82,12 @@ TEST_CASE(
 TEST_CASE("a congested connection gets no new attempts until it has buffer space") {
   router_fixture fixture;
   fixture.connect_nodes(2);
-  fixture.core.on_link_congested(node_number(1), router_core::congested::yes, fixture.now, fixture.out);
+  fixture.core.on_link_congested(node_number(1), true, fixture.now, fixture.out);
   for (int i = 0; i < 10; ++i) {
     fixture.start_call();
     CHECK(fixture.last<send_attempt>().to == node_number(2));
   }
-  fixture.core.on_link_congested(node_number(1), router_core::congested::no, fixture.now, fixture.out);
+  fixture.core.on_link_congested(node_number(1), false, fixture.now, fixture.out);
   fixture.start_call();
   CHECK(fixture.last<send_attempt>().to == node_number(1));
 }
@@ -97,10 +97,10 @@ TEST_CASE("calls wait for buffer space up to max_pending_bytes if every connecti
   config.max_pending_bytes = 10 << 20;
   router_fixture fixture(config);
   fixture.connect_nodes(2);
-  const auto set_congested = [&](int node, router_core::congested state) {
+  const auto set_congested = [&](int node, bool state) {
     fixture.core.on_link_congested(node_number(node), state, fixture.now, fixture.out);
   };
-  for (int i : {1, 2}) set_congested(i, router_core::congested::yes);
+  for (int i : {1, 2}) set_congested(i, true);
   auto large = fixture.spec(rpc::idempotency::none, 1s);
   large.bytes = 4 << 20;
   for (int i = 0; i < 3; ++i) fixture.core.begin(large, fixture.now, fixture.out);
@@ -109,11 +109,11 @@ TEST_CASE("calls wait for buffer space up to max_pending_bytes if every connecti
   CHECK(fixture.last<finish>().failure.code == code::resource_exhausted);
   CHECK(contains(fixture.last<finish>().failure.message,
                  "the calls waiting for buffer space have reached their memory limit"));
-  set_congested(2, router_core::congested::no);
+  set_congested(2, false);
   CHECK(fixture.sent_count() == 2);
   CHECK(fixture.last<send_attempt>().to == node_number(2));
 
-  set_congested(2, router_core::congested::yes);
+  set_congested(2, true);
   for (int i = 0; i < 2; ++i) fixture.core.begin(large, fixture.now, fixture.out);
   CHECK(fixture.finished_count() == 1);
   fixture.advance(2s);
@@ -230,7 +230,7 @@ TEST_CASE("the router's clock does not move backward if it is given an earlier t
       const auto spec = fixture.spec(idempotency::read_only);
       const auto now = fixture.now - lag;
       fixture.core.begin(spec, now, fixture.out);
-      fixture.core.on_link_congested(first.to, router_core::congested::no, now, fixture.out);
+      fixture.core.on_link_congested(first.to, false, now, fixture.out);
       fixture.core.on_response(first.attempt,
                                {rpc::attempt_outcome::rejected, code::resource_exhausted, "overloaded"}, now,
                                fixture.out);
@@ -252,22 +252,4 @@ TEST_CASE("the router's clock does not move backward if it is given an earlier t
     CHECK(lagging.core.retry_budget(lagging.echo, lagging.now - step_back) ==
           reference.core.retry_budget(reference.echo, reference.now));
   }
-}
-
-TEST_CASE("a retry option can be changed at runtime") {
-  router_fixture fixture;
-  warm_up_replicas(fixture, 3);
-  const auto attempts_after_a_rejection = [&] {
-    fixture.out.clear();
-    fixture.start_call();
-    fixture.reject(fixture.last<send_attempt>().attempt, code::resource_exhausted);
-    return fixture.sent_count();
-  };
-  service_options overrides;
-  REQUIRE(overrides.set("retry.max_attempts", "1"));
-  REQUIRE(fixture.core.set_options("test.Echo", overrides));
-  CHECK(attempts_after_a_rejection() == 1);
-  REQUIRE(overrides.set("retry.max_attempts", "2"));
-  REQUIRE(fixture.core.set_options("test.Echo", overrides));
-  CHECK(attempts_after_a_rejection() == 2);
 }

@@ -36,6 +36,9 @@ class router_fixture {
     node.suspected = suspected;
     core.on_node_changed(node, now, out);
   }
+  result<void> set_policy(balancing::policy_kind kind, const std::vector<weight_setting>& weights = {}) {
+    return core.services().set_policy("test.Echo", balancing::make_policy(kind), weights);
+  }
   void set_traffic_policy(rpc::traffic_policy policy) {
     core.set_traffic_policies(std::make_shared<rpc::traffic_policies>(
         rpc::traffic_policies{{"test.Echo", std::make_shared<rpc::traffic_policy>(std::move(policy))}}));

@@ -1,4 +1,4 @@
-// Tests for per-service option overrides: parsing, formatting, validation and their effect.
+// Tests for per-service option overrides: parsing, validation and their effect.
 #include "router/calls/service_options.hpp"
 
 #include <string>
@@ -99,27 +99,19 @@ TEST_CASE("the error for inconsistent service options names the service") {
   CHECK(config.validate());
 }
 
-TEST_CASE("overridden balancing and retry options survive formatting and parsing") {
-  const auto parsed =
-      parse_service_options("shop.Cart:balancing.slow_start_window=.1s,load=.5,retry.max_attempts=2");
+TEST_CASE("service options are parsed from one line") {
+  const auto parsed = parse_service_line("shop.Cart:policy=consistent_hash,load=.5");
   REQUIRE(parsed);
-  CHECK(format_service_options(*parsed) ==
-        "shop.Cart:load=0.5,balancing.slow_start_window=.1s,retry.max_attempts=2");
-  const auto reparsed = parse_service_options(format_service_options(*parsed));
-  REQUIRE(reparsed);
-  CHECK(format_service_options(*reparsed) == format_service_options(*parsed));
-}
-
-TEST_CASE("service options are parsed from one line and formatted back") {
-  const auto parsed = parse_service_options("shop.Cart:policy=consistent_hash,cost=1,load=.5");
-  REQUIRE(parsed);
-  CHECK(format_service_options(*parsed) == "shop.Cart:policy=consistent_hash,cost=1,load=0.5");
-  CHECK(format_service_options(*parse_service_options("a:")) == "a:");
-  const auto parse_error = [](std::string_view text) { return parse_service_options(text).error().message; };
+  CHECK(parsed->service == "shop.Cart");
+  REQUIRE(parsed->settings.size() == 2);
+  CHECK(parsed->settings[1].name == "load");
+  CHECK(parsed->settings[1].value == ".5");
+  CHECK(parse_service_line("a:").value().settings.empty());
+  const auto parse_error = [](std::string_view text) { return parse_service_line(text).error().message; };
   CHECK(parse_error("shop.Cart").find("does not have the form SERVICE:KEY=VALUE") != std::string::npos);
-  CHECK(parse_error("a:policy=fast")
-            .find("service a: unknown balancing policy \"fast\"; valid policies: dynamic_score") == 0);
   CHECK(parse_error("a:load").find("'load' does not have the form KEY=VALUE") != std::string::npos);
-  for (const auto* weight : {"a:load=", "a:load=x", "a:load=nan", "a:load=1e", "a:load=inf"})
-    CHECK(parse_error(weight).find(": it must be a number, at least 0") != std::string::npos);
+  CHECK(error_from_set("policy", "fast")
+            .starts_with("unknown balancing policy \"fast\"; valid policies: dynamic_score"));
+  for (const auto* weight : {"", "x", "nan", "1e", "inf"})
+    CHECK(error_from_set("load", weight).find(": it must be a number, at least 0") != std::string::npos);
 }

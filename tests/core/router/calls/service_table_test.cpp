@@ -10,35 +10,33 @@ using namespace troupe;
 using namespace troupe::router;
 using namespace troupe::router::test;
 
-options with_service(const char* text) {
+options with_service(const char* name, const char* value) {
   options config;
-  const auto parsed = parse_service_options(text);
-  REQUIRE(parsed);
-  config.services[parsed->service] = parsed->options;
+  REQUIRE(config.services["test.Echo"].set(name, value));
   return config;
 }
 
 }  // namespace
 
-TEST_CASE("services are interned once and listed by name") {
+TEST_CASE("services are interned once") {
   router_fixture fixture;
   CHECK(fixture.core.intern("test.Echo") == fixture.echo);
   const service_ref other_service = fixture.core.intern("test.Another");
   CHECK(other_service != fixture.echo);
-  CHECK(fixture.core.name_of(other_service) == "test.Another");
-  CHECK(fixture.core.services() == std::vector<std::string>{"test.Another", "test.Echo"});
+  CHECK(fixture.core.services()[other_service].name == "test.Another");
+  CHECK(fixture.core.services().size() == 2);
 }
 
 TEST_CASE("unused service names are evicted and names in use are kept") {
   router_fixture fixture;
   fixture.connect_nodes(1);
   const service_ref configured = fixture.core.intern("test.Chosen");
-  REQUIRE(fixture.core.set_policy("test.Chosen", balancing::policy_kind::by_load));
+  REQUIRE(fixture.core.services().set_policy("test.Chosen", make_policy(balancing::policy_kind::by_load)));
   const service_ref called = fixture.core.intern("test.Called");
   fixture.core.begin({.service = called, .deadline = fixture.now + 10s}, fixture.now, fixture.out);
   for (int i = 0; i < 20'000; ++i) {
     const service_ref tenant = fixture.core.intern("tenant." + std::to_string(i));
-    CHECK(fixture.core.name_of(tenant) == "tenant." + std::to_string(i));
+    CHECK(fixture.core.services()[tenant].name == "tenant." + std::to_string(i));
   }
   CHECK(fixture.core.services().size() <= service_table::reuse_threshold);
   CHECK(fixture.core.intern("test.Echo") == fixture.echo);
@@ -49,7 +47,7 @@ TEST_CASE("unused service names are evicted and names in use are kept") {
 TEST_CASE("a service's policy can be changed at runtime") {
   router_fixture fixture;
   fixture.connect_nodes(3);
-  REQUIRE(fixture.core.set_policy("test.Echo", balancing::policy_kind::round_robin));
+  REQUIRE(fixture.set_policy(balancing::policy_kind::round_robin));
   std::vector<node_id> targets;
   for (int i = 0; i < 6; ++i) {
     fixture.start_call();
@@ -59,9 +57,6 @@ TEST_CASE("a service's policy can be changed at runtime") {
   CHECK(targets[1] == targets[4]);
   CHECK(targets[0] != targets[1]);
   CHECK(fixture.core.explain(fixture.echo, fixture.now).policy == "round_robin");
-  const auto status = fixture.core.set_policy("test.Nothing", balancing::policy_kind::by_load);
-  REQUIRE_FALSE(status);
-  CHECK(status.error().code == code::not_found);
 }
 
 TEST_CASE(
@@ -73,26 +68,26 @@ TEST_CASE(
   config.policy = balancing::policy_kind::by_load;
   router_fixture plain(config);
   CHECK(policy_of(plain) == "by_load");
-  plain.core.declare_policy(plain.echo, "a policy of next year");
+  plain.core.services().declare_policy(plain.echo, "a policy of next year");
   CHECK(policy_of(plain) == "by_load");
-  plain.core.declare_policy(plain.echo, "round_robin");
+  plain.core.services().declare_policy(plain.echo, "round_robin");
   CHECK(policy_of(plain) == "round_robin");
-  REQUIRE(plain.core.set_options("test.Echo", {balancing::policy_kind::weighted, {}}));
-  plain.core.declare_policy(plain.echo, "round_robin");
+  REQUIRE(plain.set_policy(balancing::policy_kind::weighted, {}));
+  plain.core.services().declare_policy(plain.echo, "round_robin");
   CHECK(policy_of(plain) == "weighted");
 
-  router_fixture configured(with_service("test.Echo:policy=least_request"));
-  configured.core.declare_policy(configured.echo, "round_robin");
+  router_fixture configured(with_service("policy", "least_request"));
+  configured.core.services().declare_policy(configured.echo, "round_robin");
   CHECK(policy_of(configured) == "least_request");
 
   // These options set a weight but no policy, so the policy declared in the schema applies.
-  router_fixture weights_only(with_service("test.Echo:load=.9"));
-  weights_only.core.declare_policy(weights_only.echo, "round_robin");
+  router_fixture weights_only(with_service("load", ".9"));
+  weights_only.core.services().declare_policy(weights_only.echo, "round_robin");
   CHECK(policy_of(weights_only) == "round_robin");
 }
 
 TEST_CASE("score weights are per service and can be changed at runtime") {
-  router_fixture fixture(with_service("test.Echo:load=.9"));
+  router_fixture fixture(with_service("load", ".9"));
   fixture.connect_nodes(1);
   const auto other_service = fixture.core.intern("test.Other");
   fixture.update_node(fixture.view(2, "test.Other"));
@@ -104,9 +99,9 @@ TEST_CASE("score weights are per service and can be changed at runtime") {
   };
   CHECK(weight_of(fixture.echo, "load") == .9);
   CHECK(weight_of(other_service, "load") == balancing::weights{}.load);
-  REQUIRE(fixture.core.set_options("test.Echo", {std::nullopt, {{"load", .2}}}));
+  REQUIRE(fixture.set_policy(balancing::policy_kind::dynamic_score, {{"load", .2}}));
   CHECK(weight_of(fixture.echo, "load") == .2);
-  const auto status = fixture.core.set_options("test.Echo", {balancing::policy_kind::by_load, {{"lod", 1}}});
+  const auto status = fixture.set_policy(balancing::policy_kind::by_load, {{"lod", 1}});
   REQUIRE_FALSE(status);
   CHECK(status.error().code == code::invalid_argument);
   CHECK(status.error().message.find("The valid terms are: cost") != std::string::npos);
@@ -114,26 +109,7 @@ TEST_CASE("score weights are per service and can be changed at runtime") {
   CHECK(fixture.core.explain(fixture.echo, fixture.now).policy == "dynamic_score");
   // A weight of 100 for the score term `cost` is rejected, because the weight of the term `ejected` must
   // exceed the sum of all other weights.
-  CHECK_FALSE(fixture.core.set_options("test.Echo", {std::nullopt, {{"cost", 100}}}));
-  CHECK(fixture.core.set_options("test.Nothing", {}).error().code == code::not_found);
-  CHECK_FALSE(fixture.core.has_service("test.Nothing"));
-}
-
-TEST_CASE("configuring an unknown service fails and does not intern its name") {
-  components_fixture parts;
-  CHECK(parts.services.set_policy("test.Nothing", balancing::policy_kind::by_load).error().code ==
-        code::not_found);
-  CHECK(parts.services.set_options("test.Nothing", {}).error().code == code::not_found);
-  CHECK_FALSE(parts.services.find("test.Nothing"));
-  CHECK(parts.services.size() == 1);
-}
-
-TEST_CASE("a service's aperture is applied only if its other options are valid") {
-  components_fixture parts;
-  REQUIRE(parts.services.set_options("test.Echo", {std::nullopt, {}, 7}));
-  CHECK(parts.echo_state().aperture == 7);
-  CHECK_FALSE(parts.services.set_options("test.Echo", {std::nullopt, {{"lod", 1}}, 9}));
-  CHECK(parts.echo_state().aperture == 7);
+  CHECK_FALSE(fixture.set_policy(balancing::policy_kind::dynamic_score, {{"cost", 100}}));
 }
 
 TEST_CASE("latencies are reported only for methods that have been measured") {
@@ -160,7 +136,7 @@ TEST_CASE("explain predicts the next round-robin pick without advancing the rota
   for (const auto kind : {balancing::policy_kind::round_robin, balancing::policy_kind::weighted}) {
     router_fixture fixture;
     fixture.connect_nodes(3);
-    REQUIRE(fixture.core.set_policy("test.Echo", kind));
+    REQUIRE(fixture.set_policy(kind));
     for (int i = 0; i < 5; ++i) {
       const auto explanation = fixture.core.explain(fixture.echo, fixture.now);
       (void)fixture.start_call();
@@ -186,7 +162,7 @@ TEST_CASE(
       fixture.advance(latency);
       fixture.respond(fixture.last<send_attempt>().attempt);
     }
-  const auto latencies = fixture.core.method_latencies(fixture.echo);
+  const auto latencies = fixture.core.services().method_latencies(fixture.echo);
   const auto totals = fixture.core.snapshot_metrics(fixture.now).at(0).methods;
   REQUIRE(latencies.size() == methods.size());
   REQUIRE(totals.size() == methods.size());
@@ -208,7 +184,7 @@ TEST_CASE("a traffic policy overrides the node's own settings, which return when
   };
   fixture.set_traffic_policy(
       {.version = 3, .policy = balancing::policy_kind::round_robin, .weights = {{"load", 2}}});
-  REQUIRE(fixture.core.set_options("test.Echo", {balancing::policy_kind::by_load, {{"load", 1}}}));
+  REQUIRE(fixture.set_policy(balancing::policy_kind::by_load, {{"load", 1}}));
   CHECK(explain().policy == "round_robin");
   CHECK(explain().set_by == balancing::policy_source::traffic_policy);
   CHECK(explain().policy_version == 3);
@@ -216,4 +192,16 @@ TEST_CASE("a traffic policy overrides the node's own settings, which return when
   fixture.core.set_traffic_policies(std::make_shared<rpc::traffic_policies>());
   CHECK(explain().policy == "by_load");
   CHECK(load_weight() == 1);
+}
+
+TEST_CASE("an unresponsive replica gets no calls even if the combined weights exceed its penalty") {
+  router_fixture fixture(with_service("suspected", "14"));
+  warm_up_replicas(fixture, 2);
+  fixture.set_traffic_policy({.weights = {{"load", 13}}});
+  fixture.core.on_keepalive_timeout(node_number(1), fixture.now, fixture.out);
+  fixture.set_status(2, node_status::serving, true);
+  for (int i = 0; i < 50; ++i) {
+    fixture.start_call();
+    CHECK(fixture.last<send_attempt>().to == node_number(2));
+  }
 }

@@ -213,7 +213,7 @@ TEST_CASE("a key's owner does not depend on the aperture and is dialed on demand
     fixture->start_call();
     connect_all(*fixture);
     respond_to_last(*fixture);
-    REQUIRE(fixture->core.set_policy("test.Echo", balancing::policy_kind::consistent_hash));
+    REQUIRE(fixture->set_policy(balancing::policy_kind::consistent_hash));
   }
   for (std::uint64_t key = 0; key < 100; ++key) {
     node_id owner[2];
@@ -283,19 +283,15 @@ TEST_CASE("a router that uses no subset stays connected to a replica that is not
   CHECK(dialed_nodes(fixture).size() == 2);
 }
 
-TEST_CASE("the aperture option of a single service can be parsed, formatted and changed at runtime") {
-  const auto parsed = parse_service_options("test.Echo:aperture=7,policy=by_load");
-  REQUIRE(parsed);
-  CHECK(parsed->options.aperture == 7u);
-  CHECK(format_service_options(*parsed) == "test.Echo:policy=by_load,aperture=7");
-  CHECK_FALSE(parse_service_options("test.Echo:aperture=many"));
-  router_fixture fixture(with_aperture(0));
+TEST_CASE("a single service can have its own aperture") {
+  auto config = with_aperture(0);
+  REQUIRE(config.services["test.Echo"].set("aperture", "7"));
+  router_fixture fixture(config);
   add_callers(fixture);
   for (int i = 1; i <= 30; ++i) fixture.add_node(i);
   fixture.start_call();
   connect_all(fixture);
   respond_to_last(fixture);
-  REQUIRE(fixture.core.set_options("test.Echo", parsed->options));
   fixture.advance(2s);
   CHECK(dialed_nodes(fixture).size() == 7);
 }
@@ -344,17 +340,4 @@ TEST_CASE("an on-demand connection is kept for one minute") {
   parts.peers.tick(parts.now + 1min, parts.out);
   CHECK(actions_of_type<disconnect>(parts.out).size() == 1);
   CHECK(node.link == link_state::idle);
-}
-
-TEST_CASE("raising the aperture makes the router connect to more replicas") {
-  router_fixture fixture(with_aperture(20));
-  add_callers(fixture);
-  for (int i = 1; i <= 100; ++i) fixture.add_node(i);
-  REQUIRE(fixture.core.set_options("test.Echo", {.aperture = 10}));
-  fixture.start_call();
-  fixture.advance(200ms);
-  REQUIRE(dialed_nodes(fixture).size() == 10);
-  REQUIRE(fixture.core.set_options("test.Echo", {.aperture = 20}));
-  fixture.advance(1ms);
-  CHECK(dialed_nodes(fixture).size() == 20);
 }

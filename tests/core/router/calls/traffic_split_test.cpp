@@ -64,7 +64,7 @@ TEST_CASE("a 5% canary gets 4 to 6% of the calls under every policy, and none on
   for (const auto policy : balancing::policy_kinds()) {
     CAPTURE(to_string(policy));
     canary_fixture fixture;
-    REQUIRE(fixture.core.set_policy("test.Echo", policy));
+    REQUIRE(fixture.set_policy(policy));
     fixture.connect(3, 2, 500);
     const int canary_calls = fixture.count_canary_calls(10'000);
     CHECK(canary_calls >= 400);
@@ -77,7 +77,7 @@ TEST_CASE("a 5% canary gets 4 to 6% of the calls under every policy, and none on
 
 TEST_CASE("version labels without a percentage do not affect routing") {
   canary_fixture fixture;
-  REQUIRE(fixture.core.set_policy("test.Echo", balancing::policy_kind::round_robin));
+  REQUIRE(fixture.set_policy(balancing::policy_kind::round_robin));
   fixture.connect_nodes(3);
   fixture.announce(first_canary, "v2");
   fixture.link_up(first_canary);
@@ -86,7 +86,7 @@ TEST_CASE("version labels without a percentage do not affect routing") {
 
 TEST_CASE("round robin rotates evenly within each version") {
   canary_fixture fixture;
-  REQUIRE(fixture.core.set_policy("test.Echo", balancing::policy_kind::round_robin));
+  REQUIRE(fixture.set_policy(balancing::policy_kind::round_robin));
   fixture.connect(3, 2, 5000);
   fixture.count_canary_calls(600);
   CHECK(fixture.served[node_number(1)] - fixture.served[node_number(3)] <= 1);
@@ -111,13 +111,13 @@ TEST_CASE("a call waits for a congested replica instead of going to a version at
   fixture.connect(1, 1, 0);
   fixture.serve();
   fixture.out.clear();
-  fixture.core.on_link_congested(node_number(1), router_core::congested::yes, fixture.now, fixture.out);
+  fixture.core.on_link_congested(node_number(1), true, fixture.now, fixture.out);
   fixture.start_call();
   CHECK(fixture.sent_count() == 0);
-  fixture.core.on_link_congested(node_number(1), router_core::congested::no, fixture.now, fixture.out);
+  fixture.core.on_link_congested(node_number(1), false, fixture.now, fixture.out);
   CHECK(fixture.last<send_attempt>().to == node_number(1));
 
-  fixture.core.on_link_congested(node_number(1), router_core::congested::yes, fixture.now, fixture.out);
+  fixture.core.on_link_congested(node_number(1), true, fixture.now, fixture.out);
   SUBCASE("until the connection fails") { fixture.link_down(1); }
   SUBCASE("until the replica drains") { fixture.set_status(1, node_status::draining); }
   SUBCASE("until the replica is gone") { fixture.set_status(1, node_status::gone); }
@@ -219,7 +219,7 @@ TEST_CASE("a replica that is out of rotation leaves its share to others, and ser
 TEST_CASE("an affinity key keeps its replica on all routers, and stays on the canary as the share grows") {
   canary_fixture first({}, 1), second({}, 2);
   for (auto* fixture : {&first, &second}) {
-    REQUIRE(fixture->core.set_policy("test.Echo", balancing::policy_kind::consistent_hash));
+    REQUIRE(fixture->set_policy(balancing::policy_kind::consistent_hash));
     fixture->connect(40, 2, 1000);
   }
   std::vector<std::uint64_t> canary_keys;

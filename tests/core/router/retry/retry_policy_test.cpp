@@ -325,7 +325,7 @@ TEST_CASE("the delay before a retry depends on its kind and on the history of th
     INFO(std::string(row.name));
     duration longest{0};
     for (int i = 0; i < 1000; ++i)
-      longest = std::max(longest, delay_of(row.next, row.counts, options{}, 20ms, row.remaining, random));
+      longest = std::max(longest, delay_of(row.next, row.counts, 20ms, row.remaining, random));
     CHECK(longest <= row.longest);
     CHECK(longest >= row.longest * 9 / 10);
   }

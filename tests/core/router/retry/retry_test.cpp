@@ -78,12 +78,11 @@ TEST_CASE("the retry budget is a token bucket that is refilled by calls and by t
 }
 
 TEST_CASE("the retry backoff is exponential with jitter") {
-  const options config;
   random_source random(7);
 
   SUBCASE("the first retry has no backoff") {
-    CHECK(backoff(config, 1, 20ms, 1s, random) == 0s);
-    CHECK(backoff(config, 0, 20ms, 1s, random) == 0s);
+    CHECK(backoff(1, 20ms, 1s, random) == 0s);
+    CHECK(backoff(0, 20ms, 1s, random) == 0s);
   }
   SUBCASE("the backoff uses full jitter over a range that doubles") {
     for (std::uint32_t failover : {2u, 3u, 4u}) {
@@ -91,7 +90,7 @@ TEST_CASE("the retry backoff is exponential with jitter") {
       duration min_wait = 1h;
       duration max_wait{0};
       for (int i = 0; i < 1000; ++i) {
-        const duration wait = backoff(config, failover, 20ms, 1h, random);
+        const duration wait = backoff(failover, 20ms, 1h, random);
         min_wait = std::min(min_wait, wait);
         max_wait = std::max(max_wait, wait);
       }
@@ -105,8 +104,8 @@ TEST_CASE("the retry backoff is exponential with jitter") {
     duration max_wait_fast{0};
     duration max_wait_slow{0};
     for (int i = 0; i < 1000; ++i) {
-      max_wait_fast = std::max(max_wait_fast, backoff(config, 2, 0s, 1h, random));
-      max_wait_slow = std::max(max_wait_slow, backoff(config, 2, 10s, 1h, random));
+      max_wait_fast = std::max(max_wait_fast, backoff(2, 0s, 1h, random));
+      max_wait_slow = std::max(max_wait_slow, backoff(2, 10s, 1h, random));
     }
     CHECK(max_wait_fast > 4ms);
     CHECK(max_wait_fast < 5ms);
@@ -114,28 +113,27 @@ TEST_CASE("the retry backoff is exponential with jitter") {
     CHECK(max_wait_slow < 50ms);
   }
   SUBCASE("the backoff stays bounded after many retries") {
-    for (int i = 0; i < 1000; ++i) CHECK(backoff(config, 4'000'000, 50ms, 1h, random) <= 1s);
+    for (int i = 0; i < 1000; ++i) CHECK(backoff(4'000'000, 50ms, 1h, random) <= 1s);
   }
   SUBCASE("the backoff is at most half of the remaining time") {
     for (int i = 0; i < 1000; ++i) {
-      const duration wait = backoff(config, 6, 50ms, 4ms, random);
+      const duration wait = backoff(6, 50ms, 4ms, random);
       CHECK(wait >= 0s);
       CHECK(wait <= 2ms);
     }
-    CHECK(backoff(config, 6, 50ms, 0s, random) == 0s);
-    CHECK(backoff(config, 6, 50ms, -5ms, random) == 0s);
+    CHECK(backoff(6, 50ms, 0s, random) == 0s);
+    CHECK(backoff(6, 50ms, -5ms, random) == 0s);
   }
 }
 
 TEST_CASE(
     "the backoff for an unavailable replica uses full jitter from 5 ms up to 200 ms within the remaining "
     "time") {
-  const options config;
   random_source random(7);
   const auto max_backoff = [&](std::uint32_t rejections, duration remaining) {
     duration longest{0};
     for (int i = 0; i < 1000; ++i)
-      longest = std::max(longest, unavailable_backoff(config, rejections, remaining, random));
+      longest = std::max(longest, unavailable_backoff(rejections, remaining, random));
     return longest;
   };
   CHECK(max_backoff(1, 1h) > 4500us);
@@ -173,9 +171,5 @@ TEST_CASE("invalid retry options are rejected with an error message") {
   CHECK(is_rejected([](options& candidate) { candidate.budget_ratio = 1.5; }));
   CHECK(is_rejected([](options& candidate) { candidate.budget_per_second = -1; }));
   CHECK(is_rejected([](options& candidate) { candidate.initial_budget = 2000; }));
-  CHECK(is_rejected([](options& candidate) { candidate.min_initial_backoff = 0s; }));
-  CHECK(is_rejected([](options& candidate) { candidate.max_initial_backoff = 1ms; }));
   CHECK(is_rejected([](options& candidate) { candidate.hedge_budget_ratio = .5; }));
-  CHECK(is_rejected([](options& candidate) { candidate.initial_unavailable_backoff = 0s; }));
-  CHECK(is_rejected([](options& candidate) { candidate.max_unavailable_backoff = 1ms; }));
 }

@@ -1,4 +1,4 @@
-// Tests for the lifecycle of a call in `call_manager`, in virtual time: responses, parking (waiting for a
+// Tests for the lifecycle of a call in `router_core`, in virtual time: responses, parking (waiting for a
 // usable replica), deadlines, cancellation and throttling.
 #include <doctest/doctest.h>
 
@@ -373,33 +373,30 @@ TEST_CASE("the call manager completes a call using only a service table and a pe
   CHECK(parts.calls.stats().attempts == 1);
 }
 
-TEST_CASE("the call manager reports whether a parked call is pinned to a node") {
+TEST_CASE("a call that is pinned to an unknown node dials only that node once it appears") {
   components_fixture parts;
   call_spec spec = parts.spec();
   spec.pinned_node = node_number(3);
   parts.calls.begin(spec, parts.now, parts.out);
-  CHECK(parts.calls.has_parked_call_for(node_number(3)));
-  CHECK_FALSE(parts.calls.has_parked_call_for(node_number(2)));
-  parts.connect_nodes(3);
-  parts.calls.restart_parked(node_number(3), parts.now, parts.out);
+  for (const int number : {2, 3}) parts.calls.on_node_changed(view_of(number), parts.now, parts.out);
+  REQUIRE(actions_of_type<dial>(parts.out).size() == 1);
+  CHECK(actions_of_type<dial>(parts.out)[0].to == node_number(3));
+  parts.calls.on_link_up(node_number(3), parts.now, parts.out);
   CHECK(actions_of_type<send_attempt>(parts.out).size() == 1);
-  CHECK_FALSE(parts.calls.has_parked_call_for(node_number(3)));
 }
 
 TEST_CASE("parked calls are restarted when a node that hosts their service connects") {
   components_fixture parts;
   parts.calls.begin(parts.spec(), parts.now, parts.out);
   const auto add_node_and_restart = [&](const node_view& view) {
-    parts.peers.on_node_changed(view, parts.now, parts.out);
-    parts.calls.restart_parked(view.self.node, parts.now, parts.out);
+    parts.calls.on_node_changed(view, parts.now, parts.out);
     const auto before_link = actions_of_type<send_attempt>(parts.out).size();
-    parts.peers.on_link_up(view.self.node, parts.now);
-    parts.calls.restart_parked(view.self.node, parts.now, parts.out);
+    parts.calls.on_link_up(view.self.node, parts.now, parts.out);
     return std::pair(before_link, actions_of_type<send_attempt>(parts.out).size());
   };
   CHECK(add_node_and_restart(view_of(1, "test.Other")) == std::pair<std::size_t, std::size_t>(0, 0));
   CHECK(add_node_and_restart(view_of(2)) == std::pair<std::size_t, std::size_t>(0, 1));
-  parts.calls.restart_parked(node_number(9), parts.now, parts.out);  // An unknown node is ignored.
+  parts.calls.on_link_up(node_number(9), parts.now, parts.out);  // An unknown node is ignored.
 }
 
 TEST_CASE("losing a node affects only the calls that have an attempt on it") {
@@ -409,7 +406,7 @@ TEST_CASE("losing a node affects only the calls that have an attempt on it") {
   std::size_t attempts_on_node_1 = 0;
   for (const send_attempt& sent : actions_of_type<send_attempt>(parts.out))
     attempts_on_node_1 += sent.to == node_number(1);
-  parts.calls.lose_attempts_on(node_number(1), "reset", parts.now, parts.out);
+  parts.calls.on_link_down(node_number(1), "reset", parts.now, parts.out);
   CHECK(actions_of_type<finish>(parts.out).size() == attempts_on_node_1);
   CHECK(parts.calls.calls_in_flight() == 10 - attempts_on_node_1);
 }
@@ -419,9 +416,9 @@ TEST_CASE("a call gets no further stall hedge while it has an attempt on a respo
   parts.connect_nodes(3);
   parts.calls.begin(parts.spec(idempotency::idempotent), parts.now, parts.out);
   const node_id first = actions_of_type<send_attempt>(parts.out)[0].to;
-  parts.peers.mark_unresponsive(first);
   for (int i = 0; i < 2; ++i) {
-    parts.calls.hedge_attempts_on(first, parts.now, parts.out);
+    parts.calls.on_frame_received(first, parts.now);
+    parts.calls.on_keepalive_timeout(first, parts.now, parts.out);
     CHECK(actions_of_type<send_attempt>(parts.out).size() == 2);
   }
   CHECK(parts.calls.stats().stall_hedges == 1);

@@ -168,6 +168,19 @@ TEST_CASE("the stall hedge delay follows the measured p99 between 20 ms and a th
   CHECK(stall_hedge_delay(50ms, 150ms) <= 51ms);
 }
 
+TEST_CASE("an overdue call with two attempts on an unresponsive node ends once") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  (void)fixture.start_call(idempotency::idempotent, 3s);
+  node_view restarted = fixture.view(1);
+  ++restarted.self.epoch.value;
+  fixture.update_node(restarted);
+  fixture.advance(1500ms);
+  REQUIRE(fixture.core.attempts_on(node_number(1)).size() == 2);
+  fixture.core.on_keepalive_timeout(node_number(1), fixture.now + 2s, fixture.out);
+  CHECK(fixture.finished_count() == 1);
+}
+
 TEST_CASE("a call gets one attempt beyond max_attempts if all replicas it tried are unresponsive") {
   router_fixture fixture;
   fixture.connect_nodes(6);

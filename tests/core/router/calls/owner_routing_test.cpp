@@ -14,7 +14,7 @@ using namespace troupe::router::test;
 struct owner_fixture : router_fixture {
   owner_fixture() {
     connect_nodes(3);
-    core.declare_policy(echo, rpc::owner_policy);
+    core.services().declare_policy(echo, rpc::owner_policy);
   }
   /// Starts a call for `key` and returns the node that its first attempt is sent to.
   node_id call_key(std::uint64_t key, rpc::idempotency idempotency = rpc::idempotency::none) {

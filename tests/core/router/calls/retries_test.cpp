@@ -421,7 +421,7 @@ TEST_CASE("an error warns that the call may have been executed if any attempt ha
       fixture.connect_nodes(3);
       auto spec = fixture.spec(idempotency::idempotent);
       if (later == later_attempts::redirected) {
-        fixture.core.declare_policy(fixture.echo, rpc::owner_policy);
+        fixture.core.services().declare_policy(fixture.echo, rpc::owner_policy);
         spec.affinity = 7;
       }
       const auto call = fixture.core.begin(spec, fixture.now, fixture.out);

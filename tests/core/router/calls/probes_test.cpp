@@ -81,7 +81,7 @@ TEST_CASE(
   node_view local_node = fixture.view(0);
   fixture.update_node(local_node);
   fixture.link_down(1, "connection reset");
-  fixture.core.on_link_congested(node_number(2), router_core::congested::yes, fixture.now, fixture.out);
+  fixture.core.on_link_congested(node_number(2), true, fixture.now, fixture.out);
   fixture.core.on_keepalive_timeout(node_number(3), fixture.now, fixture.out);
   fixture.set_status(4, node_status::gone);
   fixture.out.clear();

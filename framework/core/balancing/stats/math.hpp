@@ -1,11 +1,18 @@
-// Computes a quartile by selection, without a full sort.
+// The numerical helpers of the load balancer's statistics: exponential decay and quartiles.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
 #include <vector>
 
+#include "base/rpc/freshness.hpp"
+
 namespace troupe::balancing {
+
+/// Returns e^(-elapsed / time_constant), or 1 for a measurement that is newer than the reference time.
+inline double decay_after(double elapsed, double time_constant) {
+  return elapsed <= 0 ? 1 : rpc::exp_decay(elapsed / time_constant);
+}
 
 /// Returns quartile number `quarters` of `values` (2 is the median), rounding the position down. Returns
 /// `fallback` if `values` is empty. Reorders `values`. O(n).
