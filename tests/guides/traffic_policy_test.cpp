@@ -250,6 +250,31 @@ TEST_CASE("traffic policy: the file of a node that does not host a service affec
   });
 }
 
+TEST_CASE("traffic policy: a replica reports an applied policy that names an unknown method") {
+  check_seeds(1, [](simulation& sim) {
+    host_stock(sim, 1);
+    for (const std::string method : {"count", "cuont"}) {
+      sim.apply_traffic_policy(header + "method." + method + ".max_attempts = 1");
+      sim.wait(5s);
+      CHECK(contains(sim.log("stock-1"), "names the method " + method) == (method == "cuont"));
+    }
+  });
+}
+
+TEST_CASE("traffic policy: explaining a service does not advance a policy that the node has set") {
+  check_seeds(1, [](simulation& sim) {
+    host_stock(sim, 3);
+    CHECK(sim[0].set_policy("shop.Stock",
+                            [] { return make_policy(troupe::balancing::policy_kind::round_robin); }));
+    const auto stock = sim[0].client<Stock>();
+    CHECK(replicas_in_use(stock).size() == 3);
+    const auto explanation = sim[0].explain("shop.Stock").value();
+    const auto next = stock.count(0).wait();
+    for (const auto& replica : explanation.candidates)
+      CHECK(replica.pick_probability == (replica.name == next ? 1 : 0));
+  });
+}
+
 TEST_CASE("traffic policy: a node does not start with an invalid file") {
   const scratch_directory directory;
   const auto path = directory.write("policy.toml", header + "max_attempts = 0\n").string();

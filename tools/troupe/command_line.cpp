@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "base/cli_arguments.hpp"
 #include "base/escape.hpp"
 #include "output.hpp"
 #include "reflection/error_json.hpp"
@@ -112,7 +113,9 @@ int run_command_line(int argc, char** argv, const std::function<void(command_lin
   register_commands(cli);
   try {
     if (argc == 1) throw CLI::CallForHelp();
-    app.parse(argc, argv);
+    auto arguments = to_cli11_arguments(argc, argv);
+    if (!arguments) throw command_error(exit_usage, arguments.error().message);
+    app.parse(*arguments);
     action();
     if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
       throw command_error(exit_failed, std::string("cannot write to stdout: ") + std::strerror(errno));

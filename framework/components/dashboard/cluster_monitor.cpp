@@ -10,7 +10,9 @@
 #include "actors/clock.hpp"
 #include "dashboard/core/problem_rules.hpp"
 #include "dashboard/core/views.hpp"
+#include "dashboard/dashboard_assets.hpp"
 #include "gateway/cancellable_call.hpp"
+#include "http/port/port_state.hpp"
 #include "node/admin/status_reader.hpp"
 #include "router/outgoing_call.hpp"
 
@@ -30,6 +32,15 @@ result<void> check_status_size(std::size_t bytes) {
                                              " bytes, but the limit is " + std::to_string(max_status_bytes)};
 }
 
+constexpr std::string_view dashboard_prefix = "/page/";
+
+const char* content_type_of(std::string_view name) {
+  if (name.ends_with(".html")) return "text/html; charset=utf-8";
+  if (name.ends_with(".css")) return "text/css; charset=utf-8";
+  if (name.ends_with(".js")) return "text/javascript; charset=utf-8";
+  return "application/octet-stream";
+}
+
 std::string describe_connectivity(const membership::gossip_actor::report& report) {
   if (report.isolated) return "most members do not respond to the gateway's pings";
   if (report.joined) return "";
@@ -38,10 +49,10 @@ std::string describe_connectivity(const membership::gossip_actor::report& report
 
 }  // namespace
 
-cluster_monitor::cluster_monitor(const gateway::node_interface& node) : node_(node), cluster_(node.cluster) {
+cluster_monitor::cluster_monitor(managed_node& node) : node_(node), cluster_(node.shared->cluster) {
   loop_.post([this] {
-    tasks_ =
-        std::make_unique<http::executor>(loop_, runtime::run_queue::make(loop_), node_.make_throttled_log());
+    tasks_ = std::make_unique<http::executor>(loop_, runtime::run_queue::make(loop_),
+                                              http::make_throttled_log(node_.shared->log, "gateway"));
     tasks_->spawn(poll_forever());
   });
 }
@@ -49,6 +60,20 @@ cluster_monitor::cluster_monitor(const gateway::node_interface& node) : node_(no
 cluster_monitor::~cluster_monitor() {
   loop_.post([this] { tasks_ = nullptr; });
   loop_.stop();
+}
+
+bool cluster_monitor::is_file_path(std::string_view path) const {
+  return path == "/" || path == "/favicon.ico" || path.starts_with(dashboard_prefix);
+}
+
+http::reply cluster_monitor::read_file(std::string_view path) const {
+  if (path == "/favicon.ico") return {204, ""};  // Browsers would log a 404 as an error.
+  const auto name = path == "/" ? "index.html" : path.substr(dashboard_prefix.size());
+  const auto assets = page_files();
+  const auto found = std::ranges::find(assets, name, &page_file::name);
+  if (found == assets.end())
+    return http::error_reply(error{code::not_found, "unknown dashboard file '" + std::string(name) + "'"});
+  return {200, std::string(found->text), content_type_of(name)};
 }
 
 task<result<std::string>> cluster_monitor::render(std::string view,
@@ -60,8 +85,8 @@ task<result<std::string>> cluster_monitor::render(std::string view,
       if (awaited.expired()) return;
       viewed_until_ = runtime::now() + idle_poll_interval;
       if (const auto paused = std::exchange(idle_pause_, std::nullopt)) paused->set(true);
-      on_done(render_view({history_, problems_, runtime::now(), clock_offset_, cluster_, node_.name}, view,
-                          parameters));
+      on_done(render_view({history_, problems_, runtime::now(), clock_offset_, cluster_, node_.shared->name},
+                          view, parameters));
     });
   });
 }
@@ -92,15 +117,15 @@ task<> cluster_monitor::pause(std::size_t member_count) {
 
 task<poll_result> cluster_monitor::read_membership() {
   auto page = co_await http::await_callback<membership::gossip_actor::event_page>(
-      [this](auto on_done) { node_.read_membership_events(last_event_, std::move(on_done)); });
+      [this](auto on_done) { node_.gossip().history(last_event_, std::move(on_done)); });
   last_event_ = page.last_sequence;
-  auto report = co_await http::await_callback<membership::gossip_actor::report>(node_.inspect_membership);
+  auto report = co_await http::inspect_membership(node_);
   cluster_ = report.cluster;
   poll_result poll;
   poll.time = runtime::now();
   poll.events = std::move(page.events);
   poll.connectivity_problem = describe_connectivity(report);
-  poll.gateway = node_.name;
+  poll.gateway = node_.shared->name;
   poll.members = std::move(report.members);
   // The failure of a seed that is a member is out of date, or is reported as that member's.
   for (const auto& [address, failure] : report.seed_failures)
@@ -110,7 +135,7 @@ task<poll_result> cluster_monitor::read_membership() {
 }
 
 task<std::vector<membership::member>> cluster_monitor::running_members() const {
-  auto report = co_await http::await_callback<membership::gossip_actor::report>(node_.inspect_membership);
+  auto report = co_await http::inspect_membership(node_);
   std::erase_if(report.members, has_departed);
   co_return std::move(report.members);
 }
@@ -158,7 +183,7 @@ task<result<node_status>> cluster_monitor::fetch_status(node_id node) const {
   outgoing->params().initAs<admin::Admin::StatusParams>();
   outgoing->spec.traits = method.traits;
   outgoing->spec.is_recorded = false;
-  call<admin::Admin::StatusResults> request({std::move(outgoing), node_.channel});
+  call<admin::Admin::StatusResults> request({std::move(outgoing), node_.port});
   gateway::cancellable_call sending(
       std::move(request).to_node(node).timeout(poll_timeout).limit_memory(check_status_size));
   const auto response = co_await sending;
@@ -173,7 +198,6 @@ task<result<node_status>> cluster_monitor::fetch_status(node_id node) const {
 
 }  // namespace troupe::dashboard
 
-std::unique_ptr<troupe::gateway::dashboard_backend> troupe::gateway::start_dashboard(
-    const node_interface& node) {
+std::unique_ptr<troupe::gateway::dashboard_backend> troupe::gateway::start_dashboard(managed_node& node) {
   return std::make_unique<dashboard::cluster_monitor>(node);
 }

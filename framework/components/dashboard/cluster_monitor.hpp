@@ -18,11 +18,10 @@
 
 #include "dashboard/core/cluster_history.hpp"
 #include "dashboard/core/problem.hpp"
-#include "dashboard/dashboard_assets.hpp"
 #include "gateway/dashboard_backend.hpp"
-#include "gateway/node_interface.hpp"
 #include "http/port/executor.hpp"
 #include "net/event_loop.hpp"
+#include "node/admin/managed_node.hpp"
 
 namespace troupe::dashboard {
 
@@ -30,12 +29,12 @@ class cluster_monitor final : public gateway::dashboard_backend {
  public:
   /// Starts polling. `node` must outlive this object. Throws `os::thread_error` if no thread or no file
   /// descriptor is available.
-  explicit cluster_monitor(const gateway::node_interface& node);
+  explicit cluster_monitor(managed_node& node);
   /// Blocks until the monitor's loop has stopped.
   ~cluster_monitor() override;
 
-  bool is_file_path(std::string_view path) const override { return is_dashboard_path(path); }
-  http::reply read_file(std::string_view path) const override { return dashboard_reply(path); }
+  bool is_file_path(std::string_view path) const override;
+  http::reply read_file(std::string_view path) const override;
   task<result<std::string>> render(std::string view, std::map<std::string, std::string> parameters) override;
   void record_drain(std::string name) override;
 
@@ -50,7 +49,7 @@ class cluster_monitor final : public gateway::dashboard_backend {
   task<result<node_status>> fetch_status(node_id node) const;
   task<> deliver_status(node_id node, oneshot<result<node_status>> status) const;
 
-  const gateway::node_interface& node_;
+  managed_node& node_;
   net::event_loop loop_;
   // The remaining members are used only on `loop_`.
   std::unique_ptr<http::executor> tasks_;

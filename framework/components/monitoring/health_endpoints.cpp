@@ -42,11 +42,11 @@ task<> health_endpoints::serve_metrics(http::client_request& request) {
   constexpr std::size_t snapshot_bytes = 256u << 10;
   if (const auto admitted = request.admit(http::request_kind::call, snapshot_bytes); !admitted)
     co_return request.fail(admitted.error());
-  const auto snapshot = http::await_callback<std::function<std::string()>>(
-      [this](auto on_ready) { collect_metrics(node_, std::move(on_ready)); });
-  const auto writer = co_await with_timeout(stuck_timeout(), snapshot).result();
-  if (!writer) co_return send_unavailable(request, event_loop_stuck());
-  auto text = co_await request.run_on_pool(*writer);
+  const auto pending = http::await_callback<node_snapshot>(std::bind_front(take_snapshot, std::ref(node_)));
+  auto snapshot = co_await with_timeout(stuck_timeout(), pending).result();
+  if (!snapshot) co_return send_unavailable(request, event_loop_stuck());
+  auto render = [&node = node_, taken = *std::move(snapshot)] { return render_metrics(taken, node); };
+  auto text = co_await request.run_on_pool(std::move(render));
   co_await request.compress_and_send({200, std::move(text), metrics_content_type});
 }
 
@@ -77,8 +77,7 @@ task<result<void>> health_endpoints::query_node(condition wanted, const std::str
       service.empty() && !config.listen.empty() && config.jwt.is_enabled() && !node_.has_jwt_keys)
     co_return error{code::unavailable,
                     "the gateway has not loaded the keys that verify JWTs (gateway.jwt.jwks)"};
-  const auto view = co_await http::await_callback<membership::gossip_actor::report>(
-      [this](auto on_done) { node_.gossip().inspect(std::move(on_done)); });
+  const auto view = co_await http::inspect_membership(node_);
   if (service.empty()) co_return node_readiness(view, node_);
   bool is_live = std::ranges::binary_search(live_service_names(view.members), service);
   if (is_live && is_visible_) is_live = co_await is_visible_(service);

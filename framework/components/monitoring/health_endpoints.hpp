@@ -23,6 +23,7 @@
 #include <troupe/task.hpp>
 
 #include "http/port/client_request.hpp"
+#include "http/port/port_state.hpp"
 #include "node/admin/managed_node.hpp"
 
 namespace troupe::monitoring {
@@ -65,5 +66,12 @@ class health_endpoints {
   const error_detail_level detail_;
   const service_filter is_visible_;
 };
+
+inline constexpr std::string_view grpc_health_prefix = "/grpc.health.v1.Health/";
+
+/// Serves a request whose path starts with `grpc_health_prefix`. This is a weak symbol, which is null unless
+/// the program links `troupe::gateway`. The arguments must outlive the task.
+[[gnu::weak]] task<> serve_grpc_health(http::client_request& request, const http::port_state& port,
+                                       health_endpoints& health);
 
 }  // namespace troupe::monitoring

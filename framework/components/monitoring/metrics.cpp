@@ -1,17 +1,13 @@
 #include "monitoring/metrics.hpp"
 
 #include <limits>
-#include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
 
 #include <troupe/metrics.hpp>
-
-#include "node/admin/node_metrics.hpp"
 
 namespace troupe {
 
@@ -58,6 +54,8 @@ prometheus::MetricFamily to_family(const metrics::metric_snapshot& snapshot) {
   return family;
 }
 
+}  // namespace
+
 std::string render_metrics(const node_snapshot& snapshot, const managed_node& node) {
   std::vector<prometheus::MetricFamily> families;
   for (const auto& [name, series] : build_metrics(snapshot, node))
@@ -65,16 +63,6 @@ std::string render_metrics(const node_snapshot& snapshot, const managed_node& no
   for (const auto& custom : node.telemetry.registry.snapshot())
     if (!custom.series.empty()) families.push_back(to_family(custom));
   return prometheus::TextSerializer().Serialize(families);
-}
-
-}  // namespace
-
-void collect_metrics(managed_node& node, std::function<void(std::function<std::string()>)> on_ready) {
-  take_snapshot(node, [&node, on_ready = std::move(on_ready)](node_snapshot taken) {
-    on_ready([&node, snapshot = std::make_shared<node_snapshot>(std::move(taken))] {
-      return render_metrics(*snapshot, node);
-    });
-  });
 }
 
 }  // namespace troupe

@@ -39,9 +39,6 @@ result<void> node_readiness(const membership::gossip_actor::report& view, const 
 }
 
 result<void> service_readiness(const std::vector<membership::member>& members, const std::string& service) {
-  if (const auto service_names = live_service_names(members);
-      !std::binary_search(service_names.begin(), service_names.end(), service))
-    return error{code::unavailable, "no live node serves '" + service + "'"};
   std::string reasons;
   for (const auto& member : members) {
     if (member.state != membership::state::alive) continue;

@@ -23,6 +23,7 @@ result<void> node_readiness(const membership::gossip_actor::report& view, const 
 
 /// Succeeds if `service` has at least one replica on a live member in `ready` mode, not counting replicas
 /// that are starting, not ready, or stuck (that have work but make no progress).
+/// REQUIRES: `live_service_names` has the service.
 result<void> service_readiness(const std::vector<membership::member>& members, const std::string& service);
 
 }  // namespace troupe

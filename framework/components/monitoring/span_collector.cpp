@@ -105,8 +105,7 @@ void add_call(std::vector<span>& spans, const router::recent_call& call, const i
 void add_custom_attributes(span& target, const rpc::span_attributes& custom) {
   target.dropped_attributes = custom.dropped;
   for (const auto& attribute : custom.entries) {
-    const auto has_same_key = [&attribute](const auto& other) { return other.first == attribute.first; };
-    if (std::any_of(target.attributes.begin(), target.attributes.end(), has_same_key))
+    if (std::ranges::any_of(target.attributes, [&](const auto& own) { return own.first == attribute.first; }))
       ++target.dropped_attributes;
     else
       target.attributes.push_back(attribute);
@@ -171,7 +170,7 @@ telemetry::span_batch make_batch(const managed_node& node, const telemetry::span
   for (std::size_t loop = 0; loop < calls.size(); ++loop) {
     for (const auto& call : take_share(calls, loop, batch.has_more)) {
       advance(batch.next_position.calls[loop], call.sequence);
-      if (!is_admin_service(call.service) && call.trace &&
+      if (!is_admin_service(call.service) && call.trace && !call.is_provisional &&
           call.record_reason != router::recent_call::reason::tapped)
         add_call(batch.spans, call, node.shared->self, clock);
     }

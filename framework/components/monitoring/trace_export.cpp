@@ -1,7 +1,6 @@
 #include "monitoring/trace_export.hpp"
 
 #include <algorithm>
-#include <future>
 #include <memory>
 #include <stdexcept>
 #include <utility>
@@ -45,13 +44,9 @@ trace_export::trace_export(trace_export_settings settings)
 
 void trace_export::stop(duration timeout) {
   if (!thread_.joinable()) return;
-  {
-    std::unique_lock lock(mutex_);
-    is_stopping_ = true;
-    flags_changed_.notify_all();
-    settings_.recorded_spans->wake();
-    flags_changed_.wait_for(lock, timeout, [this] { return has_finished_; });
-  }
+  stop_request_.set_value();
+  settings_.recorded_spans->wake();
+  (void)finished_.get_future().wait_for(timeout);
   cancellation_.request_stop();
   thread_.join();
 }
@@ -69,9 +64,7 @@ void trace_export::run() {
   report_dropped_spans();
   if (!is_flushed)
     settings_.warn("the node stopped before it could export its remaining spans, if there were any");
-  const std::lock_guard lock(mutex_);
-  has_finished_ = true;
-  flags_changed_.notify_all();
+  finished_.set_value();
 }
 
 bool trace_export::wait_for_next_export() {
@@ -81,8 +74,7 @@ bool trace_export::wait_for_next_export() {
 }
 
 bool trace_export::is_stopping_within(duration delay) {
-  std::unique_lock lock(mutex_);
-  return flags_changed_.wait_for(lock, delay, [this] { return is_stopping_; });
+  return stop_requested_.wait_for(delay) == std::future_status::ready;
 }
 
 span_writer trace_export::collect_spans() const {

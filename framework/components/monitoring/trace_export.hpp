@@ -5,10 +5,9 @@
 // same position with exponential backoff. It logs how many spans were overwritten or rejected.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
+#include <future>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -87,9 +86,8 @@ class trace_export {
   std::uint64_t unreported_drops_ = 0;
   time_point next_drop_report_{};
 
-  std::mutex mutex_;  // guards the following two flags
-  bool is_stopping_ = false, has_finished_ = false;
-  std::condition_variable flags_changed_;
+  std::promise<void> stop_request_, finished_;
+  std::future<void> stop_requested_ = stop_request_.get_future();
   std::thread thread_;
 };
 

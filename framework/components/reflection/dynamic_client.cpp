@@ -46,15 +46,6 @@ duration dynamic_client::timeout_of(const method_info& method) const {
   return spec.traits.timeout;
 }
 
-call<capnp::AnyPointer> dynamic_client::start_with(const method_info& method,
-                                                   std::optional<std::uint64_t> affinity,
-                                                   detail::write_function write_params) const {
-  auto outgoing = prepare(method);
-  outgoing->spec.affinity = affinity;
-  write_params(outgoing->params());
-  return call<capnp::AnyPointer>({std::move(outgoing), channel_});
-}
-
 router::call_ptr dynamic_client::prepare_streams(const method_view& method,
                                                  capnp::DynamicStruct::Reader params) const {
   auto outgoing = prepare(method, params);
@@ -74,32 +65,28 @@ router::call_ptr dynamic_client::prepare_streams(const method_view& method,
 
 router::call_ptr dynamic_client::prepare(const method_view& method,
                                          capnp::DynamicStruct::Reader params) const {
-  auto outgoing = prepare(method.info);
-  outgoing->spec.affinity = affinity_key(method, params);
-  // The key cannot be read on demand, because the call may outlive the schema.
-  if (method.info.policy == rpc::owner_policy) outgoing->key_text = affinity_text(method, params);
-  if (!method.cost.empty())
-    outgoing->spec.cost = rpc::cost_of(cost_amount(method, params), method.typical_cost);
-  outgoing->params().setAs<capnp::DynamicStruct>(params);
-  return outgoing;
-}
-
-router::call_ptr dynamic_client::prepare(const method_info& method) const {
+  const auto& info = method.info;
   auto outgoing = router::outgoing_call::make();
   struct call_names {
     std::string service, name, policy;
   };
   const auto names = std::allocate_shared<call_names>(detail::pool_allocator<call_names>(),
-                                                      call_names{method.service, method.name, method.policy});
-  outgoing->init({names->service, method.interface_id, method.ordinal}, names->name);
+                                                      call_names{info.service, info.name, info.policy});
+  outgoing->init({names->service, info.interface_id, info.ordinal}, names->name);
   outgoing->envelope().reserve(channel_->params_size_of(outgoing->spec.method));
-  if (!method.layout.empty()) outgoing->envelope().set_layout(method.layout);
+  if (!info.layout.empty()) outgoing->envelope().set_layout(info.layout);
   if (!principal_.empty()) outgoing->envelope().set_on_behalf_of(principal_);
   outgoing->spec.policy = names->policy;
   outgoing->client_deadline = client_deadline_;
-  outgoing->spec.traits = method.traits;
+  outgoing->spec.traits = info.traits;
   channel_->policies.apply_to(outgoing->spec);
   outgoing->name_storage = names;
+  outgoing->spec.affinity = affinity_key(method, params);
+  // The key cannot be read on demand, because the call may outlive the schema.
+  if (info.policy == rpc::owner_policy) outgoing->key_text = affinity_text(method, params);
+  if (!method.cost.empty())
+    outgoing->spec.cost = rpc::cost_of(cost_amount(method, params), method.typical_cost);
+  outgoing->params().setAs<capnp::DynamicStruct>(params);
   return outgoing;
 }
 

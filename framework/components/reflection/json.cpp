@@ -16,12 +16,13 @@
 
 #include "base/did_you_mean.hpp"
 #include "base/json_writer.hpp"
+#include "base/strings.hpp"
 #include "reflection/json_document.hpp"
 #include "reflection/json_mapping.hpp"
-#include "reflection/json_numbers.hpp"
 #include "reflection/schema_text.hpp"
 #include "reflection/standard_forms.hpp"
 #include "wire/kj_errors.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::reflection {
 
@@ -132,6 +133,26 @@ struct pointer_target {
 
 // --- Numbers -------------------------------------------------------------------------------------------
 
+/// Returns true if the value is a number, or a string that contains one.
+bool is_number(json_value value) {
+  return value.is_number() || (value.is_string() && strings::parse_number<double>(value.string()));
+}
+
+/// Returns nullopt unless `Integer` can represent the value exactly. REQUIRES: it is a number or a string.
+template <class Integer>
+std::optional<Integer> integer_of(json_value value) {
+  constexpr double max_exact_integer = 0x1p53;
+  const auto narrow = [](auto number) {
+    return std::in_range<Integer>(number) ? std::optional(static_cast<Integer>(number)) : std::nullopt;
+  };
+  if (value.is_string()) return strings::parse_number<Integer>(value.string());
+  if (value.type() == json_kind::natural) return narrow(value.natural());
+  if (value.type() == json_kind::negative) return narrow(value.negative());
+  const double real = value.real();
+  if (real != std::floor(real) || std::abs(real) > max_exact_integer) return std::nullopt;
+  return narrow(static_cast<std::int64_t>(real));
+}
+
 template <class Integer, class Target>
 std::string fill_integer(const value_path& path, json_value value, Target target) {
   if (value.is_number() || value.is_string())
@@ -142,10 +163,9 @@ std::string fill_integer(const value_path& path, json_value value, Target target
 
 /// Stores a JSON number in a floating-point field. Also accepts a string, because "NaN" and "Infinity" cannot
 /// be written as JSON numbers.
-template <class Target>
-std::string fill_float(const value_path& path, json_value value, Target target) {
+std::string fill_float(const value_path& path, json_value value, auto target) {
   if (!is_number(value)) return type_mismatch(path, value, "a number (" + type_name(target.type()) + ")");
-  const double number = value.is_string() ? *parse_number<double>(value.string()) : value.real();
+  const double number = value.is_string() ? *strings::parse_number<double>(value.string()) : value.real();
   if (!target.type().isFloat32() || !std::isfinite(number)) return target.set(number), "";
   // The largest Float32 is usually printed as 3.4028235e38, which is slightly larger. Accept every number
   // that rounds to it.
@@ -158,8 +178,7 @@ std::string fill_float(const value_path& path, json_value value, Target target) 
 
 // --- Strings, data, enums, lists and structs -----------------------------------------------------------
 
-template <class Target>
-std::string fill_text(const value_path& path, json_value value, Target target) {
+std::string fill_text(const value_path& path, json_value value, auto target) {
   if (!value.is_string()) return type_mismatch(path, value, "a string");
   const auto text = value.string();
   target.set(capnp::Text::Reader(text.data(), text.size()));
@@ -225,15 +244,14 @@ class fill_context {
   std::size_t struct_bytes_ = 0;
 };
 
-template <class Target>
-std::string fill_data(const value_path& path, json_value value, Target target, fill_context& context) {
+std::string fill_data(const value_path& path, json_value value, auto target, fill_context& context) {
   const char* const expected = "a base64 string or an array of bytes (0 to 255)";
   if (value.is_string()) {
     const auto text = value.string();
     if (text.starts_with('@') && context.files) {
       const auto bytes = context.files(std::string(text.substr(1)));
       if (!bytes) return path.text() + ": " + bytes.error().message;
-      target.set(capnp::Data::Reader(reinterpret_cast<const kj::byte*>(bytes->data()), bytes->size()));
+      target.set(wire::data_of(*bytes));
       return {};
     }
     const auto bytes = decode_base64(text);
@@ -254,15 +272,12 @@ std::string fill_data(const value_path& path, json_value value, Target target, f
 }
 
 std::string not_an_enum_value(const value_path& path, json_value value, capnp::Type type) {
-  std::string names;
-  for (const auto name : enum_json_names(type)) names.append(names.empty() ? "" : ", ").append(name);
-  return type_mismatch(path, value, "one of " + names);
+  return type_mismatch(path, value, "one of " + strings::join(enum_json_names(type), ", "));
 }
 
 /// Stores an enum value given by name or by number. Numbers are accepted because the JSON encoder writes them
 /// for values that its schema does not define.
-template <class Target>
-std::string fill_enum(const value_path& path, json_value value, Target target, fill_context& context) {
+std::string fill_enum(const value_path& path, json_value value, auto target, fill_context& context) {
   const auto type = target.type().asEnum();
   if (value.is_number()) {
     const auto number = integer_of<std::uint16_t>(value);
@@ -304,11 +319,9 @@ std::string union_conflict(const value_path& path, std::string_view first, std::
 std::string fill_struct(const value_path& path, json_value value, capnp::DynamicStruct::Builder builder,
                         fill_context& context);
 
-template <class Target>
-std::string fill_value(const value_path& path, json_value value, Target target, fill_context& context);
+std::string fill_value(const value_path& path, json_value value, auto target, fill_context& context);
 
-template <class Target>
-std::string fill_list(const value_path& path, json_value value, Target target, fill_context& context) {
+std::string fill_list(const value_path& path, json_value value, auto target, fill_context& context) {
   if (!value.is_array()) return type_mismatch(path, value, "an array (" + type_name(target.type()) + ")");
   if (const auto type = target.type().asList().getElementType(); type.isStruct())
     if (auto failure = context.reserve_structs(path, type.asStruct(), value.size()); !failure.empty())
@@ -322,8 +335,7 @@ std::string fill_list(const value_path& path, json_value value, Target target, f
   return {};
 }
 
-template <class Target>
-std::string fill_value(const value_path& path, json_value value, Target target, fill_context& context) {
+std::string fill_value(const value_path& path, json_value value, auto target, fill_context& context) {
   const auto type = target.type();
   if (path.depth > max_message_depth && (type.isStruct() || type.isList())) return nested_too_deeply(path);
   switch (type.which()) {
@@ -333,22 +345,6 @@ std::string fill_value(const value_path& path, json_value value, Target target, 
     case schema::Type::BOOL:
       if (value.type() != json_kind::boolean) return type_mismatch(path, value, "true or false");
       return target.set(value.boolean()), "";
-    case schema::Type::INT8:
-      return fill_integer<std::int8_t>(path, value, target);
-    case schema::Type::INT16:
-      return fill_integer<std::int16_t>(path, value, target);
-    case schema::Type::INT32:
-      return fill_integer<std::int32_t>(path, value, target);
-    case schema::Type::INT64:
-      return fill_integer<std::int64_t>(path, value, target);
-    case schema::Type::UINT8:
-      return fill_integer<std::uint8_t>(path, value, target);
-    case schema::Type::UINT16:
-      return fill_integer<std::uint16_t>(path, value, target);
-    case schema::Type::UINT32:
-      return fill_integer<std::uint32_t>(path, value, target);
-    case schema::Type::UINT64:
-      return fill_integer<std::uint64_t>(path, value, target);
     case schema::Type::FLOAT32:
     case schema::Type::FLOAT64:
       return fill_float(path, value, target);
@@ -368,9 +364,11 @@ std::string fill_value(const value_path& path, json_value value, Target target, 
       return fill_list(path, value, target, context);
     case schema::Type::INTERFACE:
     case schema::Type::ANY_POINTER:
-      break;
+      return path.text() + " has type " + type_name(type) + ", which cannot be represented in JSON";
+    default:
+      return visit_integer_type(type,
+                                [&](auto zero) { return fill_integer<decltype(zero)>(path, value, target); });
   }
-  return path.text() + " has type " + type_name(type) + ", which cannot be represented in JSON";
 }
 
 /// Stores a key of the JSON object at `path` in a map entry.
@@ -447,52 +445,43 @@ bool has_field_keys(capnp::Type type) {
   return type.isStruct() && !wire::wrapped_value(type) && !typed_map_of(type);
 }
 
-error invalid_params(const method_view& called, const std::string& reason) {
-  return {code::invalid_argument, called.info.service + "." + called.info.name + ": " + reason +
-                                      "\nparameters: " + fields_text(called.params)};
+/// Parses `text`, and calls `fill` with its root. Returns an error message, or an empty string.
+std::string fill_from_text(std::string_view text, const file_reader& files, const auto& fill) {
+  const auto document = json_document::parse(text);
+  if (!document) return document.error().message;
+  try {
+    fill_context context(text.size(), files);
+    return fill(document->root(), context);
+  } catch (const kj::Exception& failure) {
+    return wire::describe_exception(failure);
+  }
 }
 
 }  // namespace
 
 result<void> fill_params(const method_view& method, std::string_view text,
                          capnp::DynamicStruct::Builder params, const file_reader& files) {
-  const auto document = json_document::parse(text);
-  if (!document) return invalid_params(method, document.error().message);
-  const auto value = document->root();
-  const value_path input{nullptr, "the input"};
-  const bool has_fields = has_field_keys(params.getSchema());
-  if (has_fields && !value.is_object())
-    return invalid_params(method, type_mismatch(input, value, "a JSON object"));
-  try {
-    fill_context context(text.size(), files);
-    const auto failure = fill_struct(has_fields ? value_path{} : input, value, params, context);
-    if (!failure.empty()) return invalid_params(method, failure);
-  } catch (const kj::Exception& failure) {
-    return invalid_params(method, wire::describe_exception(failure));
-  }
-  return {};
+  const auto failure = fill_from_text(text, files, [&](json_value value, fill_context& context) {
+    const value_path input{nullptr, "the input"};
+    const bool has_fields = has_field_keys(params.getSchema());
+    if (has_fields && !value.is_object()) return type_mismatch(input, value, "a JSON object");
+    return fill_struct(has_fields ? value_path{} : input, value, params, context);
+  });
+  if (failure.empty()) return {};
+  return {code::invalid_argument, method.info.service + "." + method.info.name + ": " + failure +
+                                      "\nparameters: " + fields_text(method.params)};
 }
 
 result<void> fill_item(std::string_view text, capnp::Type type, capnp::AnyPointer::Builder item,
                        const file_reader& files) {
-  const auto invalid_item = [](const std::string& reason) {
-    return error{code::invalid_argument, "invalid stream item: " + reason};
-  };
-  const auto document = json_document::parse(text);
-  if (!document) return invalid_item(document.error().message);
-  const auto value = document->root();
-  if (is_opaque(type) && value.type() == json_kind::null) return {};
-  try {
-    fill_context context(text.size(), files);
-    const auto failure =
-        has_field_keys(type) && value.is_object()
-            ? fill_struct({}, value, item.initAs<capnp::DynamicStruct>(type.asStruct()), context)
-            : fill_value({nullptr, "item"}, value, pointer_target{item, type}, context);
-    if (!failure.empty()) return invalid_item(failure);
-  } catch (const kj::Exception& failure) {
-    return invalid_item(wire::describe_exception(failure));
-  }
-  return {};
+  const auto failure = fill_from_text(text, files, [&](json_value value, fill_context& context) {
+    if (is_opaque(type) && value.type() == json_kind::null) return std::string();
+    if (has_field_keys(type) && value.is_object())
+      return fill_struct({}, value, item.initAs<capnp::DynamicStruct>(type.asStruct()), context);
+    return fill_value({nullptr, "item"}, value, pointer_target{item, type}, context);
+  });
+  if (failure.empty()) return {};
+  return {code::invalid_argument, "invalid stream item: " + failure};
 }
 
 }  // namespace troupe::reflection

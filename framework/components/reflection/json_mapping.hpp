@@ -4,6 +4,7 @@
 // All functions are thread-safe. A returned view points into the schema.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -30,6 +31,21 @@ capnp::Type innermost_type(capnp::Type type);
 
 /// Returns true for an AnyPointer, a capability, and a list of these. JSON cannot represent their values.
 bool is_opaque(capnp::Type type);
+
+/// Calls `visit` with a zero of the C++ type that matches `type`. REQUIRES: `is_integer(type)`.
+auto visit_integer_type(capnp::Type type, const auto& visit) {
+  if (type.isInt8()) return visit(std::int8_t{});
+  if (type.isInt16()) return visit(std::int16_t{});
+  if (type.isInt32()) return visit(std::int32_t{});
+  if (type.isInt64()) return visit(std::int64_t{});
+  if (type.isUInt8()) return visit(std::uint8_t{});
+  if (type.isUInt16()) return visit(std::uint16_t{});
+  if (type.isUInt32()) return visit(std::uint32_t{});
+  return visit(std::uint64_t{});
+}
+inline bool is_integer(capnp::Type type) {
+  return type.which() >= capnp::schema::Type::INT8 && type.which() <= capnp::schema::Type::UINT64;
+}
 
 bool is_union_member(capnp::schema::Field::Reader field);
 

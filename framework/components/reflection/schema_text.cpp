@@ -10,6 +10,7 @@
 #include <capnp/schema.capnp.h>
 
 #include "base/json_writer.hpp"
+#include "base/strings.hpp"
 #include "reflection/json_mapping.hpp"
 #include "reflection/standard_forms.hpp"
 #include "wire/annotations.hpp"
@@ -35,47 +36,14 @@ std::string name_with_arguments(capnp::Schema type) {
 }  // namespace
 
 std::string type_name(capnp::Type type) {
-  switch (type.which()) {
-    case schema::Type::VOID:
-      return "Void";
-    case schema::Type::BOOL:
-      return "Bool";
-    case schema::Type::INT8:
-      return "Int8";
-    case schema::Type::INT16:
-      return "Int16";
-    case schema::Type::INT32:
-      return "Int32";
-    case schema::Type::INT64:
-      return "Int64";
-    case schema::Type::UINT8:
-      return "UInt8";
-    case schema::Type::UINT16:
-      return "UInt16";
-    case schema::Type::UINT32:
-      return "UInt32";
-    case schema::Type::UINT64:
-      return "UInt64";
-    case schema::Type::FLOAT32:
-      return "Float32";
-    case schema::Type::FLOAT64:
-      return "Float64";
-    case schema::Type::TEXT:
-      return "Text";
-    case schema::Type::DATA:
-      return "Data";
-    case schema::Type::LIST:
-      return "List(" + type_name(type.asList().getElementType()) + ")";
-    case schema::Type::ENUM:
-      return type.asEnum().getUnqualifiedName().cStr();
-    case schema::Type::STRUCT:
-      return name_with_arguments(type.asStruct());
-    case schema::Type::INTERFACE:
-      return name_with_arguments(type.asInterface());
-    case schema::Type::ANY_POINTER:
-      return "AnyPointer";
-  }
-  return "?";
+  if (type.isList()) return "List(" + type_name(type.asList().getElementType()) + ")";
+  if (type.isEnum()) return type.asEnum().getUnqualifiedName().cStr();
+  if (type.isStruct()) return name_with_arguments(type.asStruct());
+  if (type.isInterface()) return name_with_arguments(type.asInterface());
+  if (type.isAnyPointer()) return "AnyPointer";
+  return std::string(
+      strings::enum_name(type.which(), {"Void", "Bool", "Int8", "Int16", "Int32", "Int64", "UInt8", "UInt16",
+                                        "UInt32", "UInt64", "Float32", "Float64", "Text", "Data"}));
 }
 
 std::string path_of(capnp::Schema type) {

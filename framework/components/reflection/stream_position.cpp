@@ -1,7 +1,6 @@
 #include "reflection/stream_position.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 
@@ -9,6 +8,7 @@
 #include <kj/encoding.h>
 
 #include "base/json_writer.hpp"
+#include "base/strings.hpp"
 #include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
 #include "wire/kj_errors.hpp"
@@ -59,55 +59,27 @@ std::string position_text(const capnp::DynamicValue::Reader& position) {
   }
 }
 
-template <class Integer>
-bool set_integer_position(capnp::DynamicStruct::Builder params, capnp::StructSchema::Field field,
-                          const std::string& text) {
-  Integer number{};
-  const auto* const end = text.data() + text.size();
-  const auto [parsed_end, status] = std::from_chars(text.data(), end, number);
-  if (status != std::errc{} || parsed_end != end) return false;
-  params.set(field, number);
-  return true;
-}
-
 /// The inverse of `position_text`. Returns false if `text` is not a value of the field's type.
 bool set_position(capnp::DynamicStruct::Builder params, capnp::StructSchema::Field field,
                   const std::string& text) {
   const capnp::Text::Reader as_text(text.c_str(), text.size());
-  switch (field.getType().which()) {
-    case capnp::schema::Type::BOOL:
-      if (text != "true" && text != "false") return false;
-      return params.set(field, text == "true"), true;
-    case capnp::schema::Type::INT8:
-      return set_integer_position<std::int8_t>(params, field, text);
-    case capnp::schema::Type::INT16:
-      return set_integer_position<std::int16_t>(params, field, text);
-    case capnp::schema::Type::INT32:
-      return set_integer_position<std::int32_t>(params, field, text);
-    case capnp::schema::Type::INT64:
-      return set_integer_position<std::int64_t>(params, field, text);
-    case capnp::schema::Type::UINT8:
-      return set_integer_position<std::uint8_t>(params, field, text);
-    case capnp::schema::Type::UINT16:
-      return set_integer_position<std::uint16_t>(params, field, text);
-    case capnp::schema::Type::UINT32:
-      return set_integer_position<std::uint32_t>(params, field, text);
-    case capnp::schema::Type::UINT64:
-      return set_integer_position<std::uint64_t>(params, field, text);
-    case capnp::schema::Type::ENUM:
-      KJ_IF_MAYBE (enumerant, field.getType().asEnum().findEnumerantByName(as_text))
-        return params.set(field, capnp::DynamicEnum(*enumerant)), true;
-      return set_integer_position<std::uint16_t>(params, field, text);
-    case capnp::schema::Type::TEXT:
-      return params.set(field, as_text), true;
-    case capnp::schema::Type::DATA: {
-      const auto bytes = decode_base64(text);
-      if (bytes) params.set(field, capnp::Data::Reader(*bytes));
-      return bytes.has_value();
-    }
-    default:
-      return false;
+  const auto type = field.getType();
+  const auto set_integer = [&](auto zero) {
+    const auto number = strings::parse_number<decltype(zero)>(text);
+    if (number) params.set(field, *number);
+    return number.has_value();
+  };
+  if (is_integer(type)) return visit_integer_type(type, set_integer);
+  if (type.isBool() && (text == "true" || text == "false")) return params.set(field, text == "true"), true;
+  if (type.isText()) return params.set(field, as_text), true;
+  if (type.isEnum()) {
+    KJ_IF_MAYBE (enumerant, type.asEnum().findEnumerantByName(as_text))
+      return params.set(field, capnp::DynamicEnum(*enumerant)), true;
+    return set_integer(std::uint16_t{});
   }
+  const auto bytes = type.isData() ? decode_base64(text) : std::nullopt;
+  if (bytes) params.set(field, capnp::Data::Reader(*bytes));
+  return bytes.has_value();
 }
 
 }  // namespace

@@ -24,8 +24,7 @@ bool is_secret(capnp::StructSchema::Field field) {
     return wire::find_annotation(declaration.getProto().getAnnotations(), wire::secret_annotation.id)
         .has_value();
   };
-  auto type = field.getType();
-  while (type.isList()) type = type.asList().getElementType();
+  const auto type = reflection::innermost_type(field.getType());
   return is_marked(field) || is_marked(field.getContainingStruct()) ||
          (type.isStruct() && is_marked(type.asStruct()));
 }
@@ -189,9 +188,7 @@ struct type_changes::slot {
     for (const auto& candidate : other)
       if (candidate.name == name) return &candidate;
     for (const auto& candidate : other)
-      if (candidate.ordinal() == ordinal() && std::none_of(own.begin(), own.end(), [&](const slot& sibling) {
-            return sibling.name == candidate.name;
-          }))
+      if (candidate.ordinal() == ordinal() && std::ranges::count(own, candidate.name, &slot::name) == 0)
         return &candidate;
     return nullptr;
   }
@@ -213,10 +210,17 @@ void type_changes::compare_method(const std::string& name, const reflection::met
       compare_names(name, structs.before, structs.after);
     enqueue(structs);
   }
-  if (is_implicit_struct(before.params) && is_implicit_struct(after.params))
-    compare_parameter_lists(name, before.params, after.params);
-  if (is_implicit_struct(before.results) && is_implicit_struct(after.results))
-    compare_result_lists(name, before.results, after.results);
+  // The generated handler and stub take the parameters one by one, and return nothing, the only result or a
+  // struct. That struct can grow.
+  if (is_implicit_struct(before.params) && is_implicit_struct(after.params) &&
+      required_argument_count(after.params) > required_argument_count(before.params))
+    add(breaks::source, name,
+        "the stub requires more arguments; put new parameters last and give them a default");
+  const auto old_count = value_fields(before.results).size(), new_count = value_fields(after.results).size();
+  if (is_implicit_struct(before.results) && is_implicit_struct(after.results) && old_count < 2 &&
+      new_count > old_count)
+    add(breaks::source, name,
+        std::string("the handler and the stub now return ") + (new_count == 1 ? "a value" : "a struct"));
   compare_pending();
 }
 
@@ -232,11 +236,9 @@ void type_changes::compare_unused_structs(const std::vector<capnp::StructSchema>
     if (seen_.contains(id)) continue;
     auto new_struct = std::find_if(after.begin(), after.end(),
                                    [&](auto candidate) { return candidate.getProto().getId() == id; });
-    if (new_struct == after.end())
-      new_struct = std::find_if(after.begin(), after.end(),
-                                [&](auto candidate) { return path_of(candidate) == path_of(old_struct); });
+    if (new_struct == after.end()) new_struct = std::ranges::find(after, path_of(old_struct), path_of);
     if (new_struct == after.end()) {
-      changes_.push_back({breaks::source, no_party, path_of(old_struct), "removed or renamed"});
+      add(breaks::source, path_of(old_struct), "removed or renamed");
     } else {
       compare_names(path_of(old_struct), old_struct, *new_struct);
       enqueue({old_struct, *new_struct, {stored_data, stored_data}});
@@ -279,22 +281,21 @@ void type_changes::add_rewrite_hazard(data_flow direction, const std::string& lo
 
 void type_changes::compare_names(const std::string& location, capnp::Schema before, capnp::Schema after) {
   if (path_of(before) != path_of(after))
-    changes_.push_back(
-        {breaks::source, no_party, location, "type " + describe_change(path_of(before), path_of(after))});
+    add(breaks::source, location, "type " + describe_change(path_of(before), path_of(after)));
   else if (before.getProto().getId() != after.getProto().getId() && !before.getProto().isInterface())
-    changes_.push_back({breaks::nothing, no_party, path_of(before), "type id changed"});
+    add(breaks::nothing, path_of(before), "type id changed");
 }
 
 void type_changes::compare_structs(const struct_pair& structs) {
   if (const auto old_form = struct_form(structs.before), new_form = struct_form(structs.after);
       old_form != new_form) {
     add_rewrite_hazard(structs.direction, structs.location_of(""), describe_change(old_form, new_form));
-    changes_.push_back({breaks::source, no_party, structs.location_of(""),
-                        describe_change(old_form, new_form) + ", which changes its JSON"});
+    add(breaks::source, structs.location_of(""),
+        describe_change(old_form, new_form) + ", which changes its JSON");
   }
   if (common_field_names(structs.before, structs.after) != common_field_names(structs.after, structs.before))
-    changes_.push_back({breaks::source, no_party, structs.location_of(""),
-                        "reordered, which changes the order of arguments and initializers in C++"});
+    add(breaks::source, structs.location_of(""),
+        "reordered, which changes the order of arguments and initializers in C++");
   std::vector<slot> before, after;
   slot::collect(structs.before, {}, 0, before);
   slot::collect(structs.after, {}, 0, after);
@@ -324,13 +325,11 @@ void type_changes::compare_structs(const struct_pair& structs) {
       changes_.push_back({breaks::wire, all_callers, location,
                           "stream added, which changes how the method is called; add a new method instead"});
     else if (wire::error_type(new_slot.field))
-      changes_.push_back({breaks::nothing, no_party, location,
-                          "error type added; old callers receive only the code and the message"});
+      add(breaks::nothing, location, "error type added; old callers receive only the code and the message");
     else
-      changes_.push_back({breaks::nothing, no_party, location,
-                          new_slot.in_union()
-                              ? "added to a union; set it only after all readers are upgraded"
-                              : "added; it has its default value in messages from old programs"});
+      add(breaks::nothing, location,
+          new_slot.in_union() ? "added to a union; set it only after all readers are upgraded"
+                              : "added; it has its default value in messages from old programs");
   }
 }
 
@@ -347,21 +346,18 @@ void type_changes::compare_slots(const std::string& location, const slot& before
                                            "removed from the .proto file; its ordinal stays reserved"}
                                   : change{breaks::nothing, no_party, location,
                                            "added to the .proto file again, as " + after.name});
-  if (before.name != after.name)
-    changes_.push_back({breaks::source, no_party, location, "renamed to " + after.name});
+  if (before.name != after.name) add(breaks::source, location, "renamed to " + after.name);
   if (old_type.which() == new_type.which() && is_secret(before.field) && !is_secret(after.field))
     changes_.push_back(
         {breaks::behaviour, no_party, location, "no longer marked as secret: logs can contain its value"});
   if (retention_of(before.field) != retention_of(after.field))
-    changes_.push_back(
-        {breaks::nothing, no_party, location, "retention changed; a lower limit deletes items"});
+    add(breaks::nothing, location, "retention changed; a lower limit deletes items");
   if (before.tags != after.tags)
     return add_wire_break(direction.either(), "moved into, out of, or within a union");
   if (before.union_depth != after.union_depth)
     add_rewrite_hazard(direction, location, "moved into or out of a union");
   if (before.in_union() != after.in_union())
-    changes_.push_back(
-        {breaks::source, no_party, location, "moved into or out of a union, which is a std::variant in C++"});
+    add(breaks::source, location, "moved into or out of a union, which is a std::variant in C++");
   if (!compare_types(location, old_type, new_type, direction)) {
     const auto type_change =
         describe_change(reflection::type_name(old_type), reflection::type_name(new_type));
@@ -386,7 +382,7 @@ void type_changes::compare_slots(const std::string& location, const slot& before
          std::string(is_optional ? "now optional: old" : "no longer optional: new") +
              " programs do not distinguish absent from zero or empty; add a new field instead"});
   if (before.ordinal() != after.ordinal())
-    changes_.push_back({breaks::nothing, no_party, location, "ordinal changed, but the offset is the same"});
+    add(breaks::nothing, location, "ordinal changed, but the offset is the same");
   if (!has_same_default(old_slot, new_slot))
     add_wire_break(
         direction.either(),
@@ -396,8 +392,8 @@ void type_changes::compare_slots(const std::string& location, const slot& before
 bool type_changes::compare_types(const std::string& location, capnp::Type before, capnp::Type after,
                                  data_flow direction) {
   const auto add_source_break = [&] {
-    changes_.push_back({breaks::source, no_party, location,
-                        describe_change(reflection::type_name(before), reflection::type_name(after))});
+    add(breaks::source, location,
+        describe_change(reflection::type_name(before), reflection::type_name(after)));
     return true;
   };
   if (before.which() != after.which())
@@ -459,11 +455,10 @@ void type_changes::compare_enums(capnp::EnumSchema before, capnp::EnumSchema aft
       const std::string old_json(reflection::json_name(before.getEnumerants()[i].getProto())),
           new_json(reflection::json_name(after.getEnumerants()[new_ordinal].getProto()));
       if (old_json != new_json)
-        changes_.push_back(
-            {breaks::source, no_party, prefix + old_names[i],
-             "JSON name " + describe_change(old_json, new_json) + "; keep it with $Json.name"});
+        add(breaks::source, prefix + old_names[i],
+            "JSON name " + describe_change(old_json, new_json) + "; keep it with $Json.name");
     } else if (is_new(i)) {
-      changes_.push_back({breaks::source, no_party, prefix + old_names[i], "renamed to " + new_names[i]});
+      add(breaks::source, prefix + old_names[i], "renamed to " + new_names[i]);
     } else {
       changes_.push_back({breaks::wire, direction.old_writes, prefix + old_names[i],
                           "removed, but old programs still set it; keep the enumerant"});
@@ -471,8 +466,7 @@ void type_changes::compare_enums(capnp::EnumSchema before, capnp::EnumSchema aft
   }
   for (auto i = old_names.size(); i < new_names.size(); ++i)
     if (is_new(i))
-      changes_.push_back({breaks::nothing, no_party, prefix + new_names[i],
-                          "added; set it only after all readers are upgraded"});
+      add(breaks::nothing, prefix + new_names[i], "added; set it only after all readers are upgraded");
 }
 
 void type_changes::compare_proto_enums(const struct_pair& enums) {
@@ -486,26 +480,9 @@ void type_changes::compare_proto_enums(const struct_pair& enums) {
             {breaks::wire, enums.direction.either(), location,
              "number " + describe_change(std::to_string(old_number), std::to_string(new_number))});
     } else {
-      changes_.push_back({breaks::source, no_party, location, "removed or renamed"});
+      add(breaks::source, location, "removed or renamed");
     }
   }
-}
-
-void type_changes::compare_parameter_lists(const std::string& method, capnp::StructSchema before,
-                                           capnp::StructSchema after) {
-  if (required_argument_count(after) > required_argument_count(before))
-    changes_.push_back({breaks::source, no_party, method,
-                        "the stub requires more arguments; put new parameters last and give them a default"});
-}
-
-void type_changes::compare_result_lists(const std::string& method, capnp::StructSchema before,
-                                        capnp::StructSchema after) {
-  const auto old_count = value_fields(before).size(), new_count = value_fields(after).size();
-  // Two or more results are already a struct, which can grow.
-  if (old_count < 2 && new_count > old_count)
-    changes_.push_back(
-        {breaks::source, no_party, method,
-         std::string("the handler and the stub now return ") + (new_count == 1 ? "a value" : "a struct")});
 }
 
 }  // namespace troupe::idl_check

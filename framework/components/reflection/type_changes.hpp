@@ -62,6 +62,10 @@ class type_changes {
   };
   struct slot;
 
+  /// Reports a change that affects no running program.
+  void add(breaks severity, const std::string& location, const std::string& description) {
+    changes_.push_back({severity, no_party, location, description});
+  }
   /// Reports a change after which both releases can read each other's values, but an old program that
   /// rewrites a value can damage it.
   void add_rewrite_hazard(data_flow direction, const std::string& location, const std::string& description);
@@ -75,11 +79,6 @@ class type_changes {
   void compare_enums(capnp::EnumSchema before, capnp::EnumSchema after, data_flow direction);
   /// Compares two `$Proto.enum` structs, in which only the names and the numbers of the values matter.
   void compare_proto_enums(const struct_pair& enums);
-  /// These two report how longer lists change the signatures of the generated handler and stub, which take
-  /// the parameters one by one, and return nothing, the only result or a struct.
-  void compare_parameter_lists(const std::string& method, capnp::StructSchema before,
-                               capnp::StructSchema after);
-  void compare_result_lists(const std::string& method, capnp::StructSchema before, capnp::StructSchema after);
 
   std::vector<change>& changes_;
   std::deque<struct_pair> pending_;

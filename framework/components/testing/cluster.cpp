@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <atomic>
-#include <cctype>
 #include <iostream>
 #include <stdexcept>
 
@@ -11,9 +10,11 @@
 #include "actors/blocking.hpp"
 #include "actors/clock.hpp"
 #include "actors/gather.hpp"
+#include "base/strings.hpp"
 #include "net/network_fault_injector.hpp"
 #include "node/ask_actor.hpp"
 #include "node/node_access.hpp"
+#include "node/node_impl.hpp"
 #include "testing/kept_readers.hpp"
 #include "testing/test_log.hpp"
 
@@ -71,15 +72,14 @@ cluster::~cluster() {
 void cluster::kill_all() {
   for (std::size_t index = 0; index < size(); ++index)
     if (is_running(index)) kill(index);
-  if (client_node_) node_access(*std::exchange(client_node_, nullptr)).kill();
+  if (client_node_)
+    node_access(*std::exchange(client_node_, nullptr)).impl().stop(node_impl::stop_mode::abrupt);
 }
 
 // --- Nodes ---------------------------------------------------------------------------------------------
 
 std::string cluster::default_group(std::string_view service) {
-  std::string group(service.substr(service.rfind('.') + 1));
-  for (auto& c : group) c = static_cast<char>(std::tolower(c));
-  return group;
+  return strings::to_lower(service.substr(service.rfind('.') + 1));
 }
 
 std::size_t cluster::checked_index(std::size_t index) const {
@@ -117,7 +117,7 @@ node& cluster::client_node() {
 
 node_options cluster::make_options(const std::string& own_name, node_options node_config) const {
   node_config.name = own_name;
-  node_config.log.sink = log_->make_sink(own_name);
+  node_config.log.sink = log_;
   node_config.connections.unix_sockets = false;
   for (const auto& other : slots_)
     if (other.address && other.name != own_name) node_config.join.push_back(to_string(other.address));
@@ -132,15 +132,14 @@ cluster::nodes cluster::add(const std::string& group, std::size_t count,
                             const std::function<void(node&)>& setup) {
   if (count > max_nodes - size())
     throw std::length_error(fmt::format("a test cluster can have at most {} nodes", max_nodes));
-  auto number =
-      std::count_if(slots_.begin(), slots_.end(), [&](const node_slot& slot) { return slot.group == group; });
+  auto number = std::ranges::count(slots_, group, &node_slot::group);
   nodes added;
   while (added.size() < count) {
     added.push_back(size());
     slots_.push_back({fmt::format("{}-{}", group, ++number), group, setup,
                       parse_endpoint(fmt::format("{}{}:0", subnet, size() + 1)).value(), options});
     start(added.back());
-    if (client_node_) node_access(*client_node_).join({to_string(slots_.back().address)});
+    if (client_node_) node_access(*client_node_).impl().gossip().join({to_string(slots_.back().address)});
   }
   wait_for_discovery();
   return added;
@@ -157,11 +156,11 @@ void cluster::start(std::size_t index) {
   slot.running = make_node(node_config);
   slot.address = slot.running->address();
   for (std::size_t from = 0; from < size() && !slot.faults.empty(); ++from) apply_faults(from, index);
-  if (!seeds.empty()) node_access(*slot.running).join(seeds);
+  if (!seeds.empty()) node_access(*slot.running).impl().gossip().join(seeds);
   // A node whose seeds have all stopped must be its own seed, or it would serve no calls.
   if (size() > 1 &&
       std::ranges::count_if(slots_, [](const node_slot& other) { return other.running != nullptr; }) == 1)
-    node_access(*slot.running).join({to_string(slot.address)});
+    node_access(*slot.running).impl().gossip().join({to_string(slot.address)});
   guard.allow_faults();
   try {
     slot.setup(*slot.running);
@@ -178,21 +177,19 @@ bool cluster::views_agree(down_nodes requirement) {
   const auto is_active = [](const node_slot& slot) { return slot.running && !slot.is_frozen; };
   const auto has_current_view = [&](const node& observer) {
     const auto members = observer.members();
-    return std::all_of(slots_.begin(), slots_.end(), [&](const node_slot& slot) {
-      const auto entry = std::find_if(members.begin(), members.end(),
-                                      [&](const auto& member) { return member.name == slot.name; });
+    return std::ranges::all_of(slots_, [&](const node_slot& slot) {
+      const auto entry = std::ranges::find(members, slot.name, &member_info::name);
       if (entry == members.end()) return !is_active(slot);
       if (!is_active(slot))
         return requirement == down_nodes::ignored || entry->state == member_state::dead ||
                entry->state == member_state::left;
       return entry->id == slot.running->self() && entry->state == member_state::alive &&
-             entry->mode == member_mode::ready && node_access(*slot.running).check_started() &&
+             entry->mode == member_mode::ready && node_access(*slot.running).impl().health.check_started() &&
              std::none_of(entry->services.begin(), entry->services.end(),
                           [](const auto& service) { return service.readiness == ready_state::starting; });
     });
   };
-  return has_current_view(client_node()) &&
-         std::all_of(slots_.begin(), slots_.end(), [&](const node_slot& slot) {
+  return has_current_view(client_node()) && std::ranges::all_of(slots_, [&](const node_slot& slot) {
            return !is_active(slot) || has_current_view(*slot.running);
          });
 }
@@ -209,7 +206,7 @@ void cluster::wait_for_discovery() {
   if (poll([this] { return views_agree(down_nodes::ignored); }, discovery_timeout)) return;
   for (const auto& slot : slots_) {
     if (!slot.running || slot.is_frozen) continue;
-    if (const auto started = node_access(*slot.running).check_started(); !started)
+    if (const auto started = node_access(*slot.running).impl().health.check_started(); !started)
       throw start_error(
           {code::unavailable,
            fmt::format("{} did not start within {} ({}); if an on_start() calls another "
@@ -255,7 +252,7 @@ void cluster::kill(std::size_t index) {
   log_event(index, "killed");
   halt(index, halt_mode::killed);
   slots_[index].is_frozen = false;
-  node_access(*std::exchange(slots_[index].running, nullptr)).kill();
+  node_access(*std::exchange(slots_[index].running, nullptr)).impl().stop(node_impl::stop_mode::abrupt);
 }
 
 void cluster::drain(std::size_t index) {
@@ -292,7 +289,7 @@ void cluster::thaw(std::size_t index) {
 
 void cluster::halt(std::size_t index, halt_mode mode) {
   auto& slot = slots_[index];
-  if (node_access(*slot.running).has_stopped()) return;
+  if (node_access(*slot.running).impl().stopped()) return;
   auto& engine = node_access(*slot.running).engine();
   if (!slot.is_frozen) {
     slot.thaw_signal = {};
@@ -321,7 +318,7 @@ network_fault cluster::apply_faults(std::size_t from, std::size_t to) {
     if (key.first == from)
       worst = {std::max(worst.delay, layer_fault.delay),
                std::max(worst.drop_percent, layer_fault.drop_percent)};
-  if (!slot.running || node_access(*slot.running).has_stopped()) return worst;
+  if (!slot.running || node_access(*slot.running).impl().stopped()) return worst;
   node_access(*slot.running)
       .engine()
       .post_to_each_loop([sender = name(from), address = slots_[from].address, worst](net::event_loop& loop) {
@@ -390,8 +387,7 @@ void cluster::run(std::size_t users, const std::function<task<>(std::size_t)>& u
       for (auto& turn : pending) runtime::run_queue::run_continuation(turn);
       for (const auto& user_task : tasks)
         if (!exception) exception = user_task.failure();
-      return exception || std::all_of(tasks.begin(), tasks.end(),
-                                      [](const task<>& user_task) { return user_task.done(); });
+      return exception || std::ranges::all_of(tasks, &task<>::done);
     });
   if (exception) std::rethrow_exception(exception);
 }

@@ -78,7 +78,7 @@ void network::poll(descriptor& entry) {
   });
 }
 
-std::optional<network::arrival> network::receive(int fd) {
+std::optional<network::arrival> network::take_arrival(int fd) {
   auto& queue = descriptors_.at(fd).received;
   if (queue.empty()) return std::nullopt;
   auto first = std::move(queue.front());
@@ -100,8 +100,6 @@ void network::arm_timer(int timer_fd, time_point deadline) {
     poll(*due);
   });
 }
-
-bool network::consume_expiration(int timer_fd) { return receive(timer_fd).has_value(); }
 
 // --- Packets -------------------------------------------------------------------------------------------
 
@@ -135,7 +133,12 @@ std::size_t network::transmit(descriptor& from, int to, std::span<const iovec> b
   return size;
 }
 
-result<net::listening_sockets> network::listen(endpoint address) {
+result<net::listening_sockets> network::listen(const endpoint& requested) {
+  if (scheduler_.current == nullptr)
+    return error{
+        code::failed_precondition,
+        "cannot create a node directly in a simulation; use simulation::add() or simulation::host()"};
+  auto address = requested;
   if (address.port == 0) address.port = 7000;  // cannot conflict, because each node has its own address
   auto& bound = ports_[address];
   if (find(bound.tcp) != nullptr)
@@ -145,13 +148,39 @@ result<net::listening_sockets> network::listen(endpoint address) {
   return net::listening_sockets{net::owned_fd(bound.tcp), net::owned_fd(bound.udp), address};
 }
 
-void network::send(int udp, const endpoint& to, std::span<const iovec> packet) {
-  transmit(descriptors_.at(udp), ports_[to].udp, packet, window_bytes);
+int network::send(int udp, std::span<mmsghdr> packets) {
+  for (const auto& [packet, size] : packets) {
+    const auto to = net::to_endpoint(*static_cast<const sockaddr_storage*>(packet.msg_name));
+    transmit(descriptors_.at(udp), ports_[to].udp, {packet.msg_iov, packet.msg_iovlen}, window_bytes);
+  }
+  return static_cast<int>(packets.size());
+}
+
+int network::receive(int udp, std::span<mmsghdr> packets) {
+  int count = 0;
+  for (auto& [packet, size] : packets) {
+    const auto next = take_arrival(udp);
+    if (!next) break;
+    size = static_cast<unsigned>(
+        next->bytes.copy(static_cast<char*>(packet.msg_iov->iov_base), packet.msg_iov->iov_len));
+    packet.msg_flags = size < next->bytes.size() ? MSG_TRUNC : 0;
+    const auto from = net::to_socket_address(next->from);
+    std::memcpy(packet.msg_name, from.get(), from.size);
+    ++count;
+  }
+  return count;
 }
 
 // --- Streams -------------------------------------------------------------------------------------------
 
-int network::connect(const endpoint& to) {
+net::owned_fd network::accept(int listening, net::socket_address& peer) {
+  const auto next = take_arrival(listening);
+  if (next) peer = net::to_socket_address(next->from);
+  errno = EAGAIN;
+  return net::owned_fd(next ? next->accepted : -1);
+}
+
+result<net::owned_fd> network::connect(const endpoint& to) {
   auto& entry = open(*scheduler_.current);
   entry.state = descriptor::phase::connecting;
   deliver(entry, entry.fd, [this, to](descriptor& client) {
@@ -165,7 +194,7 @@ int network::connect(const endpoint& to) {
         {.from = {to.address, static_cast<std::uint16_t>(client.fd)}, .accepted = accepted.fd});
     poll(*listener);
   });
-  return entry.fd;
+  return net::owned_fd(entry.fd);
 }
 
 class network::stream final : public net::transport_socket {
@@ -216,7 +245,7 @@ class network::stream final : public net::transport_socket {
   descriptor& socket_;
 };
 
-std::unique_ptr<net::transport_socket> network::make_transport(int fd) {
+std::unique_ptr<net::transport_socket> network::make_transport(int fd, net::side) {
   return std::make_unique<stream>(*this, descriptors_.at(fd));
 }
 

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
 #include <list>
 #include <map>
 #include <memory>
@@ -15,30 +14,35 @@
 #include <span>
 #include <string>
 
-#include "net/os_interface.hpp"
+#include "actors/actor_runtime.hpp"
 #include "testing/sim_scheduler.hpp"
 
 namespace troupe::testing {
 
 /// Implements the socket and timer functions of `net::os_interface` in memory. A new descriptor belongs to
 /// the simulated process that is currently running.
-class network {
+class network : public runtime::simulated_os {
  public:
   explicit network(sim_scheduler& scheduler) : scheduler_(scheduler) {}
 
   static bool is_simulated(int fd) { return fd >= first_fd; }
   /// Applies `watcher.watched_events()`.
   void watch(net::watched_fd& watcher);
-  void close(int fd);
 
-  int create_timer() { return open(*scheduler_.current).fd; }
-  void arm_timer(int timer_fd, time_point deadline);
-  bool consume_expiration(int timer_fd);
+  net::owned_fd create_timer() override { return net::owned_fd(open(*scheduler_.current).fd); }
+  void arm_timer(int timer_fd, time_point deadline) override;
+  bool consume_expiration(int timer_fd) override { return take_arrival(timer_fd).has_value(); }
 
-  result<net::listening_sockets> listen(endpoint address);
-  int connect(const endpoint& to);
-  std::unique_ptr<net::transport_socket> make_transport(int fd);
-  void send(int udp, const endpoint& to, std::span<const iovec> packet);
+  result<net::listening_sockets> listen(const endpoint& requested) override;
+  result<net::owned_fd> connect(const endpoint& to) override;
+  net::owned_fd accept(int listening, net::socket_address& peer) override;
+  int send(int udp, std::span<mmsghdr> packets) override;
+  int receive(int udp, std::span<mmsghdr> packets) override;
+  std::unique_ptr<net::transport_socket> make_transport(int fd, net::side) override;
+  void close(int fd) override;
+
+ private:
+  static constexpr int first_fd = 1 << 30;
 
   /// An entry in a receive queue: a datagram, a chunk of a stream, a connection to accept, or a timer expiry.
   struct arrival {
@@ -46,11 +50,6 @@ class network {
     endpoint from;
     int accepted = -1;
   };
-  std::optional<arrival> receive(int fd);
-
- private:
-  static constexpr int first_fd = 1 << 30;
-
   struct descriptor {
     int fd;
     process* owner;
@@ -74,6 +73,7 @@ class network {
 
   descriptor& open(process& owner);
   descriptor* find(int fd);
+  std::optional<arrival> take_arrival(int fd);
   static bool should_notify(const descriptor& entry, net::readiness event);
   void poll(descriptor& entry);
   /// Calls `on_arrival` on descriptor `to` after a random latency, unless it has been closed by then.

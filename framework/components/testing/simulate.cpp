@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 #include <fstream>
 #include <sstream>
@@ -9,16 +8,15 @@
 
 #include <troupe/testing/simulation.hpp>
 
+#include "base/strings.hpp"
+
 namespace troupe::testing {
 
 namespace {
 
 std::uint64_t parse_number(std::string_view text, const char* hint) {
-  std::uint64_t number = 0;
-  const auto [end, status] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (status != std::errc() || end != text.data() + text.size())
-    throw std::invalid_argument(fmt::format("'{}' is not a number: {}", text, hint));
-  return number;
+  if (const auto number = strings::parse_number<std::uint64_t>(text)) return *number;
+  throw std::invalid_argument(fmt::format("'{}' is not a number: {}", text, hint));
 }
 
 run_plan parse_plan(std::string_view text) {

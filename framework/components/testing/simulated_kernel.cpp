@@ -1,8 +1,6 @@
 #include "testing/simulated_kernel.hpp"
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <utility>
 
 #include "net/event_loop.hpp"
@@ -23,7 +21,7 @@ class simulated_kernel::virtual_time_loop final : public net::loop_backend {
       });
     if (!*is_stopped_) kernel_.scheduler_.post(process_, {&loop_, std::move(job)});
   }
-  void update(net::watched_fd& handler, net::interest) override { kernel_.network_.watch(handler); }
+  void update(net::watched_fd& handler, net::interest) override { kernel_.watch(handler); }
   void stop() override {
     if (*is_stopped_) return;
     const auto is_own = [this](const process::turn& queued) { return queued.loop == &loop_; };
@@ -39,7 +37,8 @@ class simulated_kernel::virtual_time_loop final : public net::loop_backend {
   const std::shared_ptr<bool> is_stopped_ = std::make_shared<bool>(false);
 };
 
-simulated_kernel::simulated_kernel(std::uint64_t seed) : real_os_(install(*this)), seed_(seed) {}
+simulated_kernel::simulated_kernel(std::uint64_t seed)
+    : network(scheduler_), real_os_(install(*this)), seed_(seed) {}
 
 simulated_kernel::~simulated_kernel() { install(real_os_); }
 
@@ -59,47 +58,6 @@ duration simulated_kernel::wall_time(clock_precision) {
   return wall_clock_start + (now() - testing::sim_scheduler::start_time) +
          (scheduler_.current != nullptr ? scheduler_.current->clock_skew : 0s);
 }
-
-// --- Sockets -------------------------------------------------------------------------------------------
-
-result<net::listening_sockets> simulated_kernel::listen(const endpoint& address) {
-  if (scheduler_.current == nullptr)
-    return error{
-        code::failed_precondition,
-        "cannot create a node directly in a simulation; use simulation::add() or simulation::host()"};
-  return network_.listen(address);
-}
-
-net::owned_fd simulated_kernel::accept(int listening, net::socket_address& peer) {
-  const auto next = network_.receive(listening);
-  if (next) peer = net::to_socket_address(next->from);
-  errno = EAGAIN;
-  return net::owned_fd(next ? next->accepted : -1);
-}
-
-int simulated_kernel::send(int udp, std::span<mmsghdr> packets) {
-  for (const auto& [packet, size] : packets)
-    network_.send(udp, net::to_endpoint(*static_cast<const sockaddr_storage*>(packet.msg_name)),
-                  {packet.msg_iov, packet.msg_iovlen});
-  return static_cast<int>(packets.size());
-}
-
-int simulated_kernel::receive(int udp, std::span<mmsghdr> packets) {
-  int count = 0;
-  for (auto& [packet, size] : packets) {
-    const auto next = network_.receive(udp);
-    if (!next) break;
-    size = static_cast<unsigned>(
-        next->bytes.copy(static_cast<char*>(packet.msg_iov->iov_base), packet.msg_iov->iov_len));
-    packet.msg_flags = size < next->bytes.size() ? MSG_TRUNC : 0;
-    const auto from = net::to_socket_address(next->from);
-    std::memcpy(packet.msg_name, from.get(), from.size);
-    ++count;
-  }
-  return count;
-}
-
-// --- Event loops and waiting ---------------------------------------------------------------------------
 
 std::unique_ptr<net::loop_backend> simulated_kernel::create_loop(net::event_loop& loop) {
   return std::make_unique<virtual_time_loop>(*this, *scheduler_.current, loop);

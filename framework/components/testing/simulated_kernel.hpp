@@ -16,7 +16,7 @@
 
 namespace troupe::testing {
 
-class simulated_kernel final : public runtime::simulated_os {
+class simulated_kernel final : public network {
  public:
   explicit simulated_kernel(std::uint64_t seed);
   ~simulated_kernel();
@@ -32,19 +32,7 @@ class simulated_kernel final : public runtime::simulated_os {
 
   time_point now() override { return scheduler_.read_clock(); }
   duration wall_time(clock_precision mode) override;
-  net::owned_fd create_timer() override { return net::owned_fd(network_.create_timer()); }
-  void arm_timer(int alarm, time_point deadline) override { network_.arm_timer(alarm, deadline); }
-  bool consume_expiration(int alarm) override { return network_.consume_expiration(alarm); }
-
-  result<net::listening_sockets> listen(const endpoint& address) override;
-  result<net::owned_fd> connect(const endpoint& to) override { return net::owned_fd(network_.connect(to)); }
-  net::owned_fd accept(int listening, net::socket_address& peer) override;
-  int send(int udp, std::span<mmsghdr> packets) override;
-  int receive(int udp, std::span<mmsghdr> packets) override;
-  std::unique_ptr<net::transport_socket> make_transport(int fd, net::side) override {
-    return network_.make_transport(fd);
-  }
-  void close(int fd) override { network::is_simulated(fd) ? network_.close(fd) : real_os_.close(fd); }
+  void close(int fd) override { is_simulated(fd) ? network::close(fd) : real_os_.close(fd); }
 
   std::unique_ptr<net::loop_backend> create_loop(net::event_loop& loop) override;
   runtime::actor_system& actors() override { return system_; }
@@ -66,7 +54,6 @@ class simulated_kernel final : public runtime::simulated_os {
   runtime::actor_system system_{1};
   std::list<process> processes_;
   testing::sim_scheduler scheduler_;
-  network network_{scheduler_};
 
   std::atomic<bool> used_real_thread_ = false;
   runtime::inbox<std::function<void()>> cross_thread_actions_;

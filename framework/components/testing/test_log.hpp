@@ -4,12 +4,12 @@
 
 #include <cstddef>
 #include <deque>
-#include <memory>
 #include <mutex>
 #include <string>
 #include <string_view>
 
-#include <spdlog/common.h>
+#include <spdlog/details/null_mutex.h>
+#include <spdlog/sinks/base_sink.h>
 
 #include <troupe/time.hpp>
 
@@ -19,14 +19,12 @@ namespace troupe::testing {
 /// started.
 std::string timed_line(duration elapsed, std::string_view source, std::string_view message);
 
-class test_log : public std::enable_shared_from_this<test_log> {
+class test_log final : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
  public:
   static constexpr std::size_t max_lines = 10'000;  // older lines are dropped
 
   test_log();
   void add(std::string source, std::string message);
-  /// Returns a sink for `log_options::sink` that adds the messages of `node` to this log.
-  spdlog::sink_ptr make_sink(std::string node);
   /// Returns the lines of the nodes whose names match the glob `name_pattern`.
   std::string format(std::string_view name_pattern) const;
 
@@ -36,8 +34,11 @@ class test_log : public std::enable_shared_from_this<test_log> {
     std::string source, message;
   };
 
+  void sink_it_(const spdlog::details::log_msg& record) override;
+  void flush_() override {}
+
   time_point started_;
-  mutable std::mutex mutex_;
+  mutable std::mutex lines_mutex_;
   std::deque<line> lines_;
 };
 

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "actors/clock.hpp"
+#include "node/admin/policy_manager.hpp"
+#include "node/keyring_loader.hpp"
 
 namespace troupe {
 
@@ -13,46 +15,37 @@ constexpr duration poll_interval = std::chrono::seconds(1);
 constexpr std::int64_t seconds_per_day = 24 * 60 * 60;
 constexpr std::array<std::int64_t, 4> warning_days = {0, 1, 7, 30};  // must be ascending
 
-std::int64_t seconds_until(std::int64_t unix_seconds) {
-  return unix_seconds - static_cast<std::int64_t>(runtime::wall_seconds());
-}
+std::int64_t unix_seconds() { return static_cast<std::int64_t>(runtime::wall_seconds()); }
 
 }  // namespace
 
-certificate_watch::certificate_watch(net::event_loop& loop, tls_contexts& contexts,
-                                     certificate_table& certificates, policy_manager& policies,
-                                     spdlog::logger& log, security::certificate_files files,
+certificate_watch::certificate_watch(managed_node& node, tls_contexts& contexts,
                                      const security::credentials& current)
-    : loop_(loop),
+    : node_(node),
       tls_(contexts),
-      certificates_(certificates),
-      policies_(policies),
-      log_(log),
-      files_(std::move(files)),
+      log_(*node.shared->log),
+      files_(certificate_files_of(node.options.trust)),
       principal_(current.subject),
       roots_(current.roots),
       files_version_(current.version),
-      timer_(std::make_unique<net::timer>(loop, [this] { poll_files(); })) {
+      timer_(std::make_unique<net::timer>(node.shared->engine.loop(), [this] { poll_files(); })) {
   set_validity(current);
-  loop_.post([this] {
+  node.shared->engine.loop().post([this] {
     timer_->start();
     poll_files();
   });
 }
 
-void certificate_watch::stop(std::function<void()> on_stopped) {
-  loop_.post([this, notify_stopped = std::move(on_stopped)] {
-    timer_->stop();
-    loop_.dispose(std::move(timer_));
-    notify_stopped();
-  });
+void certificate_watch::stop() {
+  timer_->stop();
+  node_.shared->engine.loop().dispose(std::move(timer_));
 }
 
-std::int64_t certificate_watch::seconds_left() const { return seconds_until(validity_.not_after); }
+std::int64_t certificate_watch::seconds_left() const { return validity_.not_after - unix_seconds(); }
 
 void certificate_watch::set_validity(const security::credentials& current) {
   validity_ = {current.not_before, current.not_after};
-  certificates_.set("certificate", validity_);
+  node_.certificates.set("certificate", validity_);
 }
 
 void certificate_watch::poll_files() {
@@ -74,9 +67,7 @@ void certificate_watch::reload() {
   else if (loaded->subject != principal_)
     failure = "certificate " + files_.certificate + " now belongs to another principal, " +
               to_string(loaded->subject);
-  else if (const auto validity =
-               security::verify_chain(*loaded, static_cast<std::int64_t>(runtime::wall_seconds()));
-           !validity)
+  else if (const auto validity = security::verify_chain(*loaded, unix_seconds()); !validity)
     failure = "peers would reject certificate " + files_.certificate + ": " + validity.error().message;
   else if (!is_trusted_by_current_roots(*loaded))
     failure = "certificate " + files_.certificate +
@@ -88,7 +79,7 @@ void certificate_watch::reload() {
   if (!failure.empty()) return;
   set_validity(*loaded);
   roots_ = loaded->roots;
-  policies_.set_trust_anchors(roots_);
+  node_.policies().set_trust_anchors(roots_);
   last_warning_ = 0;
   tls_.update([credentials = std::move(*loaded)](net::tls& tls) {
     tls.set_credentials(credentials, runtime::wall_time() / 1s);
@@ -99,12 +90,11 @@ void certificate_watch::reload() {
 
 bool certificate_watch::is_trusted_by_current_roots(security::credentials candidate) const {
   candidate.roots = roots_;
-  return static_cast<bool>(
-      security::verify_chain(candidate, static_cast<std::int64_t>(runtime::wall_seconds())));
+  return static_cast<bool>(security::verify_chain(candidate, unix_seconds()));
 }
 
 void certificate_watch::warn_about_expiry() {
-  if (!validity_.needs_renewal(static_cast<std::int64_t>(runtime::wall_seconds()))) return;
+  if (!validity_.needs_renewal(unix_seconds())) return;
   const auto remaining_seconds = seconds_left();
   for (const auto days : warning_days) {
     if (remaining_seconds > days * seconds_per_day) continue;

@@ -3,33 +3,27 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include <troupe/detail/logger.hpp>
 
-#include "net/event_loop.hpp"
 #include "net/security/credentials.hpp"
 #include "net/timer.hpp"
-#include "node/admin/certificate_table.hpp"
-#include "node/admin/policy_manager.hpp"
+#include "node/admin/managed_node.hpp"
 #include "node/tls_contexts.hpp"
 
 namespace troupe {
 
 class certificate_watch {
  public:
-  /// Starts polling `files` once a second. `current` is the certificate in use. The watch keeps its entry
-  /// in `certificates` up to date. The first five arguments must outlive this object.
-  certificate_watch(net::event_loop& loop, tls_contexts& contexts, certificate_table& certificates,
-                    policy_manager& policies, spdlog::logger& log, security::certificate_files files,
-                    const security::credentials& current);
+  /// Starts polling once a second. `current` is the certificate in use. The watch keeps its entry
+  /// in `node.certificates` up to date. `node` and `contexts` must outlive this object.
+  certificate_watch(managed_node& node, tls_contexts& contexts, const security::credentials& current);
 
-  /// Stops polling and then calls `on_stopped` on the event loop. This object must stay alive until then.
-  /// Thread-safe.
-  void stop(std::function<void()> on_stopped);
+  /// Stops polling. Must be called on the node's first event loop.
+  void stop();
 
  private:
   void poll_files();
@@ -43,10 +37,8 @@ class certificate_watch {
   /// If the certificate needs renewal, logs once at 30, 7 and 1 days before expiry, and at expiry.
   void warn_about_expiry();
 
-  net::event_loop& loop_;
+  managed_node& node_;
   tls_contexts& tls_;
-  certificate_table& certificates_;
-  policy_manager& policies_;
   spdlog::logger& log_;
   security::certificate_files files_;
   principal principal_;

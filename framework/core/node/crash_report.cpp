@@ -62,7 +62,8 @@ void record_crash() {
   const auto recorded = std::make_shared<std::promise<void>>();
   const auto completion = recorded->get_future();
   record([recorded] { recorded->set_value(); });
-  completion.wait_for(std::chrono::seconds(2));
+  if (completion.wait_for(std::chrono::seconds(2)) == std::future_status::timeout)
+    os::write_fatal_line("  cannot record this crash in the actor store, so the work may crash more nodes\n");
 }
 
 }  // namespace

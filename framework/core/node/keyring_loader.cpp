@@ -1,6 +1,5 @@
 #include "node/keyring_loader.hpp"
 
-#include <cstdlib>
 #include <optional>
 #include <string>
 
@@ -43,16 +42,10 @@ local_secrets find_local_secrets(const std::vector<std::string>& seeds) {
       for (const auto& cluster : fs::directory_iterator(find_state_directory(), ignored))
         if (auto file = keyring_path_for_port(cluster.path(), *port);
             fs::exists(file, ignored) && security::is_owned_by_current_user(cluster.path().string())) {
-          auto certificate_path = operator_certificate_path(cluster.path());
-          return {std::move(file),
-                  fs::exists(certificate_path, ignored) ? std::move(certificate_path) : fs::path()};
+          const auto certificate = operator_certificate_path(cluster.path());
+          return {file, fs::exists(certificate, ignored) ? certificate : fs::path()};
         }
   return {};
-}
-
-std::string getenv_or_empty(const char* variable) {
-  const auto* const value = std::getenv(variable);
-  return value == nullptr ? "" : value;
 }
 
 result<security::keyring> create_keyring(const node_options& options) {

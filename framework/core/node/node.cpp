@@ -1,4 +1,3 @@
-#include <chrono>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -10,13 +9,12 @@
 #include "node/ask_actor.hpp"
 #include "node/node_access.hpp"
 #include "node/node_impl.hpp"
-#include "node/unknown_services.hpp"
 
 namespace troupe {
 
 namespace {
 
-constexpr duration join_timeout = std::chrono::seconds(5);
+constexpr duration join_timeout = 5s, join_poll_interval = 1ms;
 
 member_info member_info_of(const membership::member& member) {
   member_info info{.id = member.id,
@@ -31,7 +29,12 @@ member_info member_info_of(const membership::member& member) {
   return info;
 }
 
-constexpr auto join_poll_interval = std::chrono::milliseconds(1);
+/// Returns false if the node has stopped. Throws `start_error` if this thread must not wait for the node.
+bool can_inspect(const node_impl& target) {
+  const auto problem = target.blocking_call_error();
+  if (problem && problem->code != code::unavailable) throw start_error(*problem);
+  return !problem;
+}
 
 }  // namespace
 
@@ -55,8 +58,7 @@ node node::join(const std::string& seed, node_options options) {
   node joined(std::move(options));
   const auto deadline = runtime::now() + join_timeout;
   for (;;) {
-    const auto report = ask_actor<membership::gossip_actor::report>(
-        [&](auto respond) { joined.impl_->gossip().inspect(std::move(respond)); });
+    const auto report = joined.impl_->inspect_membership();
     if (report.joined) {
       joined.impl_->options.cluster = report.cluster;
       break;
@@ -75,7 +77,7 @@ node node::join(const std::string& seed, node_options options) {
 node connect(const std::string& address, node_options options) {
   options.role = node_role::observer;
   auto observer = node::join(address, std::move(options));
-  warn_about_unknown_services(observer);
+  node_access(observer).impl().warn_about_unknown_services();
   return observer;
 }
 
@@ -98,37 +100,27 @@ void node::mark_ready() {
 }
 
 std::vector<member_info> node::members() const {
-  if (const auto problem = impl_->blocking_call_error()) {
-    if (problem->code == code::unavailable) return {};
-    throw start_error(*problem);
-  }
   std::vector<member_info> members;
-  for (const auto& member : node_access(*this).members()) members.push_back(member_info_of(member));
+  if (can_inspect(*impl_))
+    for (const auto& member : impl_->inspect_membership().members) members.push_back(member_info_of(member));
   return members;
 }
 
-bool node::joined() const {
-  if (const auto problem = impl_->blocking_call_error()) {
-    if (problem->code == code::unavailable) return false;
-    throw start_error(*problem);
-  }
-  return ask_actor<membership::gossip_actor::report>(
-             [this](auto respond) { impl_->gossip().inspect(std::move(respond)); })
-      .joined;
-}
+bool node::joined() const { return can_inspect(*impl_) && impl_->inspect_membership().joined; }
 
 result<void> node::set_policy(std::string_view service, balancing::policy_kind kind,
-                              std::vector<weight_setting> weights) {
+                              const std::vector<weight_setting>& weights) {
   if (const auto problem = impl_->blocking_call_error()) return *problem;
   return ask_actor<result<void>>([&](auto respond) {
-    impl_->router().set_options(std::string(service), {kind, std::move(weights)}, std::move(respond));
+    impl_->router().set_policy(std::string(service), std::bind_front(balancing::make_policy, kind), weights,
+                               std::move(respond));
   });
 }
 
 result<void> node::set_policy(std::string_view service, const balancing::policy_factory& make_policy) {
   if (const auto problem = impl_->blocking_call_error()) return *problem;
   return ask_actor<result<void>>([&](auto respond) {
-    impl_->router().set_policy(std::string(service), make_policy, std::move(respond));
+    impl_->router().set_policy(std::string(service), make_policy, {}, std::move(respond));
   });
 }
 

@@ -10,19 +10,7 @@
 
 namespace troupe {
 
-bool node_access::has_stopped() const { return impl_.stopped(); }
-
-void node_access::kill() const { impl_.stop(node_impl::stop_mode::abrupt); }
-
-void node_access::join(std::vector<std::string> seeds) const { impl_.gossip().join(std::move(seeds)); }
-
-result<void> node_access::check_started() const { return impl_.health.check_started(); }
-
-std::vector<membership::member> node_access::members() const {
-  return ask_actor<membership::gossip_actor::report>(
-             [this](auto respond) { impl_.gossip().inspect(std::move(respond)); })
-      .members;
-}
+std::vector<membership::member> node_access::members() const { return impl_.inspect_membership().members; }
 
 std::vector<policy_revision> node_access::traffic_policies() const {
   return ask_actor<policy_manager::report>(
@@ -70,21 +58,21 @@ std::string node_access::shutdown_reason() const {
 void node_access::extend(const std::function<result<void>(node_impl&)>& add) const {
   if (const auto problem = impl_.blocking_call_error()) throw start_error(*problem);
   const std::lock_guard lock(impl_.hosting_mutex);
-  if (has_stopped()) throw start_error({code::unavailable, "the node is stopping"});
+  if (impl_.stopped()) throw start_error({code::unavailable, "the node is stopping"});
   if (const auto added = add(impl_); !added) throw start_error(added.error());
 }
 
 result<void> node_access::host(const interface_descriptor& interface, const service_config& config,
                                const std::function<std::unique_ptr<service>()>& factory) const {
   const std::lock_guard lock(impl_.hosting_mutex);
-  if (has_stopped()) return {code::unavailable, "the node is stopping"};
+  if (impl_.stopped()) return {code::unavailable, "the node is stopping"};
   return impl_.host(interface, config, [factory](std::size_t) { return factory(); }, {.on_start = true});
 }
 
 result<void> node_access::replace_interface(const std::string& service,
                                             const interface_descriptor* interface) const {
   const std::lock_guard lock(impl_.hosting_mutex);
-  if (has_stopped()) return {code::unavailable, "the node is stopping"};
+  if (impl_.stopped()) return {code::unavailable, "the node is stopping"};
   return impl_.replace_interface(service, interface);
 }
 

@@ -1,5 +1,5 @@
 // Gives Troupe's own components, tools and tests access to a node's internals. Do not use it from inside an
-// actor.
+// actor or, unless noted otherwise, after the shutdown has begun.
 #pragma once
 
 #include <functional>
@@ -23,16 +23,8 @@ class node_access {
  public:
   explicit node_access(const node& target) : impl_(*target.impl_) {}
 
-  /// Returns true once shutdown has begun. Unless noted otherwise, only this function and `kill` may be
-  /// called then.
-  bool has_stopped() const;
-  /// Stops the node as if its process had been killed: requests are not drained, virtual actors are not
-  /// handed off, and the cluster is not notified.
-  void kill() const;
-  /// Adds the addresses of seed nodes, which the node contacts immediately to join their cluster.
-  void join(std::vector<std::string> seeds) const;
-  /// Fails, and names the service, if an `on_start` hook has not returned yet.
-  result<void> check_started() const;
+  node_impl& impl() const { return impl_; }
+
   /// Like `node::members`, but returns everything that the membership protocol knows.
   std::vector<membership::member> members() const;
   /// Returns the newest revision of each service's traffic policy.

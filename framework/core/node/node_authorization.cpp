@@ -83,8 +83,8 @@ result<security::authorizer> node_authorization::authorizer_for(const std::strin
   if (has_rules && admits_uncertified_peers_)
     log_->warn(
         "the authorization rules of {} do not apply to nodes and clients that connect without a certificate; "
-        "they "
-        "do apply to a gateway's callers. To enforce them for all callers, give every node a certificate",
+        "they do apply to a gateway's callers. To enforce them for all callers, give every node a "
+        "certificate",
         service);
   for (const auto& role : undefined_roles)
     log_->warn("$Troupe.allow in {} uses role '{}', which has no members; define it in the 'roles' option",

@@ -4,6 +4,7 @@
 #include <array>
 #include <memory>
 #include <random>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -16,9 +17,11 @@
 #include "api/client_interceptors.hpp"
 #include "api/coroutine_host.hpp"
 #include "base/admin_services.hpp"
+#include "base/did_you_mean.hpp"
 #include "base/format_bytes.hpp"
 #include "base/name_validation.hpp"
 #include "base/os/resource_limits.hpp"
+#include "base/strings.hpp"
 #include "membership/swim/member.hpp"
 #include "net/os_interface.hpp"
 #include "net/process.hpp"
@@ -27,8 +30,6 @@
 #include "node/config/options.hpp"
 #include "node/keyring_loader.hpp"
 #include "node/logging/stderr_sink.hpp"
-#include "node/thread_counts.hpp"
-#include "router/node_change.hpp"
 #include "wire/schema_nodes.hpp"
 
 namespace troupe {
@@ -36,6 +37,12 @@ namespace troupe {
 namespace {
 
 constexpr const char* default_cluster = "troupe";
+
+template <class Value>
+Value or_start_error(result<Value> outcome) {
+  if (!outcome) throw start_error(outcome.error());
+  if constexpr (!std::is_void_v<Value>) return *std::move(outcome);
+}
 
 std::string random_name() {
   std::array<char, 256> host{};
@@ -90,18 +97,29 @@ std::shared_ptr<spdlog::logger> make_log(const node_options& options) {
   return log;
 }
 
-std::shared_ptr<spdlog::logger> clone_with_sink(spdlog::sink_ptr sink, spdlog::logger& log) {
-  auto logger = log.clone(log.name());
-  logger->sinks().push_back(std::move(sink));
-  return logger;
-}
-
 node_telemetry make_telemetry(const node_options& options, const runtime::node_context& shared) {
   const auto seed = mix(mix(shared.self.node().value) ^ shared.self.epoch().value);
   auto export_signal =
       options.gateway.otlp_endpoint.empty() ? nullptr : std::make_shared<runtime::batch_signal>();
   return {metrics::registry(shared.log),
           std::make_shared<tracer>(seed, options.tracing.sample_ratio, std::move(export_signal))};
+}
+
+/// Replaces unset and automatic values of `event_loops` and `pool_threads` with those for this process.
+result<void> resolve_thread_counts(node_options& options) {
+  auto& loops = options.event_loops;
+  const auto text = getenv_or_empty("TROUPE_EVENT_LOOPS");
+  if (!loops) loops = strings::parse_number<std::size_t>(text.empty() ? "1" : text);
+  if (!loops || *loops > runtime::max_event_loops)
+    return {code::invalid_argument, "the environment variable TROUPE_EVENT_LOOPS is '" + text +
+                                        "': it must be an integer, 0 to " +
+                                        std::to_string(runtime::max_event_loops)};
+  // A simulation must give the same result on every machine.
+  const std::size_t cores = runtime::current_simulation() != nullptr ? 2 : os::usable_cores();
+  if (*loops == 0) loops = std::min(cores, runtime::max_event_loops);
+  // With one thread, a single long handler would delay all other services of the node.
+  if (options.pool_threads == 0) options.pool_threads = std::max<std::size_t>(cores, 2);
+  return {};
 }
 
 /// Replaces the default of `max_memory_bytes` by its value.
@@ -169,61 +187,55 @@ void warn_about_tls_mode(tls_mode mode, spdlog::logger& log) {
 }  // namespace
 
 node_impl::node_impl(node_options config) : managed_node(std::move(config)), started_(runtime::now()) {
-  if (const auto status = options.validate(); !status) throw start_error(status.error());
-  if (const auto status = resolve_thread_counts(options); !status) throw start_error(status.error());
-  if (const auto status = resolve_memory_budget(options); !status) throw start_error(status.error());
+  or_start_error(options.validate());
+  or_start_error(resolve_thread_counts(options));
+  or_start_error(resolve_memory_budget(options));
   net::occupy_standard_streams();
-  auto keys = load_keys(options);
-  if (!keys) throw start_error(keys.error());
-  if (const auto status = check_may_listen(options, *keys); !status) throw start_error(status.error());
-  auto credentials = load_certificate(options, *keys);
-  if (!credentials) throw start_error(credentials.error());
+  auto keys = or_start_error(load_keys(options));
+  or_start_error(check_may_listen(options, keys));
+  auto credentials = or_start_error(load_certificate(options, keys));
   set_default_names(options);
   const auto log = make_log(options);
-  auto manager = policy_manager::create(*this, log, *credentials);
-  if (!manager) throw start_error(manager.error());
-  policies_ = *std::move(manager);
-  const auto certified = *credentials ? std::optional((*credentials)->subject) : std::nullopt;
+  policies_ = or_start_error(policy_manager::create(*this, log, credentials));
+  const auto certified = credentials ? std::optional(credentials->subject) : std::nullopt;
   authorization_ = std::make_unique<node_authorization>(options.trust, certified, log);
-  auto sockets = net::os_interface::current().listen(parse_endpoint(options.listen).value());
-  if (!sockets) throw start_error(sockets.error());
+  auto sockets = or_start_error(net::os_interface::current().listen(parse_endpoint(options.listen).value()));
   auto http = listen_for_http(options.gateway);
-  runtime_ = std::make_unique<runtime::actor_runtime>(
-      runtime::runtime_options{.event_loops = *options.event_loops,
-                               .pool_threads = options.pool_threads,
-                               .blocking = blocking_pool_options(),
-                               .max_blocking_queue_size = tuning_of(options).server.max_blocking_queue_size,
-                               .configure_caf = options.configure_caf});
-  tls_ = std::make_unique<tls_contexts>(*runtime_, *keys, *credentials, options.trust.tls);
+  runtime_ = std::make_unique<runtime::actor_runtime>(runtime::runtime_options{
+      .event_loops = *options.event_loops,
+      .pool_threads = options.pool_threads,
+      .blocking = {.max_threads = options.server.max_blocking_threads,
+                   .log_error = [log](const std::string& message) { log->error(message); }},
+      .max_blocking_queue_size = tuning_of(options).server.max_blocking_queue_size,
+      .configure_caf = options.configure_caf});
+  tls_ = std::make_unique<tls_contexts>(*runtime_, keys, credentials, options.trust.tls);
   shared = std::make_unique<runtime::node_context>(runtime::node_context{
       .engine = *runtime_,
       .log = log,
       .cluster = options.cluster,
       .name = options.name,
       .zone = options.zone,
-      .self = identity{id_of(options, *credentials), epoch{runtime::wall_micros()}},
-      .address = advertised_address(options, sockets->bound),
+      .self = identity{id_of(options, credentials), epoch{runtime::wall_micros()}},
+      .address = advertised_address(options, sockets.bound),
       .connection_limits = effective_connection_limits(options),
       .make_transport = [this](int fd, net::side role,
                                const endpoint& peer) { return tls_->current().connect(fd, role, peer); },
       .keepalive = net::keepalive_timing::of(options.keepalive),
-      .is_encrypted = (!keys->empty() || *credentials) && options.trust.tls != tls_mode::permissive,
+      .is_encrypted = (!keys.empty() || credentials) && options.trust.tls != tls_mode::permissive,
       .certificate_principal = certified,
       .trace_sample_ratio = options.tracing.sample_ratio,
       .memory = std::make_shared<runtime::budget>(options.max_memory_bytes),
   });
-  handler_log_ = clone_with_sink(call_logs, *shared->log);
+  handler_log_ = log->clone(log->name());
+  handler_log_->sinks().push_back(call_logs);
   telemetry = make_telemetry(options, *shared);
   router_ = std::make_unique<router::router_group>(*shared, make_router_options(options, *telemetry.spans));
   port = router_->call_channel();
   port->node_name = shared->name;
   port->inherited_metadata = options.inherited_metadata;
-  create_gossip(std::move(sockets->udp), std::move(*keys));
-  create_server(std::move(sockets->tcp));
-  if (*credentials)
-    certificate_watch_ =
-        std::make_unique<certificate_watch>(runtime_->loop(), *tls_, certificates, *policies_, *shared->log,
-                                            certificate_files_of(options.trust), **credentials);
+  create_gossip(std::move(sockets.udp), std::move(keys));
+  create_server(std::move(sockets.tcp));
+  if (credentials) certificate_watch_ = std::make_unique<certificate_watch>(*this, *tls_, *credentials);
   start_actors();
   if (options.role == node_role::member) host_admin_service();
   start_http(std::move(http));
@@ -235,11 +247,6 @@ void node_impl::host_admin_service() {
   if (hosted) return;
   (void)stop();
   throw start_error(hosted.error());
-}
-
-os::thread_pool::options node_impl::blocking_pool_options() {
-  return {.max_threads = options.server.max_blocking_threads,
-          .log_error = [this](const std::string& message) { shared->log->error(message); }};
 }
 
 node_impl::http_sockets node_impl::listen_for_http(const gateway_options& config) {
@@ -549,6 +556,23 @@ void node_impl::mark_ready() {
   gossip().set_mode(membership::mode::ready);
 }
 
+membership::gossip_actor::report node_impl::inspect_membership() {
+  return ask_actor<membership::gossip_actor::report>([this](auto respond) { gossip().inspect(respond); });
+}
+
+void node_impl::warn_about_unknown_services() {
+  std::set<std::string> configured, provided;
+  for (const auto& entry : options.hosting) configured.insert(entry.first);
+  for (const auto& entry : options.routing.services) configured.insert(entry.first);
+  if (configured.empty() || blocking_call_error()) return;
+  for (const auto& member : inspect_membership().members)
+    for (const auto& service : member.registration.services) provided.insert(service.name);
+  for (const auto& name : configured)
+    if (!provided.contains(name))
+      shared->log->warn("options are set for the service '{}', which no member of the cluster provides{}",
+                        name, did_you_mean(name, {provided.begin(), provided.end()}));
+}
+
 bool node_impl::is_on_actor_thread() const {
   return port->is_on_event_loop() || runtime::run_queue::current() != nullptr;
 }
@@ -692,12 +716,15 @@ void node_impl::stop_actors() {
     runner->request_exit();
     runner->wait_for_exit();
   }
-  wait_for_actor(
-      [this](auto on_done) { runtime_->loop().post([this, on_done] { policies_->stop(), on_done(); }); });
+  wait_for_actor([this](auto on_done) {
+    runtime_->loop().post([this, on_done] {
+      policies_->stop();
+      if (certificate_watch_) certificate_watch_->stop();
+      on_done();
+    });
+  });
   wait_for_actor([this](auto on_done) { gossip().stop(std::move(on_done)); });
   router().stop();
-  if (certificate_watch_)
-    wait_for_actor([this](auto on_done) { certificate_watch_->stop(std::move(on_done)); });
   server_ = nullptr;
   gossip_ = nullptr;
   router_ = nullptr;

@@ -51,6 +51,10 @@ class node_impl final : public managed_node {
     return static_cast<Extension&>(*extensions_.emplace_back(std::move(extension)));
   }
   void mark_ready();
+  /// Blocks until the gossip actor has responded.
+  membership::gossip_actor::report inspect_membership();
+  /// Logs each service that has options but that no member provides, because it may be misspelled.
+  void warn_about_unknown_services();
   /// Returns true if this thread is running an actor, so that blocking on another actor could deadlock.
   bool is_on_actor_thread() const;
   /// Returns an error if this thread cannot make a blocking call to the node's actors now.
@@ -61,6 +65,7 @@ class node_impl final : public managed_node {
   void set_store_id(const std::string& service, std::uint64_t id);
   /// Implements `node::system`.
   caf::actor_system& share_system();
+  /// An abrupt stop is like a killed process: it drains nothing, and does not notify the cluster.
   enum class stop_mode : bool { graceful, abrupt };
   /// Stops the node and blocks until it has stopped. Returns the number of requests that were still in flight
   /// when the drain timed out. Only the first call has an effect.
@@ -129,7 +134,6 @@ class node_impl final : public managed_node {
   /// Returns the interceptors of a hosted service, outermost first.
   result<std::vector<std::shared_ptr<server_interceptor>>> interceptors_of(
       const std::string& service, const service_config& config) const;
-  os::thread_pool::options blocking_pool_options();
   struct http_sockets {
     std::optional<net::listening_socket> calls, metrics;
   };

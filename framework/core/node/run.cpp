@@ -1,11 +1,13 @@
 // Implements `troupe::run`, the main function of a service: it parses the command line, starts the node,
 // calls the program's setup function, serves until a stop is requested, and shuts down gracefully.
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <csignal>
 #include <cstdio>
 #include <ctime>
 #include <exception>
+#include <future>
 #include <utility>
 
 #include <kj/common.h>
@@ -20,13 +22,14 @@
 #include "base/os/crash_handler.hpp"
 #include "base/os/fatal.hpp"
 #include "base/os/resource_limits.hpp"
-#include "base/os/resource_usage.hpp"
+#include "base/os/thread.hpp"
 #include "base/redaction.hpp"
+#include "node/config/environment.hpp"
+#include "node/config/otel_variables.hpp"
 #include "node/crash_report.hpp"
+#include "node/node_access.hpp"
 #include "node/node_impl.hpp"
-#include "node/shutdown_watchdog.hpp"
 #include "node/systemd_notifier.hpp"
-#include "node/unknown_services.hpp"
 
 namespace troupe {
 
@@ -93,15 +96,14 @@ void trim_heap() {
   if (os::resident_bytes() > 2 * ::mallinfo2().uordblks + min_excess_bytes) (void)::malloc_trim(0);
 }
 
-/// Blocks until a signal or a shutdown request arrives, or until `is_stopped` reports that the program has
-/// stopped the node itself. Meanwhile it feeds the systemd watchdog and trims the heap. It calls `on_settled`
-/// once, when the other members have had time to start.
-void wait_for_stop_request(const std::function<bool()>& is_stopped, systemd_notifier& notifier,
-                           const std::function<void()>& on_settled) {
+/// Blocks until a signal or a shutdown request arrives, or until the program has stopped the node itself.
+/// Meanwhile it feeds the systemd watchdog and trims the heap.
+void wait_for_stop_request(node_impl& running_node, systemd_notifier& notifier) {
   constexpr int trim_interval_seconds = 10, settling_seconds = 10;
-  for (int seconds = 1; !is_stopped(); ++seconds) {
+  for (int seconds = 1; !running_node.stopped(); ++seconds) {
     notifier.feed_watchdog();
-    if (seconds == settling_seconds) on_settled();
+    // By then, the other members have had time to start.
+    if (seconds == settling_seconds) running_node.warn_about_unknown_services();
     timespec deadline{};
     ::clock_gettime(CLOCK_MONOTONIC, &deadline);
     deadline.tv_sec += 1;
@@ -127,83 +129,106 @@ int report_error(const char* program, const std::string& message, int code) {
   return code;
 }
 
-/// Returns the first argument that looks like an option, without its value, or an empty string if there is
-/// none.
-std::string first_option_in(const std::vector<std::string>& arguments) {
-  for (const auto& argument : arguments)
-    if (argument.size() > 2 && argument.starts_with("--")) return without_option_value(argument);
-  return {};
+/// Exits the process if graceful shutdown takes too long. A thread that is stuck in user code cannot be
+/// interrupted, so exiting is the only way to stop it.
+class shutdown_watchdog {
+ public:
+  /// Starts the thread right away, because creating one may fail by the time of shutdown.
+  explicit shutdown_watchdog(duration timeout) {
+    const auto message = "shutdown did not finish within " + format_duration(timeout) +
+                         " (drain_timeout), so the process exits now; look for a handler, on_thread job or "
+                         "destructor that blocks";
+    const auto watch = [=, armed = armed_.get_future().share(), finished = finished_.get_future().share()] {
+      armed.wait();
+      if (finished.wait_for(timeout) == std::future_status::timeout) os::exit_with(message.c_str());
+    };
+    thread_ = os::start_thread("shutdown watchdog", watch);
+  }
+  ~shutdown_watchdog() {
+    finished_.set_value();
+    arm();
+    thread_.join();
+  }
+
+  /// The process exits with status 1 unless this object is destroyed within the timeout of the first call.
+  void arm() {
+    if (!std::exchange(is_armed_, true)) armed_.set_value();
+  }
+
+ private:
+  bool is_armed_ = false;
+  std::promise<void> armed_, finished_;
+  std::thread thread_;
+};
+
+/// Runs a node until it has stopped, and returns the exit code. Throws if the node or `setup` fails.
+int serve_until_stopped(const char* program, command_line parsed, const std::vector<std::string>& warnings,
+                        const std::function<void(node&)>& setup) {
+  // The last second is reserved for leaving the cluster.
+  const auto exit_timeout = std::max<duration>(parsed.options.drain_timeout, 2s);
+  parsed.options.drain_timeout = std::min(parsed.options.drain_timeout, exit_timeout - 1s);
+  shutdown_watchdog watchdog(exit_timeout);
+  node running_node(std::move(parsed.options));
+  KJ_DEFER(watchdog.arm());  // If `setup` throws, this still puts a time limit on the shutdown in ~node.
+  auto& impl = node_access(running_node).impl();
+  for (const auto& warning : warnings) impl.shared->log->warn(warning);
+  impl.arguments = parsed.arguments;
+  running_node.on_shutdown_request([](const std::string&) { ::sem_post(&stop_requested); });
+  systemd_notifier notifier(impl.gossip().make_poster());
+  setup(running_node);
+  if (!impl.port->is_in_this_process())
+    os::exit_with(
+        "a forked child returned from the setup function and exits because it cannot run its parent's "
+        "node; fork before troupe::run");
+  for (const auto& argument : parsed.arguments)
+    if (argument.size() > 2 && argument.starts_with("--") && !impl.arguments_read)
+      return report_error(
+          program, "unknown option '" + without_option_value(argument) + "' (--help lists the options)",
+          exit_usage);
+  handle_stop_signals();  // again, in case setup has replaced the handlers
+  next_signal_drains = true;
+  running_node.mark_ready();
+  if (wait_for_start_hooks(impl))
+    if (const auto notified = systemd_notifier::notify_ready(); !notified)
+      impl.shared->log->warn("{}; the service must be allowed to use that socket", notified.error().message);
+  wait_for_stop_request(impl, notifier);
+  watchdog.arm();
+  systemd_notifier::notify_stopping();
+  (void)running_node.stop();
+  return impl.membership_denied ? report_error(program, impl.stop_reason, exit_failed) : exit_ok;
+}
+
+int run_program(int argc, char** argv, program_options* program_opts, node_options defaults,
+                const std::function<void(node&)>& setup) {
+  const char* const program = argc > 0 ? argv[0] : "troupe";
+  const auto warnings = apply_otel_environment(defaults);
+  const auto parsed = read_command_line(argc, argv, defaults, program_opts);
+  if (!parsed) return report_error(program, parsed.error().message, exit_usage);
+  if (!parsed->help.empty()) return std::fputs(parsed->help.c_str(), stdout), exit_ok;
+  const os::crash_handler crash_reports(write_crash_report);
+  raise_descriptor_limit();
+  if (!parsed->options.gateway.listen.empty()) share_heap_in_small_container();
+  ::sem_init(&stop_requested, 0, 0);
+  main_pid = ::getpid();
+  std::signal(SIGPIPE, [](int) {});  // writing to a closed connection then fails with EPIPE
+  next_signal_drains = false;
+  handle_stop_signals();
+  KJ_DEFER(restore_stop_signals());
+  try {
+    return serve_until_stopped(program, *parsed, warnings, setup);
+  } catch (const std::exception& failure) {
+    return report_error(program, failure.what(), exit_failed);
+  }
 }
 
 }  // namespace
 
-class program_run {
- public:
-  program_run(int argc, char** argv, program_options* program_opts, node_options defaults)
-      : program_(argc > 0 ? argv[0] : "troupe"),
-        environment_warnings_(apply_otel_environment(defaults)),
-        command_line_(read_command_line(argc, argv, defaults, program_opts)) {}
-
-  int operator()(const std::function<void(node&)>& setup) {
-    if (!command_line_) return report_error(program_, command_line_.error().message, exit_usage);
-    if (!command_line_->help.empty()) return std::fputs(command_line_->help.c_str(), stdout), exit_ok;
-    const os::crash_handler crash_reports(write_crash_report);
-    raise_descriptor_limit();
-    if (!command_line_->options.gateway.listen.empty()) share_heap_in_small_container();
-    ::sem_init(&stop_requested, 0, 0);
-    main_pid = ::getpid();
-    std::signal(SIGPIPE, [](int) {});  // writing to a closed connection then fails with EPIPE
-    next_signal_drains = false;
-    handle_stop_signals();
-    KJ_DEFER(restore_stop_signals());
-    try {
-      shutdown_watchdog watchdog(command_line_->options.drain_timeout);
-      auto options = command_line_->options;
-      options.drain_timeout = shutdown_watchdog::request_time_for(options.drain_timeout);
-      node running_node(std::move(options));
-      KJ_DEFER(watchdog.arm());  // If `setup` throws, this still puts a time limit on the shutdown in ~node.
-      for (const auto& warning : environment_warnings_) running_node.impl_->shared->log->warn(warning);
-      running_node.impl_->arguments = command_line_->arguments;
-      running_node.on_shutdown_request([](const std::string&) { ::sem_post(&stop_requested); });
-      systemd_notifier notifier(running_node.impl_->gossip().make_poster());
-      setup(running_node);
-      if (!running_node.impl_->port->is_in_this_process())
-        os::exit_with(
-            "a forked child returned from the setup function and exits because it cannot run its parent's "
-            "node; fork before troupe::run");
-      if (const auto unknown_option = first_option_in(command_line_->arguments);
-          !unknown_option.empty() && !running_node.impl_->arguments_read)
-        return report_error(program_, "unknown option '" + unknown_option + "' (--help lists the options)",
-                            exit_usage);
-      handle_stop_signals();  // again, in case setup has replaced the handlers
-      next_signal_drains = true;
-      running_node.mark_ready();
-      if (wait_for_start_hooks(*running_node.impl_))
-        if (const auto notified = systemd_notifier::notify_ready(); !notified)
-          running_node.impl_->shared->log->warn("{}; the service must be allowed to use that socket",
-                                                notified.error().message);
-      wait_for_stop_request([&running_node] { return running_node.impl_->stopped(); }, notifier,
-                            [&] { warn_about_unknown_services(running_node); });
-      watchdog.arm();
-      systemd_notifier::notify_stopping();
-      (void)running_node.stop();
-      return running_node.impl_->membership_denied
-                 ? report_error(program_, running_node.impl_->stop_reason, exit_failed)
-                 : exit_ok;
-    } catch (const std::exception& failure) {
-      return report_error(program_, failure.what(), exit_failed);
-    }
-  }
-
- private:
-  const char* program_;
-  // Declared before `command_line_`, because reading the environment changes the defaults.
-  std::vector<std::string> environment_warnings_;
-  result<command_line> command_line_;
-};
+std::vector<std::string> apply_otel_environment(node_options& options) {
+  return apply_otel_variables(options, getenv_or_empty, start_monitoring != nullptr);
+}
 
 int run(int argc, char** argv, const node_options& defaults, const std::function<void(node&)>& setup) {
-  return program_run(argc, argv, nullptr, defaults)(setup);
+  return run_program(argc, argv, nullptr, defaults, setup);
 }
 
 int run(int argc, char** argv, const std::function<void(node&)>& setup) {
@@ -212,7 +237,7 @@ int run(int argc, char** argv, const std::function<void(node&)>& setup) {
 
 int run(int argc, char** argv, program_options& program, const node_options& defaults,
         const std::function<void(node&)>& setup) {
-  return program_run(argc, argv, &program, defaults)(setup);
+  return run_program(argc, argv, &program, defaults, setup);
 }
 
 int run(int argc, char** argv, program_options& program, const std::function<void(node&)>& setup) {

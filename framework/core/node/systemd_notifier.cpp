@@ -2,35 +2,28 @@
 
 #include <cerrno>
 #include <cstddef>
-#include <cstdlib>
 #include <cstring>
 #include <string>
 #include <string_view>
 #include <utility>
 
-#include <kj/common.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "net/socket.hpp"
+#include "node/config/environment.hpp"
 
 namespace troupe {
 
 namespace {
 
-std::string_view environment_variable(const char* name) {
-  const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): Troupe never sets one
-  return value != nullptr ? value : "";
-}
-
 /// Sends one datagram to NOTIFY_SOCKET, if that is set.
 result<void> send_notification(std::string_view message) {
-  const auto path = environment_variable("NOTIFY_SOCKET");
+  const auto path = getenv_or_empty("NOTIFY_SOCKET");
   if (path.empty()) return {};
-  const auto failure = [path](const std::string& cause) {
-    return error{code::unavailable,
-                 "cannot notify systemd at NOTIFY_SOCKET=" + std::string(path) + ": " + cause};
+  const auto failure = [&path](const std::string& cause) {
+    return error{code::unavailable, "cannot notify systemd at NOTIFY_SOCKET=" + path + ": " + cause};
   };
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
@@ -40,9 +33,8 @@ result<void> send_notification(std::string_view message) {
   if (path.starts_with('@')) address.sun_path[0] = '\0';  // the abstract namespace
   const int fd = ::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return failure(net::describe_errno(errno));
-  KJ_DEFER(::close(fd));
-  const timeval timeout{.tv_sec = 1,
-                        .tv_usec = 0};  // a receiver whose queue is full must not block the shutdown
+  const net::owned_fd owner(fd);
+  const timeval timeout{.tv_sec = 1};  // a receiver whose queue is full must not block the shutdown
   ::setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
   if (::sendto(fd, message.data(), message.size(), MSG_NOSIGNAL, reinterpret_cast<const sockaddr*>(&address),
                static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size())) < 0)
@@ -51,8 +43,8 @@ result<void> send_notification(std::string_view message) {
 }
 
 bool is_watchdog_enabled() {
-  const auto pid = environment_variable("WATCHDOG_PID");
-  return !environment_variable("WATCHDOG_USEC").empty() && (pid.empty() || pid == std::to_string(::getpid()));
+  const auto pid = getenv_or_empty("WATCHDOG_PID");
+  return !getenv_or_empty("WATCHDOG_USEC").empty() && (pid.empty() || pid == std::to_string(::getpid()));
 }
 
 }  // namespace

@@ -9,7 +9,7 @@
 #include "actors/rate_limited_logger.hpp"
 #include "api/background_tasks.hpp"
 #include "api/handler_host.hpp"
-#include "api/node_telemetry.hpp"
+#include "api/tracer.hpp"
 
 namespace troupe {
 
@@ -36,7 +36,6 @@ class task_runner final : public runtime::pinned_actor,
   background_tasks& background() override { return *tasks_; }
   spdlog::logger& log() override { return *log_; }
   const node_telemetry& telemetry() const override { return telemetry_; }
-  bool is_read_only(const server::incoming_request&) const override { return false; }
 
   const std::shared_ptr<runtime::run_queue> queue_;
   const std::shared_ptr<router::channel> channel_;

@@ -40,6 +40,19 @@ TEST_CASE("an idle client opens no connections") {
   }));
 }
 
+TEST_CASE("a node that is its own seed does not start while another seed checks its wrong address") {
+  std::string log;
+  (void)testing::simulate(1, [&](testing::simulation& cluster) {
+    cluster.add("seed", 2, host_nothing);
+    cluster.options.advertise = to_string(cluster[1].address());
+    cluster.freeze(1);
+    CHECK_THROWS(cluster.add("misplaced", 1, host_nothing));  // The other nodes never discover it.
+    log = cluster.log("misplaced-1");
+  });
+  CHECK(log.find("cannot connect to this node") != std::string::npos);
+  CHECK(log.find("has started") == std::string::npos);
+}
+
 TEST_CASE("a client drops the members of a cluster that was replaced at once") {
   CHECK(testing::simulate(10, [](testing::simulation& cluster) {
     for (const auto index : cluster.add("old", 3, host_nothing)) cluster.kill(index);

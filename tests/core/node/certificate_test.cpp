@@ -256,7 +256,7 @@ TEST_CASE("a client cannot keep a node from joining by reporting that its name h
   const auto root = make_root();
   const node server(pki.options("n0", pki.issue(root, node_named("n0"))));
   const principal web{"lab", "client", "web"};
-  test::raw_peer client(server.address(), security::read_credentials_file(pki.issue(root, web)).value());
+  test::raw_peer client(server.address(), security::read_credentials({pki.issue(root, web)}).value());
   client.handshake(
       {.cluster = "lab", .from = {wire::observer_id_of("lab", "web", &web), {1}}, .name = "web"});
   membership::sync_message ban{.kind = membership::sync_kind::open, .log2_buckets = 4};
@@ -272,8 +272,7 @@ TEST_CASE("a certificate does not let a peer impersonate another node or forge m
   const auto root = make_root();
   node server(pki.options("n0", pki.issue(root, node_named("n0"))));
   const auto connect_as = [&](const principal& subject) {
-    return test::raw_peer(server.address(),
-                          security::read_credentials_file(pki.issue(root, subject)).value());
+    return test::raw_peer(server.address(), security::read_credentials({pki.issue(root, subject)}).value());
   };
   const auto victim = node_id_of("lab", "n0");
   {
@@ -373,7 +372,7 @@ TEST_CASE("a node that lacks the primary cluster key is neither listed nor ready
   CHECK_THROWS_WITH_AS(node::join(lab::address_of(seed), options),
                        doctest::Contains("the current keyring file"), start_error);
 
-  options.listen = to_string(net::listen_on(*parse_endpoint("127.0.0.1:0"))->bound);
+  options.listen = to_string(net::listen_on(*parse_endpoint("127.0.0.1:0")).value().bound);
   options.join = {lab::address_of(seed), options.listen};
   const node self_seeded(options);
   std::this_thread::sleep_for(1s);  // The node counts as joined only after it has checked its name.

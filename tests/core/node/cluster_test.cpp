@@ -409,7 +409,7 @@ TEST_CASE("a node uses a custom balancing policy until it is replaced") {
   std::atomic<bool> is_destroyed{false};
   REQUIRE(
       cluster.caller->set_policy<lab::Bench>([&] { return std::make_unique<last_by_name>(is_destroyed); }));
-  CHECK(cluster.caller->explain("lab.Bench")->policy == "last_by_name");
+  CHECK(cluster.caller->explain("lab.Bench").value().policy == "last_by_name");
   CHECK_FALSE(cluster.caller->set_policy<lab::Bench>(nullptr));
   CHECK_FALSE(cluster.caller->set_policy<lab::Bench>([] { return nullptr; }));
   for (int i = 0; i < 10; ++i) {

@@ -197,10 +197,10 @@ TEST_CASE("a node fails to start if its keyring or cluster key is missing or inv
   options.cluster_key = security::key::generate().to_text();
   options.keyring = files.path_for("n3");
   std::remove(options.keyring.c_str());
-  const auto id = security::key::parse(options.cluster_key)->id();
+  const auto id = security::key::parse(options.cluster_key).value().id();
   { const node first(options); }
-  CHECK(security::read_keyring_file(options.keyring)->primary()->id == id);
+  CHECK(security::read_keyring_file(options.keyring).value().primary()->id == id);
   options.cluster_key = security::key::generate().to_text();
   { const node second(options); }
-  CHECK(security::read_keyring_file(options.keyring)->primary()->id == id);
+  CHECK(security::read_keyring_file(options.keyring).value().primary()->id == id);
 }

@@ -37,7 +37,7 @@ struct certified_cluster {
   policy_revision signed_by(const principal& signer, std::uint64_t version, const std::string& ca) const {
     policy_revision revision{"lab.Bench", version, runtime::wall_micros(), short_name(signer), rate_limit};
     revision.signature = security::sign(signed_bytes_of(revision),
-                                        security::read_credentials_file(pki.issue(ca, signer)).value());
+                                        security::read_credentials({pki.issue(ca, signer)}).value());
     return revision;
   }
 

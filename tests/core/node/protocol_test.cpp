@@ -60,6 +60,9 @@ TEST_CASE("nodes exchange calls, chunked messages and load queries without a pro
 
 TEST_CASE("a caller uses redirects, load queries and sync pings whichever features a replica has") {
   node caller(lab::options_of("caller"));
+  // A node that knows no other member ignores gossip about them.
+  const auto companion = node::join(to_string(caller.address()), lab::options_of("companion"));
+  REQUIRE(eventually([&] { return caller.members().size() == 2; }));
   const fake_replica full("full", feature_set::all());
   const fake_replica plain("plain", feature_set{});
   for (const auto* replica : {&full, &plain}) replica->announce_to(caller);

@@ -72,7 +72,7 @@ std::string cluster_name_from_ca(const std::string& ca_pem, const std::string& f
 /// Throws `command_error` if `file` exists and is not a certificate for `identity`. This allows renewing a
 /// certificate in place, but protects every other file.
 void check_safe_to_overwrite(const std::string& file, const principal& identity) {
-  const auto existing = security::read_credentials_file(file);
+  const auto existing = security::read_credentials({file});
   if (existing ? existing->subject == identity : existing.error().code == code::not_found) return;
   throw command_error(exit_failed, "will not overwrite " + file + ": " +
                                        (existing ? "it is the certificate of " + to_string(existing->subject)
@@ -120,7 +120,7 @@ void show_certificates(const common_options& common, const certs_options& option
     const auto loaded =
         file == common.certificate
             ? security::read_credentials({file, common.certificate_key, common.certificate_authority})
-            : security::read_credentials_file(file);
+            : security::read_credentials({file});
     if (!loaded && loaded.error().code == code::failed_precondition) {
       output.add_row({file, {"certificate authority", color::dim}, "", "", ""});
       continue;

@@ -91,7 +91,12 @@ void show_node_policies(const common_options& common, const policy_options& opti
 service_options parse_policy_overrides(const policy_options& options) {
   auto text = options.service + ":policy=" + options.name;
   for (const auto& weight : options.weights) text += ",weights." + weight;
-  return value_or_throw(router::parse_service_options(text), exit_usage).options;
+  const auto line = value_or_throw(router::parse_service_line(text), exit_usage);
+  service_options overrides;
+  for (const auto& [name, value] : line.settings)
+    if (const auto status = overrides.set(name, value); !status)
+      throw command_error(exit_usage, "service " + line.service + ": " + status.error().message);
+  return overrides;
 }
 
 void run_policy(const common_options& common, const policy_options& options) {

@@ -57,8 +57,8 @@ std::string reserved_option_message(std::string_view option) {
          "and addresses";
 }
 
-void append_flag(const toml_setting& setting, std::vector<std::string>& arguments) {
-  // An empty value must be an argument of its own, because "--name=" would consume the next argument.
+void append_flag(const option_assignment& setting, std::vector<std::string>& arguments) {
+  // An empty value must be an argument of its own, because "--name=" is rejected.
   if (setting.value.empty())
     arguments.insert(arguments.end(), {"--" + setting.name, ""});
   else
@@ -95,12 +95,17 @@ class reader {
   explicit reader(fs::path file) : file_(std::move(file)) {}
 
   result<cluster_file> read() const {
-    toml::table root;
     try {
-      root = parse_toml_file(file_.string());
-    } catch (const toml::parse_error& parse_error) {
-      return make_error(parse_error.source(), describe_syntax_error(parse_error));
+      return read_root(parse_toml_file(file_.string()));
+    } catch (const toml::parse_error& failure) {
+      return make_error(failure.source(), describe_syntax_error(failure));
+    } catch (const toml_error& failure) {
+      return make_error(failure.location, failure.message);
     }
+  }
+
+ private:
+  result<cluster_file> read_root(const toml::table& root) const {
     if (const auto checked = check_keys(root, top_level_keys()); !checked) return checked.error();
     cluster_file cluster;
     if (const auto status = read_cluster(root, cluster); !status) return status.error();
@@ -133,7 +138,6 @@ class reader {
     return cluster;
   }
 
- private:
   error make_error(const toml::source_region& location, const std::string& message) const {
     std::ostringstream text;
     text << file_.string();
@@ -252,16 +256,10 @@ class reader {
   /// command-line flags for every node.
   result<void> read_options(const toml::table& root, node_options& options,
                             std::vector<std::string>& arguments) const {
-    std::vector<toml_setting> settings;
-    if (const auto problem = read_option_tables(root, option_tables(), settings))
-      return make_error(problem->location, problem->message);
-    for (const auto& setting : settings) {
+    for (const auto& setting : read_option_tables(root, option_tables())) {
       if (is_per_node_option(setting.name))
-        return make_error(setting.location, reserved_option_message(setting.name));
-      if (const auto status =
-              apply_assignments({{setting.name, setting.value, "", setting.name, ""}}, options);
-          !status)
-        return make_error(setting.location, status.error().message);
+        return {code::invalid_argument, setting.location + reserved_option_message(setting.name)};
+      if (auto status = apply_assignments({setting}, options); !status) return status;
       append_flag(setting, arguments);
     }
     return {};
@@ -269,31 +267,21 @@ class reader {
 
   /// Appends the options in the table [program] to `arguments`. Only the programs can validate them.
   result<void> read_program_options(const toml::table& root, std::vector<std::string>& arguments) const {
-    std::vector<toml_setting> settings;
-    if (const auto* table = root.get("program"))
-      if (const auto problem = read_program_table(*table, nullptr, settings))
-        return make_error(problem->location, problem->message);
-    for (const auto& setting : settings) {
+    for (const auto& setting : read_program_table(root, nullptr)) {
       if (find_option(setting.name) != nullptr)
-        return make_error(setting.location, "'" + setting.name + "' is a node option; move it to [options]");
+        return {code::invalid_argument,
+                setting.location + "'" + setting.name + "' is a node option; move it to [options]"};
       append_flag(setting, arguments);
     }
     return {};
   }
 
   result<void> read_services(const toml::table& root, node_options& options, cluster_file& cluster) const {
-    std::vector<toml_setting> settings;
-    const auto* tables = root.get("service");
-    if (tables == nullptr) return {};
-    if (const auto problem = read_service_tables(*tables, settings))
-      return make_error(problem->location, problem->message);
     std::string service;
-    for (const auto& setting : settings) {
-      if (const auto status = set_service_option(options, setting.service, setting.name, setting.value);
-          !status)
-        return make_error(setting.location, status.error().message);
+    for (const auto& setting : read_service_tables(root)) {
+      if (auto status = apply_assignments({setting}, options); !status) return status;
       if (const auto valid = router::options{options.routing}.validate(); !valid)
-        return make_error(setting.location, valid.error().message);
+        return {code::invalid_argument, setting.location + valid.error().message};
       if (service != setting.service)
         cluster.services.push_back(setting.service + ":");
       else

@@ -129,20 +129,13 @@ void find_disagreements(const cluster_history& history, std::vector<problem>& pr
 
 }  // namespace
 
-std::vector<problem> find_problems(const cluster_history& history) {
-  std::vector<problem> problems;
-  find_node_problems(history, problems);
-  find_service_problems(history, problems);
-  find_gateway_problems(history, problems);
-  return problems;
-}
-
 bool is_down(const node_history& node) {
   return node.member.state == membership::state::dead || node.member.state == membership::state::suspect ||
          is_unreachable(node);
 }
 
-void find_node_problems(const cluster_history& history, std::vector<problem>& problems) {
+std::vector<problem> find_problems(const cluster_history& history) {
+  std::vector<problem> problems;
   find_isolation(history, problems);
   find_refused_polls(history, problems);
   find_disagreements(history, problems);
@@ -154,6 +147,9 @@ void find_node_problems(const cluster_history& history, std::vector<problem>& pr
     if (node.status)
       find_expiring_certificate(name, *node.status, history.now() - node.responded_at, problems);
   }
+  find_service_problems(history, problems);
+  find_gateway_problems(history, problems);
+  return problems;
 }
 
 }  // namespace troupe::dashboard

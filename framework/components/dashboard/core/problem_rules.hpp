@@ -16,8 +16,6 @@ inline constexpr double warning_error_share = .01, critical_error_share = .05;
 
 /// Returns the problems that the cluster has now.
 std::vector<problem> find_problems(const cluster_history& history);
-/// Appends the problems that concern a whole node, or the gateway's view of the nodes.
-void find_node_problems(const cluster_history& history, std::vector<problem>& problems);
 /// Appends the problems that concern a service or one of its replicas.
 void find_service_problems(const cluster_history& history, std::vector<problem>& problems);
 /// Appends the problems of the requests and connections that gateways reject.

@@ -10,7 +10,7 @@ import {createScoreBar, describeInput, describeMetric, explainTerm, formatProduc
 const methodKey = (interfaceId, ordinal) => `${interfaceId}:${ordinal}`;
 const anyMethod = methodKey(0, 65535);
 
-/// The built-in policies. Keep this list in sync with framework/core/balancing/policies.def.
+/// The built-in policies. Keep this list in sync with framework/core/balancing/policy_kind.hpp.
 const policyDescriptions = {
   dynamic_score: "Picks the replica with the lowest score.",
   by_load: "Picks the replica with the lowest load relative to its capacity.",

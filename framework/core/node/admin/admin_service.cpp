@@ -17,7 +17,6 @@
 #include "base/escape.hpp"
 #include "base/glob.hpp"
 #include "base/os/resource_limits.hpp"
-#include "base/os/resource_usage.hpp"
 #include "base/os/thread.hpp"
 #include "net/network_fault_injector.hpp"
 #include "node/admin/policy_manager.hpp"
@@ -35,6 +34,18 @@ using wire::text_of;
 constexpr std::uint32_t max_calls = 1000;  // The maximum number of calls in one `calls` response.
 constexpr auto watch_poll_interval = std::chrono::milliseconds(100);
 
+auto await_members(managed_node& node) {
+  return await_callback<membership::gossip_actor::report>([&](auto done) { node.gossip().inspect(done); });
+}
+auto await_events(managed_node& node, std::uint64_t after) {
+  return await_callback<membership::gossip_actor::event_page>(
+      [&node, after](auto done) { node.gossip().history(after, done); });
+}
+auto await_calls(managed_node& node, const auto& select) {
+  return await_callback<std::vector<router::recent_call>>(
+      [&](auto done) { node.router().list_calls(select, done); });
+}
+
 duration fault_delay(std::uint64_t micros) {
   return std::chrono::microseconds(std::min(micros, to_micros(1min)));
 }
@@ -48,39 +59,26 @@ std::string describe_fault(const std::string& service, const admission::injected
   return "injected a fault (" + effects.substr(2) + ") into " + service;
 }
 
-void write_certificates(admin::NodeStatus::Builder status, const certificate_table& table) {
-  const auto certificates = table.list();
+void write_certificate(admin::NodeStatus::Certificate::Builder builder,
+                       const std::pair<std::string, security::validity_period>& entry) {
   const auto now = static_cast<std::int64_t>(runtime::wall_seconds());
-  auto list = status.initCertificates(static_cast<capnp::uint>(certificates.size()));
-  capnp::uint index = 0;
-  for (const auto& [option, validity] : certificates) {
-    auto builder = list[index++];
-    builder.setOption(option);
-    builder.setSecondsLeft(validity.not_after - now);
-    builder.setNeedsRenewal(validity.needs_renewal(now));
-  }
+  builder.setOption(entry.first);
+  builder.setSecondsLeft(entry.second.not_after - now);
+  builder.setNeedsRenewal(entry.second.needs_renewal(now));
 }
 
-void write_actions(admin::NodeStatus::Builder status, const std::vector<operator_action>& actions) {
-  auto list = status.initActions(static_cast<capnp::uint>(actions.size()));
-  for (capnp::uint i = 0; i < list.size(); ++i) {
-    list[i].setNumber(actions[i].number);
-    list[i].setAgoMicros(to_micros(runtime::now() - actions[i].time));
-    list[i].setService(actions[i].service);
-    list[i].setDescription(actions[i].description);
-  }
+void write_action(admin::NodeStatus::Action::Builder builder, const operator_action& action) {
+  builder.setNumber(action.number);
+  builder.setAgoMicros(to_micros(runtime::now() - action.time));
+  builder.setService(action.service);
+  builder.setDescription(action.description);
 }
 
-void write_disagreements(admin::NodeStatus::Builder status, const disagreement_table& table) {
-  const auto disagreements = table.list();
-  auto list = status.initDisagreements(static_cast<capnp::uint>(disagreements.size()));
-  capnp::uint index = 0;
-  for (const auto& [subject, description] : disagreements) {
-    auto builder = list[index++];
-    builder.setService(subject.first);
-    builder.setTopic(subject.second);
-    builder.setDescription(description);
-  }
+void write_disagreement(admin::NodeStatus::Disagreement::Builder builder,
+                        const std::pair<disagreement_table::subject, std::string>& entry) {
+  builder.setService(entry.first.first);
+  builder.setTopic(entry.first.second);
+  builder.setDescription(entry.second);
 }
 
 }  // namespace
@@ -100,16 +98,14 @@ task<> admin_service::node(context&, NodeParams::Reader, NodeResults::Builder re
 }
 
 task<> admin_service::members(context&, MembersParams::Reader, MembersResults::Builder results) {
-  const auto report = co_await await_callback<membership::gossip_actor::report>(
-      [this](auto on_result) { node_.gossip().inspect(std::move(on_result)); });
-  auto list = results.initMembers(static_cast<capnp::uint>(report.members.size()));
-  const auto now = runtime::now();
-  for (capnp::uint i = 0; i < list.size(); ++i) write_member(list[i], report.members[i], report.members, now);
+  const auto report = co_await await_members(node_);
+  auto list = results.initMembers(count_of(report.members));
+  write_list(list, report.members, write_member, report.members, runtime::now());
   for (auto member : list)
     if (member.getId() == node_.shared->self.node().value)
       for (auto unready : member.getUnreadyServices())
         unready.setReason(node_.health.get(unready.getName().cStr()).status.reason);
-  auto seeds = results.initSeeds(static_cast<capnp::uint>(report.seed_failures.size()));
+  auto seeds = results.initSeeds(count_of(report.seed_failures));
   capnp::uint index = 0;
   for (const auto& [address, failure] : report.seed_failures) {
     auto builder = seeds[index++];
@@ -126,7 +122,7 @@ task<> admin_service::services(context& ctx, ServicesParams::Reader, ServicesRes
   const bool is_operator =
       caller != nullptr ? caller->kind == principal_kind::human_operator : ctx.forwarded_by().empty();
   const auto& hosted = reports.front().services;
-  write_services(results.initServices(static_cast<capnp::uint>(hosted.size())), hosted,
+  write_services(results.initServices(count_of(hosted)), hosted,
                  is_operator ? store_error::shown : store_error::hidden);
 }
 
@@ -140,7 +136,7 @@ task<> admin_service::describe(context& ctx, DescribeParams::Reader params,
   const auto schemas = reflection::schema_nodes(schema);
   results.setInterfaceId(interface->id);
   results.setDigest(reflection::schema_digest(schema));
-  auto nodes = results.initNodes(static_cast<capnp::uint>(schemas.size()));
+  auto nodes = results.initNodes(count_of(schemas));
   for (capnp::uint i = 0; i < nodes.size(); ++i) nodes.setWithCaveats(i, schemas[i].getProto());
 }
 
@@ -179,13 +175,10 @@ task<> admin_service::calls(context&, CallsParams::Reader params, CallsResults::
   const auto select_calls = [filter, limit](const router::recent_calls& history) {
     return history.list(filter, limit);
   };
-  auto recent =
-      co_await await_callback<std::vector<router::recent_call>>([this, select_calls](auto on_result) {
-        node_.router().list_calls(select_calls, std::move(on_result));
-      });
+  auto recent = co_await await_calls(node_, select_calls);
   std::ranges::reverse(recent);
   if (recent.size() > limit) recent.resize(limit);
-  write_calls(results.initCalls(static_cast<capnp::uint>(recent.size())), recent);
+  write_list(results.initCalls(count_of(recent)), recent, write_call, node_.shared->self, runtime::now());
 }
 
 task<> admin_service::trace(context& ctx, TraceParams::Reader params, TraceResults::Builder results) {
@@ -197,30 +190,15 @@ task<> admin_service::trace(context& ctx, TraceParams::Reader params, TraceResul
   const auto select_calls = [trace_id](const router::recent_calls& history) {
     return history.find_by_trace(*trace_id);
   };
-  const auto recent =
-      co_await await_callback<std::vector<router::recent_call>>([this, select_calls](auto on_result) {
-        node_.router().list_calls(select_calls, std::move(on_result));
-      });
-  write_calls(results.initCalls(static_cast<capnp::uint>(recent.size())), recent);
+  const auto recent = co_await await_calls(node_, select_calls);
+  write_list(results.initCalls(count_of(recent)), recent, write_call, node_.shared->self, runtime::now());
   const auto lines = node_.call_logs->find_by_trace(*trace_id);
-  auto list = results.initLogLines(static_cast<capnp::uint>(lines.size()));
-  for (capnp::uint i = 0; i < list.size(); ++i) write_log_line(list[i], lines[i]);
-}
-
-void admin_service::write_calls(capnp::List<admin::RecentCall>::Builder list,
-                                const std::vector<router::recent_call>& recent) const {
-  const auto now = runtime::now();
-  for (capnp::uint i = 0; i < list.size(); ++i) write_call(list[i], recent[i], node_.shared->self, now);
+  write_list(results.initLogLines(count_of(lines)), lines, write_log_line);
 }
 
 task<> admin_service::events(context&, EventsParams::Reader params, EventsResults::Builder results) {
-  const auto history = co_await await_callback<membership::gossip_actor::event_page>(
-      [this, after = params.getAfter()](auto on_result) {
-        node_.gossip().history(after, std::move(on_result));
-      });
-  auto list = results.initEvents(static_cast<capnp::uint>(history.events.size()));
-  const auto now = runtime::now();
-  for (capnp::uint i = 0; i < list.size(); ++i) write_event(list[i], history.events[i], now);
+  const auto history = co_await await_events(node_, params.getAfter());
+  write_list(results.initEvents(count_of(history.events)), history.events, write_event, runtime::now());
   results.setLast(history.last_sequence);
 }
 
@@ -233,8 +211,7 @@ task<> admin_service::watch(context& ctx, WatchParams::Reader, WatchResults::Bui
   auto streams = watch_streams_by_caller_[ctx.caller()].lock();
   if (!streams) watch_streams_by_caller_[ctx.caller()] = streams = std::make_shared<const bool>();
   for (std::uint64_t last = 0; !ctx.cancelled();) {
-    const auto history = co_await await_callback<membership::gossip_actor::event_page>(
-        [this, last](auto on_result) { node_.gossip().history(last, std::move(on_result)); });
+    const auto history = co_await await_events(node_, last);
     for (const auto& event : history.events) {
       co_await events.send(
           [&](admin::MemberEvent::Builder builder) { write_event(builder, event, runtime::now()); });
@@ -264,7 +241,7 @@ task<> admin_service::keyring(context&, KeyringParams::Reader, KeyringResults::B
   results.setEncrypted(!report.keys.empty());
   results.setFile(report.path);
   results.setError(report.write_error);
-  auto list = results.initKeys(static_cast<capnp::uint>(report.keys.size()));
+  auto list = results.initKeys(count_of(report.keys));
   for (capnp::uint i = 0; i < list.size(); ++i) {
     const auto& key = report.keys[i];
     list[i].setId(security::to_string(key.id));
@@ -306,8 +283,7 @@ task<> admin_service::updateKeyring(context& ctx, UpdateKeyringParams::Reader pa
 }
 
 task<> admin_service::connections(context&, ConnectionsParams::Reader, ConnectionsResults::Builder results) {
-  auto snapshot = co_await await_callback<node_snapshot>(
-      [this](auto on_result) { take_snapshot(node_, std::move(on_result)); });
+  auto snapshot = co_await await_callback<node_snapshot>(std::bind_front(take_snapshot, std::ref(node_)));
   write_connections(results, snapshot);
   // Only the node's own counters are needed.
   for (auto& server : snapshot.servers) server.services.clear();
@@ -353,8 +329,7 @@ task<> admin_service::networkFault(context& ctx, NetworkFaultParams::Reader para
     engine.post_to_each_loop([pattern](net::event_loop& loop) { loop.faults().clear(pattern); });
     co_return node_.actions.record("", "cleared a network fault");
   }
-  auto report = co_await await_callback<membership::gossip_actor::report>(
-      [this](auto on_result) { node_.gossip().inspect(std::move(on_result)); });
+  auto report = co_await await_members(node_);
   std::erase_if(report.members, [&](const auto& member) {
     return member.name == node_.shared->name || !glob_matches(pattern, member.name);
   });
@@ -362,7 +337,7 @@ task<> admin_service::networkFault(context& ctx, NetworkFaultParams::Reader para
     co_return ctx.fail(code::not_found, "node " + node_.shared->name +
                                             " knows no other member whose name matches '" + pattern +
                                             "'; list the members with troupe members");
-  auto list = results.initMembers(static_cast<capnp::uint>(report.members.size()));
+  auto list = results.initMembers(count_of(report.members));
   for (capnp::uint i = 0; i < list.size(); ++i) {
     engine.post_to_each_loop([member = report.members[i], fault](net::event_loop& loop) {
       loop.faults().set(member.name, member.address, fault);
@@ -399,8 +374,7 @@ void admin_service::write_services(capnp::List<admin::ServiceInfo>::Builder list
 
 task<> admin_service::status(context&, StatusParams::Reader, StatusResults::Builder results) {
   const auto guard = co_await status_mutex_.lock();
-  auto taken = co_await await_callback<node_snapshot>(
-      [this](auto on_result) { take_snapshot(node_, std::move(on_result)); });
+  auto taken = co_await await_callback<node_snapshot>(std::bind_front(take_snapshot, std::ref(node_)));
   auto build = [this, snapshot = std::move(taken)] {
     auto message = std::make_unique<capnp::MallocMessageBuilder>();
     write_status(message->initRoot<admin::NodeStatus>(), snapshot);
@@ -428,11 +402,14 @@ void admin_service::write_status(admin::NodeStatus::Builder builder, const node_
   builder.setResidentBytes(os::resident_bytes());
   builder.setMemoryLimitBytes(resource_limits_->second);
   builder.setEventLoopLagMicros(to_micros(snapshot.gossip.loop_lag));
-  write_certificates(builder, node_.certificates);
-  write_disagreements(builder, node_.disagreements);
-  write_actions(builder, node_.actions.list());
+  const auto certificates = node_.certificates.list();
+  write_list(builder.initCertificates(count_of(certificates)), certificates, write_certificate);
+  const auto disagreements = node_.disagreements.list();
+  write_list(builder.initDisagreements(count_of(disagreements)), disagreements, write_disagreement);
+  const auto actions = node_.actions.list();
+  write_list(builder.initActions(count_of(actions)), actions, write_action);
   const auto& hosted = snapshot.servers.front().services;
-  write_services(builder.initServices(static_cast<capnp::uint>(hosted.size())), hosted, store_error::hidden);
+  write_services(builder.initServices(count_of(hosted)), hosted, store_error::hidden);
   write_metrics(builder, build_metrics(snapshot, node_));
 }
 
@@ -444,8 +421,7 @@ task<> admin_service::trafficPolicies(context&, TrafficPoliciesParams::Reader pa
       [this, service = text_of(params.getService())](auto on_result) {
         node_.policies().list(service, std::move(on_result));
       });
-  auto list = results.initRevisions(static_cast<capnp::uint>(report.revisions.size()));
-  for (capnp::uint i = 0; i < list.size(); ++i) write_revision(list[i], report.revisions[i]);
+  write_list(results.initRevisions(count_of(report.revisions)), report.revisions, write_revision);
   if (report.in_effect) write_revision(results.initInEffect(1)[0], *report.in_effect);
   results.setIsSaving(report.is_saving);
   results.setIsSaved(report.is_saved);

@@ -65,8 +65,6 @@ class admin_service final : public admin::AdminService {
                       const std::vector<server::service_report>& hosted, store_error detail) const;
   /// Runs on `status_thread_`.
   void write_status(admin::NodeStatus::Builder builder, const node_snapshot& snapshot);
-  void write_calls(capnp::List<admin::RecentCall>::Builder list,
-                   const std::vector<router::recent_call>& recent) const;
   void audit(context& ctx, std::string_view method, const std::string& target = {}) const {
     write_audit_line(*node_.shared->log, ctx, descriptor().service, method, target);
   }

@@ -15,7 +15,7 @@
 #include <troupe/principal.hpp>
 
 #include "actors/node_context.hpp"
-#include "api/node_telemetry.hpp"
+#include "api/tracer.hpp"
 #include "membership/gossip_actor.hpp"
 #include "node/admin/audit.hpp"
 #include "node/admin/certificate_table.hpp"
@@ -40,8 +40,7 @@ struct access_explanation {
   std::string reason;
 };
 
-/// The interface through which the admin service, the metrics exporter and the gateway inspect and control
-/// their node. All functions are thread-safe unless noted otherwise.
+/// All functions are thread-safe unless noted otherwise.
 class managed_node {
  public:
   // The node's three main components. Their public functions post a message to their actors, so any thread

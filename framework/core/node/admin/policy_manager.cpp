@@ -230,20 +230,21 @@ std::string policy_manager::find_disagreement(const std::string& service) const 
            "it; review the output of 'troupe policy show', and apply it again";
   const auto own = file_texts_.find(service);
   if (own != file_texts_.end() && !file_error_.empty()) return file_error_;
-  if (const auto applied = store_->history(service); !applied.empty() && !applied.front().text.empty())
-    return own == file_texts_.end()
-               ? ""
-               : "version " + std::to_string(applied.front().version) + " by " + applied.front().author +
-                     " overrides " + node_.options.traffic_policy +
-                     "; to use the file again, pass it to 'troupe policy apply'";
-  if (const auto* const interface = node_.interface_of(service);
-      interface != nullptr && own != file_texts_.end()) {
-    const auto table = parse_service_policy(service, own->second, "", unknown_keys::ignored);
-    for (const auto& entry : table.value().policy.methods)
-      if (std::ranges::count(interface->methods, entry.first, &method_descriptor::name) == 0)
-        return node_.options.traffic_policy + " names the method " + entry.first +
-               ", which this replica lacks; correct the name";
-  }
+  const auto applied = store_->history(service);
+  const bool is_applied = !applied.empty() && !applied.front().text.empty();
+  const auto source =
+      is_applied ? "version " + std::to_string(applied.front().version) + " by " + applied.front().author
+                 : node_.options.traffic_policy;
+  const auto text = is_applied ? applied.front().text : own != file_texts_.end() ? own->second : "";
+  if (const auto* const interface = node_.interface_of(service))
+    if (const auto table = parse_service_policy(service, text, "", unknown_keys::ignored))
+      for (const auto& entry : table->policy.methods)
+        if (std::ranges::count(interface->methods, entry.first, &method_descriptor::name) == 0)
+          return source + " names the method " + entry.first + ", which this replica lacks; correct the name";
+  if (is_applied)
+    return own == file_texts_.end() ? ""
+                                    : source + " overrides " + node_.options.traffic_policy +
+                                          "; to use the file again, pass it to 'troupe policy apply'";
   bool has_replicas = false;
   node_.replicas.for_each(service, [&](const auto&) { has_replicas = true; });
   const auto vote = votes_.contains(service) ? votes_.at(service) : replica_vote();

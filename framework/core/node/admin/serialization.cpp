@@ -7,28 +7,24 @@
 #include <utility>
 #include <vector>
 
-#include "balancing/score.hpp"
 #include "router/calls/attempt_format.hpp"
 
 namespace troupe {
 
 namespace {
 
-void write_terms(capnp::List<admin::Term>::Builder list, const std::vector<balancing::term>& terms) {
-  for (capnp::uint i = 0; i < list.size(); ++i) {
-    list[i].setName(terms[i].name);
-    list[i].setValue(terms[i].value);
-    list[i].setWeight(terms[i].weight);
-    list[i].setIsMetric(terms[i].is_metric);
-    list[i].setIsReported(terms[i].reported.has_value());
-    list[i].setReported(terms[i].reported.value_or(0));
-  }
+void write_term(admin::Term::Builder builder, const balancing::term& term) {
+  builder.setName(term.name);
+  builder.setValue(term.value);
+  builder.setWeight(term.weight);
+  builder.setIsMetric(term.is_metric);
+  builder.setIsReported(term.reported.has_value());
+  builder.setReported(term.reported.value_or(0));
 }
 
 /// Returns the name of a member, or its id in hexadecimal if it is not in `members`.
 std::string name_of(node_id id, const std::vector<membership::member>& members) {
-  const auto found =
-      std::find_if(members.begin(), members.end(), [id](const auto& member) { return member.id.node == id; });
+  const auto found = std::ranges::find(members, id, [](const auto& member) { return member.id.node; });
   return found == members.end() ? to_hex(id.value) : found->name;
 }
 
@@ -61,7 +57,7 @@ void write_candidate(admin::Candidate::Builder builder, const balancing::candida
     state += ", " + format_duration(candidate.ejected_until - now) + " remaining";
   builder.setState(state);
   write_inputs(builder.initInputs(), candidate.inputs);
-  write_terms(builder.initTerms(static_cast<capnp::uint>(candidate.terms.size())), candidate.terms);
+  write_list(builder.initTerms(count_of(candidate.terms)), candidate.terms, write_term);
 }
 
 void write_attempt(admin::Attempt::Builder builder, const router::recent_call& call, std::size_t index,
@@ -74,10 +70,8 @@ void write_attempt(admin::Attempt::Builder builder, const router::recent_call& c
   builder.setRunnerUpScore(attempt.runner_up_score);
   builder.setCandidates(attempt.candidates);
   auto terms = attempt.terms;
-  std::erase_if(terms, [](const balancing::term& term) {
-    return term.name == to_string(balancing::score_term::metrics) && term.value == 0;
-  });
-  write_terms(builder.initTerms(static_cast<capnp::uint>(terms.size())), terms);
+  std::erase_if(terms, [](const balancing::term& term) { return term.name == "metrics" && term.value == 0; });
+  write_list(builder.initTerms(count_of(terms)), terms, write_term);
   builder.setPickReason(call.pick_reason(index));
   builder.setStartedMicros(to_micros(record.started - call.started));
   builder.setElapsedMicros(to_micros(record.ended - record.started));
@@ -93,7 +87,7 @@ void write_attempt(admin::Attempt::Builder builder, const router::recent_call& c
 }
 
 void write_series(admin::Metric::Series::Builder builder, const label_list& labels, const metric& series) {
-  auto values = builder.initLabelValues(static_cast<capnp::uint>(labels.size()));
+  auto values = builder.initLabelValues(count_of(labels));
   for (capnp::uint i = 0; i < values.size(); ++i) values.set(i, labels[i].second);
   builder.setValue(series.value);
   if (series.kind == metric_kind::histogram)
@@ -104,11 +98,11 @@ void write_series(admin::Metric::Series::Builder builder, const label_list& labe
 void write_metric(admin::Metric::Builder builder, const std::map<label_list, metric>& all_series) {
   const auto& [labels, first] = *all_series.begin();
   builder.setName(std::string(first.name));
-  auto names = builder.initLabels(static_cast<capnp::uint>(labels.size()));
+  auto names = builder.initLabels(count_of(labels));
   for (capnp::uint i = 0; i < names.size(); ++i) names.set(i, std::string(labels[i].first));
-  auto bounds = builder.initBucketBounds(static_cast<capnp::uint>(first.bucket_bounds.size()));
+  auto bounds = builder.initBucketBounds(count_of(first.bucket_bounds));
   for (capnp::uint i = 0; i < bounds.size(); ++i) bounds.set(i, to_seconds(first.bucket_bounds[i]));
-  auto list = builder.initSeries(static_cast<capnp::uint>(all_series.size()));
+  auto list = builder.initSeries(count_of(all_series));
   capnp::uint next = 0;
   for (const auto& entry : all_series) write_series(list[next++], entry.first, entry.second);
 }
@@ -133,7 +127,7 @@ void write_member(admin::Member::Builder builder, const membership::member& memb
   builder.setRoundTripMicros(to_micros(member.round_trip));
   builder.setZone(member.registration.zone);
   builder.setVersion(member.registration.version_label);
-  auto services = builder.initServices(static_cast<capnp::uint>(member.registration.services.size()));
+  auto services = builder.initServices(count_of(member.registration.services));
   for (capnp::uint i = 0; i < services.size(); ++i) services.set(i, member.registration.services[i].name);
   std::vector<capnp::Text::Reader> stuck;
   for (const auto& service : member.registration.services)
@@ -142,7 +136,7 @@ void write_member(admin::Member::Builder builder, const membership::member& memb
   std::vector<const membership::service_entry*> unready;
   for (const auto& service : member.registration.services)
     if (service.readiness != ready_state::ready) unready.push_back(&service);
-  auto unready_list = builder.initUnreadyServices(static_cast<capnp::uint>(unready.size()));
+  auto unready_list = builder.initUnreadyServices(count_of(unready));
   for (capnp::uint i = 0; i < unready_list.size(); ++i) {
     unready_list[i].setName(unready[i]->name);
     unready_list[i].setState(std::string(to_string(unready[i]->readiness)));
@@ -185,14 +179,14 @@ void write_metrics(admin::NodeStatus::Builder status, metric_set metrics) {
   for (auto& [name, series] : metrics)
     std::erase_if(series, [](const auto& entry) { return is_zero(entry.second); });
   std::erase_if(metrics, [](const auto& entry) { return entry.second.empty(); });
-  auto list = status.initMetrics(static_cast<capnp::uint>(metrics.size()));
+  auto list = status.initMetrics(count_of(metrics));
   capnp::uint next = 0;
   for (const auto& [name, series] : metrics) write_metric(list[next++], series);
 }
 
 void write_counters(admin::Admin::ConnectionsResults::Builder results, metric_set metrics) {
   std::erase_if(metrics, [](const auto& entry) { return !entry.second.contains(label_list()); });
-  auto list = results.initCounters(static_cast<capnp::uint>(metrics.size()));
+  auto list = results.initCounters(count_of(metrics));
   capnp::uint next = 0;
   for (const auto& [name, series] : metrics) {
     list[next].setName(std::string(name));
@@ -233,17 +227,16 @@ void write_explanation(admin::Explanation::Builder builder, const router::router
   builder.setPolicyVersion(view.replicas.policy_version);
   builder.setMethod(view.method.ordinal);
   builder.setInterfaceId(view.method.interface_id);
-  auto candidates = builder.initCandidates(static_cast<capnp::uint>(view.replicas.candidates.size()));
-  for (capnp::uint i = 0; i < candidates.size(); ++i)
-    write_candidate(candidates[i], view.replicas.candidates[i], now);
-  auto canaries = builder.initCanaries(static_cast<capnp::uint>(view.replicas.canaries.size()));
+  write_list(builder.initCandidates(count_of(view.replicas.candidates)), view.replicas.candidates,
+             write_candidate, now);
+  auto canaries = builder.initCanaries(count_of(view.replicas.canaries));
   for (capnp::uint i = 0; i < canaries.size(); ++i) {
     const auto& canary = view.replicas.canaries[i];
     canaries[i].setVersion(canary.version);
     canaries[i].setPercent(canary.percent);
     canaries[i].setReplicas(canary.replicas);
   }
-  auto methods = builder.initMethods(static_cast<capnp::uint>(view.times.size()));
+  auto methods = builder.initMethods(count_of(view.times));
   for (capnp::uint i = 0; i < methods.size(); ++i) {
     methods[i].setMethod(view.times[i].method.ordinal);
     methods[i].setInterfaceId(view.times[i].method.interface_id);
@@ -271,7 +264,7 @@ void write_call(admin::RecentCall::Builder builder, const router::recent_call& c
   builder.setResumption(call.resumption);
   builder.setTrace(call.trace.id());
   if (call.trace.span != 0) builder.setParentSpan(to_hex(call.trace.span));
-  auto attempts = builder.initAttempts(static_cast<capnp::uint>(call.attempts.size()));
+  auto attempts = builder.initAttempts(count_of(call.attempts));
   for (capnp::uint i = 0; i < attempts.size(); ++i) write_attempt(attempts[i], call, i, caller);
 }
 

@@ -15,6 +15,13 @@
 
 namespace troupe {
 
+capnp::uint count_of(const auto& items) { return static_cast<capnp::uint>(items.size()); }
+
+/// Calls `write(builder, item, arguments...)` for each of `items`. REQUIRES: `list` has the same size.
+void write_list(auto list, const auto& items, const auto& write, const auto&... arguments) {
+  for (capnp::uint i = 0; const auto& item : items) write(list[i++], item, arguments...);
+}
+
 /// Serializes `member`. The full member list, `members`, is used to look up the names of the nodes that
 /// reported `member` as failing.
 void write_member(admin::Member::Builder builder, const membership::member& member,

@@ -19,9 +19,9 @@ constexpr std::array error_details = {option_choice("minimal", error_detail_leve
 constexpr std::array all_options = {
     option_of<&gateway_options::listen>(
         "listen", any_value(),
-        "The ADDRESS:PORT on which the gateway serves HTTP and gRPC. Port 0 picks a free "
-        "port. If empty, HTTP is disabled. A non-loopback address requires gateway.certificate or "
-        "gateway.allow_plaintext, and a way to authenticate clients or gateway.allow_anonymous."),
+        "The ADDRESS:PORT on which the gateway serves HTTP and gRPC. Port 0 picks a free port. If empty, "
+        "HTTP is disabled. A non-loopback address requires gateway.certificate or gateway.allow_plaintext, "
+        "and a way to authenticate clients or gateway.allow_anonymous."),
     option_of<&gateway_options::certificate>(
         "certificate", any_value(),
         "The PEM file with the certificate for HTTPS, and optionally its private key. If empty, the gateway "
@@ -42,38 +42,33 @@ constexpr std::array all_options = {
     option_of<&gateway_options::allow_anonymous>(
         "allow_anonymous", any_value(),
         "Let clients without credentials call every exposed method that no authorization rule restricts. "
-        "Methods "
-        "whose $Troupe.allow annotation lists anonymous need no credentials even without this option."),
-    option_of<&gateway_options::allow_plaintext>(
-        "allow_plaintext", any_value(),
-        "Permit plain HTTP on an address other than loopback. Set it if an "
-        "ingress or a service mesh ends TLS."),
+        "Methods whose $Troupe.allow annotation lists anonymous need no credentials even without this "
+        "option."),
+    option_of<&gateway_options::allow_plaintext>("allow_plaintext", any_value(),
+                                                 "Permit plain HTTP on an address other than loopback. Set "
+                                                 "it if an ingress or a service mesh ends TLS."),
     option_of<&gateway_options::client_ca>(
         "client_ca", any_value(),
         "The PEM file with the root certificates for mTLS. If it is set, every HTTPS client must present a "
         "certificate that chains to one of them. Reloaded when it changes."),
     option_of<&gateway_options::allowed_hosts>(
         "allowed_hosts", any_value(),
-        "Public host names to accept in plain HTTP requests. IP addresses and "
-        "private names, such as localhost, "
-        "are always accepted. If the list is empty, a gateway that sets "
-        "gateway.allow_plaintext and requires credentials accepts all names."),
+        "Public host names to accept in plain HTTP requests. IP addresses and private names, such as "
+        "localhost, are always accepted. If the list is empty, a gateway that sets gateway.allow_plaintext "
+        "and requires credentials accepts all names."),
     option_of<&gateway_options::trusted_proxies>(
         "trusted_proxies", any_value(),
         "The addresses or CIDR ranges, such as 10.0.0.0/8, of the proxies whose X-Forwarded-For header gives "
-        "the "
-        "client's address. That address is used to limit clients without credentials, and in the access "
+        "the client's address. That address is used to limit clients without credentials, and in the access "
         "log."),
     option_of<&gateway_options::client_address_metadata>(
         "client_address_metadata", any_value(),
-        "The metadata key, such as client-ip, under which handlers "
-        "get the client's IP address. Clients cannot "
-        "override it. If empty, handlers do not get the address."),
+        "The metadata key, such as client-ip, under which handlers get the client's IP address. Clients "
+        "cannot override it. If empty, handlers do not get the address."),
     option_of<&gateway_options::path_prefix>(
         "path_prefix", any_value(),
-        "A prefix, such as /rpc, that the gateway removes from the paths that "
-        "start with it. Set it if a proxy "
-        "forwards that part of its site unchanged."),
+        "A prefix, such as /rpc, that the gateway removes from the paths that start with it. Set it if a "
+        "proxy forwards that part of its site unchanged."),
     option_of<&gateway_options::access_log>(
         "access_log", any_value(),
         "Write one line to the node's log, at level info, for each request to gateway.listen."),
@@ -109,10 +104,9 @@ constexpr std::array all_options = {
         "The limit on unary calls in flight, if max_memory_bytes allows that many. One client (a principal, "
         "or an anonymous address) may use 90% of what the others leave. Calls that lack required credentials "
         "share a further eighth."),
-    option_of<&gateway_options::max_streams>(
-        "max_streams", between(1, 1'000'000),
-        "The limit on open streaming calls, if max_memory_bytes allows that many. It is shared in the same "
-        "way as gateway.max_calls."),
+    option_of<&gateway_options::max_streams>("max_streams", between(1, 1'000'000),
+                                             "The limit on open streaming calls, if max_memory_bytes allows "
+                                             "that many. It is shared in the same way as gateway.max_calls."),
     option_of<&gateway_options::idle_timeout>(
         "idle_timeout", between(10ms, 24h),
         "A connection is closed after it has had no request in flight for this long. Keep it above the idle "
@@ -120,8 +114,7 @@ constexpr std::array all_options = {
     option_of<&gateway_options::max_connection_age>(
         "max_connection_age", between(100ms, 24h),
         "After 90 to 100% of this time, the gateway asks the client of an HTTP connection to reconnect, so "
-        "that new "
-        "gateways behind a TCP load balancer get traffic. Requests in flight complete."),
+        "that new gateways behind a TCP load balancer get traffic. Requests in flight complete."),
     option_of<&gateway_options::max_body_bytes>(
         "max_body_bytes", between(1 << 10, 512 << 20).with_unit("bytes"),
         "The maximum size of a request body, or of one message of a stream, before and after decompression. "

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/redaction.hpp"
+#include "base/strings.hpp"
 #include "node/config/registry.hpp"
 
 namespace troupe {
@@ -15,22 +16,8 @@ constexpr std::size_t description_column = 34;
 constexpr std::size_t max_line_width = 110;
 
 std::string_view placeholder(const option& spec) {
-  switch (spec.kind) {
-    case option_kind::flag:
-      return "true|false";
-    case option_kind::integer:
-    case option_kind::number:
-      return "NUMBER";
-    case option_kind::time:
-      return "DURATION";
-    case option_kind::string:
-      return "STRING";
-    case option_kind::string_list:
-      return "STRING,...";
-    case option_kind::choice:
-      return "NAME";
-  }
-  return "";
+  return strings::enum_name(spec.kind,
+                            {"true|false", "NUMBER", "NUMBER", "DURATION", "STRING", "STRING,...", "NAME"});
 }
 
 /// Returns true if the help text should print the values that the option accepts, which is the case for a
@@ -196,16 +183,12 @@ std::string escape_table_cell(std::string text) {
 /// Returns the text of the "Default" column for an option. If the membership profile `local` gives the option
 /// a different default, that value follows in parentheses.
 std::string default_cell(const registered_option& registered) {
-  node_options lan_options;
-  lan_options.profile = membership_profile::lan;
-  auto value = registered.spec->format_value(registered.owner_in(lan_options));
-  node_options local_options;
-  local_options.profile = registered.name == "profile" ? lan_options.profile : membership_profile::local;
-  const auto local_value = registered.spec->format_value(registered.owner_in(local_options));
-  if (registered.name == "profile") value = "automatic";
-  std::string cell = value.empty() ? "" : "`" + value + "`";
-  if (registered.name != "profile" && local_value != value) cell += " (local: `" + local_value + "`)";
-  return cell;
+  if (registered.name == "profile") return "`automatic`";
+  node_options lan{.profile = membership_profile::lan}, local{.profile = membership_profile::local};
+  const auto value = registered.spec->format_value(registered.owner_in(lan));
+  const auto local_value = registered.spec->format_value(registered.owner_in(local));
+  return (value.empty() ? "" : "`" + value + "`") +
+         (local_value == value ? "" : " (local: `" + local_value + "`)");
 }
 
 void append_row(std::string& out, std::string_view name, const std::string& default_value,

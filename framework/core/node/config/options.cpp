@@ -1,15 +1,16 @@
 #include "node/config/options.hpp"
 
+#include <algorithm>
 #include <array>
 
 #include <troupe/endpoint.hpp>
 
+#include "base/key_value_list.hpp"
 #include "base/name_validation.hpp"
 #include "base/url.hpp"
 #include "membership/gossip_options.hpp"
 #include "membership/swim/message.hpp"
 #include "net/security/key.hpp"
-#include "node/config/network_options.hpp"
 
 namespace troupe {
 
@@ -31,26 +32,19 @@ constexpr std::array tls_modes = {option_choice{"strict", tls_mode::strict},
                                   option_choice{"keys", tls_mode::keys},
                                   option_choice{"permissive", tls_mode::permissive}};
 
-constexpr double max_name_length = max_node_name_bytes;
-constexpr double max_zone_length = max_zone_bytes;
-constexpr double max_version_length = max_version_bytes;
-constexpr double max_cluster_length = max_cluster_name_bytes;
-
 constexpr std::array node_option_table = {
     option_of<&node_options::join>("join", any_value(),
                                    "The seed addresses: HOST:PORT of one or more existing members of the "
                                    "cluster. If empty, this node starts a new cluster."),
-    option_of<&node_options::name>(
-        "name", between(0, max_name_length),
-        "The name of this node, which must be unique in the cluster. If empty, it is taken from the "
-        "certificate, or, without a certificate, generated from the host name, the process ID and a random "
-        "suffix."),
+    option_of<&node_options::name>("name", between(0, max_node_name_bytes),
+                                   "The name of this node, which must be unique in the cluster. If empty, it "
+                                   "is taken from the certificate, or, without a certificate, generated from "
+                                   "the host name, the process ID and a random suffix."),
     option_of<&node_options::cluster>(
-        "cluster", between(0, max_cluster_length),
+        "cluster", between(0, max_cluster_name_bytes),
         "The name of the cluster. Nodes reject peers from other clusters. If empty, a member uses the "
         "cluster name in its certificate, or 'troupe' if it has no certificate. A client-only node (role "
-        "'observer') adopts the name of the "
-        "cluster that it connects to."),
+        "'observer') adopts the name of the cluster that it connects to."),
     option_of<&node_options::listen>(
         "listen", any_value(),
         "The ADDRESS:PORT on which this node listens, for both TCP and UDP. Port 0 selects a free port."),
@@ -58,19 +52,17 @@ constexpr std::array node_option_table = {
         "advertise", any_value(),
         "The ADDRESS:PORT that other nodes use to reach this node. Set it if the node listens on 0.0.0.0 or "
         "is reached through NAT. If empty, the 'listen' address is used."),
-    option_of<&node_options::zone>("zone", between(0, max_zone_length),
+    option_of<&node_options::zone>("zone", between(0, max_zone_bytes),
                                    "The locality of this node, such as its availability zone. Load balancing "
                                    "uses it to prefer replicas in the same zone."),
     option_of<&node_options::version_label>(
-        "version_label", between(0, max_version_length),
-        "The version label of the application that this node runs, such as "
-        "'v2'. A canary release sends a percentage "
-        "of the calls to the replicas that have a given label."),
+        "version_label", between(0, max_version_bytes),
+        "The version label of the application that this node runs, such as 'v2'. A canary release sends a "
+        "percentage of the calls to the replicas that have a given label."),
     option_of<&node_options::traffic_policy>(
         "traffic_policy", any_value(),
         "A file with traffic policies, which the node reloads when it changes. Callers also get the policies "
-        "of "
-        "the services that this node hosts. A policy that an operator applies overrides the file."),
+        "of the services that this node hosts. A policy that an operator applies overrides the file."),
     option_of<&node_options::state_directory>(
         "state_directory", any_value(),
         "A directory of this node's own, in which it saves the traffic policies that operators apply. If no "
@@ -94,13 +86,11 @@ constexpr std::array node_option_table = {
     option_of<&node_options::trust, &trust_options::certificate_key>(
         "certificate_key", any_value(),
         "The PEM file with the certificate's private key, such as tls.key. If empty, the key is read from "
-        "the "
-        "certificate file."),
+        "the certificate file."),
     option_of<&node_options::trust, &trust_options::certificate_authority>(
         "certificate_authority", any_value(),
         "The PEM file with the trusted CA certificates, such as ca.crt. If empty, the self-signed "
-        "certificates in "
-        "the certificate file are trusted."),
+        "certificates in the certificate file are trusted."),
     option_of<&node_options::trust, &trust_options::tls>(
         "tls", one_of(tls_modes),
         "How peers must authenticate. 'strict' requires a certificate if this node has one, and the cluster "
@@ -110,14 +100,12 @@ constexpr std::array node_option_table = {
     option_of<&node_options::trust, &trust_options::allow>(
         "allow", any_value(),
         "Authorization rules that restrict who may call this node's methods, as in 'shop.Payment.*: "
-        "node:cart-* "
-        "role:clerk'. A caller must be listed in every matching rule, and in the method's $Troupe.allow "
-        "annotation. Rules from a file and from the command line are combined."),
+        "node:cart-* role:clerk'. A caller must be listed in every matching rule, and in the method's "
+        "$Troupe.allow annotation. Rules from a file and from the command line are combined."),
     option_of<&node_options::trust, &trust_options::allow_override>(
         "allow_override", any_value(),
         "Rules in the form of 'allow' that replace the $Troupe.allow annotations of the methods that they "
-        "match. "
-        "They can widen access, so the node logs each replaced annotation when it starts."),
+        "match. They can widen access, so the node logs each replaced annotation when it starts."),
     option_of<&node_options::trust, &trust_options::roles>(
         "roles", any_value(),
         "The members of each role that an 'allow' rule refers to as role:NAME, as in 'clerk: client:ann "
@@ -189,6 +177,50 @@ constexpr std::size_t members_without_option = 10, additional_entries = 11;
 static_assert(covers_all_members<node_options>(node_option_table,
                                                members_without_option - additional_entries));
 
+constexpr std::array connection_option_table = {
+    option_of<&connection_options::max_message_size>("max_message_size",
+                                                     between(1 << 10, 4.0 * (1 << 30)).with_unit("bytes"),
+                                                     "The maximum size of a message."),
+    option_of<&connection_options::unix_sockets>(
+        "unix_sockets", any_value(),
+        "Whether nodes on the same machine connect through Unix sockets, which are faster than TCP."),
+};
+static_assert(covers_all_members<connection_options>(connection_option_table));
+
+constexpr std::array keepalive_option_table = {
+    option_of<&keepalive_options::timeout>(
+        "timeout", between(10ms, 1min),
+        "How long to wait for a response to a ping before the peer is considered unresponsive. A ping is "
+        "sent within 5/8 of this time without incoming data. Raising it tolerates longer pauses, but delays "
+        "failover."),
+};
+static_assert(covers_all_members<keepalive_options>(keepalive_option_table));
+
+constexpr std::array tracing_option_table = {
+    option_of<&tracing_options::sample_ratio>(
+        "sample_ratio", between(0, 1),
+        "The share of the traces started by this node that are sampled. Other nodes follow its decision."),
+    option_of<&tracing_options::service_name>(
+        "service_name", any_value(),
+        "The service.name of exported spans. If empty, it is taken from tracing.resource_attributes, or else "
+        "it is the node's name without its numeric suffix."),
+    option_of<&tracing_options::resource_attributes>("resource_attributes", any_value(),
+                                                     "Attributes that describe this node in exported spans, "
+                                                     "as KEY=VALUE,KEY=VALUE with percent-encoding."),
+    option_of<&tracing_options::otlp_headers>(
+        "otlp_headers", any_value(),
+        "HTTP headers for the collector, such as an API key, as NAME=VALUE,NAME=VALUE with percent-encoding. "
+        "Prefer the environment variable OTEL_EXPORTER_OTLP_HEADERS, because other users can see a command "
+        "line."),
+    option_of<&tracing_options::otlp_timeout>("otlp_timeout", between(1ms, 1h),
+                                              "The time limit for one request to the collector."),
+    option_of<&tracing_options::otlp_certificate_authority>(
+        "otlp_certificate_authority", any_value(),
+        "The PEM file with the root certificates for an HTTPS collector. If empty, the system's root "
+        "certificates are trusted."),
+};
+static_assert(covers_all_members<tracing_options>(tracing_option_table));
+
 error invalid_option(std::string_view name, const std::string& value, std::string_view requirement) {
   return option_error(name, "'" + value + "'", requirement);
 }
@@ -256,6 +288,31 @@ bool is_on_loopback(const node_options& options) {
 }  // namespace
 
 option_list<node_options> node_option_list() { return {"node", node_option_table}; }
+option_list<connection_options> connection_option_list() { return {"connections", connection_option_table}; }
+option_list<keepalive_options> keepalive_option_list() { return {"keepalive", keepalive_option_table}; }
+option_list<tracing_options> tracing_option_list() { return {"tracing", tracing_option_table}; }
+
+result<void> validate_tracing_options(const tracing_options& options) {
+  if (const auto attributes = parse_key_value_list(options.resource_attributes); !attributes)
+    return {code::invalid_argument,
+            "option tracing.resource_attributes is invalid: " + attributes.error().message};
+  if (const auto headers = parse_header_list(options.otlp_headers); !headers)
+    return {code::invalid_argument, "option tracing.otlp_headers is invalid: " + headers.error().message};
+  return tracing_option_list().check(options);
+}
+
+result<void> interceptor_options::validate() const {
+  const auto has_null = [](const auto& list) { return std::ranges::count(list, nullptr) > 0; };
+  const auto invalid = [](const std::string& list) {
+    return error{code::invalid_argument, "node_options::interceptors." + list + " contains a null pointer"};
+  };
+  if (has_null(server)) return invalid("server");
+  if (has_null(admin)) return invalid("admin");
+  if (has_null(client)) return invalid("client");
+  for (const auto& [service, list] : client_by_service)
+    if (has_null(list)) return invalid("client_by_service[\"" + service + "\"]");
+  return {};
+}
 
 result<void> node_options::validate() const {
   for (const auto& spec : node_option_table) {

@@ -35,6 +35,8 @@ result<void> validate_tracing_options(const tracing_options& options);
 
 /// Returns the top-level options, which belong to no section.
 option_list<node_options> node_option_list();
+option_list<connection_options> connection_option_list();
+option_list<keepalive_options> keepalive_option_list();
 option_list<tracing_options> tracing_option_list();
 
 }  // namespace troupe

@@ -7,6 +7,7 @@
 
 #include "base/did_you_mean.hpp"
 #include "base/redaction.hpp"
+#include "base/strings.hpp"
 #include "node/config/toml.hpp"
 #include "node/config/toml_parser.hpp"
 
@@ -14,47 +15,23 @@ namespace troupe {
 
 namespace {
 
-/// Returns an error for the first top-level key that does not name a known table.
-std::optional<toml_error> find_unknown_table(const toml::table& file) {
+/// Throws `toml_error` for the first top-level key that does not name a known table.
+void check_table_names(const toml::table& file) {
   auto tables = option_table_names();
   tables.insert(tables.end(), {"service", "program"});
   for (const auto& [key, value] : file) {
     if (std::find(tables.begin(), tables.end(), key.str()) != tables.end()) continue;
     const std::string name(key.str());
     if (find_option(name) != nullptr && !value.is_table())
-      return toml_error{key.source(), "option '" + name + "' is outside of any table; move it under [node]"};
+      throw toml_error{key.source(), "option '" + name + "' is outside of any table; move it under [node]"};
     if (name == "hosting")
-      return toml_error{
-          key.source(),
-          "'hosting' options are set per service; move them under [service.\"NAME\"], with keys "
-          "such as hosting.max_in_flight"};
-    std::string names;
-    for (const auto& table_name : tables) names.append(names.empty() ? "" : ", ").append(table_name);
-    return toml_error{key.source(), "unknown table [" + name + "]; valid tables are " + names +
-                                        did_you_mean(name, {tables.begin(), tables.end()})};
+      throw toml_error{key.source(),
+                       "'hosting' options are set per service; move them under [service.\"NAME\"], with keys "
+                       "such as hosting.max_in_flight"};
+    throw toml_error{key.source(), "unknown table [" + name + "]; valid tables are " +
+                                       strings::join(tables, ", ") +
+                                       did_you_mean(name, {tables.begin(), tables.end()})};
   }
-  return std::nullopt;
-}
-
-std::optional<toml_error> read_tables(const toml::table& file, const program_options* program_opts,
-                                      std::vector<toml_setting>& node_settings,
-                                      std::vector<toml_setting>& program_settings) {
-  if (auto problem = find_unknown_table(file)) return problem;
-  if (auto problem = read_option_tables(file, option_table_names(), node_settings)) return problem;
-  if (const auto* services = file.get("service"))
-    if (auto problem = read_service_tables(*services, node_settings)) return problem;
-  if (const auto* program = file.get("program"); program != nullptr && program_opts != nullptr)
-    return read_program_table(*program, program_opts, program_settings);
-  return std::nullopt;
-}
-
-std::vector<option_assignment> to_assignments(const std::string& path,
-                                              const std::vector<toml_setting>& settings) {
-  std::vector<option_assignment> assignments;
-  for (const auto& setting : settings)
-    assignments.push_back({setting.name, setting.value, location_prefix(path, setting.location), setting.name,
-                           setting.service});
-  return assignments;
 }
 
 }  // namespace
@@ -62,21 +39,20 @@ std::vector<option_assignment> to_assignments(const std::string& path,
 result<options_file> parse_options_file(const std::string& path, const program_options* program_opts) {
   if (std::error_code ignored; !std::filesystem::exists(path, ignored))
     return error{code::not_found, "configuration file " + redact(path) + " does not exist"};
-  toml::table file;
   try {
-    file = parse_toml_file(path);
-  } catch (const toml::parse_error& parse_error) {
-    return error{code::invalid_argument,
-                 location_prefix(path, parse_error.source()) + describe_syntax_error(parse_error)};
+    const auto root = parse_toml_file(path);
+    if (root.empty())
+      return {code::invalid_argument, path + " is empty; add a table such as [node] or [service.\"NAME\"]"};
+    check_table_names(root);
+    options_file file{read_option_tables(root, option_table_names())};
+    std::ranges::move(read_service_tables(root), std::back_inserter(file.node_assignments));
+    if (program_opts != nullptr) file.program_assignments = read_program_table(root, program_opts);
+    return file;
+  } catch (const toml::parse_error& failure) {
+    return {code::invalid_argument, location_prefix(path, failure.source()) + describe_syntax_error(failure)};
+  } catch (const toml_error& failure) {
+    return {code::invalid_argument, location_prefix(path, failure.location) + failure.message};
   }
-  if (file.empty())
-    return error{code::invalid_argument,
-                 path + " is empty; add a table such as [node] or [service.\"NAME\"]"};
-  std::vector<toml_setting> node_settings;
-  std::vector<toml_setting> program_settings;
-  if (const auto problem = read_tables(file, program_opts, node_settings, program_settings))
-    return error{code::invalid_argument, location_prefix(path, problem->location) + problem->message};
-  return options_file{to_assignments(path, node_settings), to_assignments(path, program_settings)};
 }
 
 result<void> read_options_file(const std::string& path, node_options& options) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/redaction.hpp"
+#include "base/strings.hpp"
 #include "base/url.hpp"
 #include "node/config/options.hpp"
 
@@ -18,10 +19,8 @@ struct otel_variable {
 
   /// Returns the value in lower case and without spaces.
   std::string keyword() const {
-    auto text = value;
+    auto text = strings::to_lower(value);
     std::erase(text, ' ');
-    for (auto& character : text)
-      if (character >= 'A' && character <= 'Z') character = static_cast<char>(character - 'A' + 'a');
     return text;
   }
   /// Returns true if the value is a comma-separated list that contains `item`.

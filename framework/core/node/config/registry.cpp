@@ -3,9 +3,8 @@
 #include <algorithm>
 
 #include "base/did_you_mean.hpp"
+#include "base/strings.hpp"
 #include "membership/gossip_options.hpp"
-#include "node/config/environment.hpp"
-#include "node/config/network_options.hpp"
 
 namespace troupe {
 
@@ -41,20 +40,37 @@ std::vector<registered_option> build_registry() {
   append(registry, gateway::gateway_option_list(), [](node_options& o) -> void* { return &o.gateway; });
   append(registry, tracing_option_list(), [](node_options& o) -> void* { return &o.tracing; });
   append(registry, gateway::jwt_option_list(), [](node_options& o) -> void* { return &o.gateway.jwt; });
-  for (auto& registered : registry) {
-    if (registered.name == "keyring") registered.environment_variable = keyring_variable;
-    if (registered.name == "cluster_key") registered.environment_variable = cluster_key_variable;
-    if (registered.name == "certificate") registered.environment_variable = certificate_variable;
-    if (registered.name == "certificate_key") registered.environment_variable = certificate_key_variable;
-    if (registered.name == "certificate_authority")
-      registered.environment_variable = certificate_authority_variable;
-  }
   return registry;
 }
 
+std::vector<std::string> service_option_names() {
+  auto names = router::settable_option_names();
+  for (const auto& spec : server::hosting_option_list().options)
+    names.push_back(server::hosting_option_list().full_name(spec));
+  return names;
+}
+
+/// Combinations of options are checked later, by `node_options::validate`.
+result<void> set_service_option(const option_assignment& assignment, node_options& options) {
+  const auto name = normalize_option_name(assignment.name);
+  if (const auto* spec = server::hosting_option_list().find(name)) {
+    service_config scratch;
+    if (auto status = spec->set(&scratch, assignment.value, name); !status) return status;
+    options.hosting[assignment.service].push_back({name, assignment.value});
+    return {};
+  }
+  auto names = service_option_names();
+  if (name.starts_with("weights.") || std::ranges::count(names, name) > 0)
+    return options.routing.services[assignment.service].set(assignment.name, assignment.value);
+  names.emplace_back("weights");
+  return {code::invalid_argument,
+          "unknown per-service option '" + assignment.name +
+              "'; valid options are 'policy', 'weights', 'aperture', balancing.*, retry.* and hosting.*" +
+              did_you_mean(name, {names.begin(), names.end()})};
+}
+
 result<void> apply_assignment(const option_assignment& assignment, node_options& options) {
-  if (!assignment.service.empty())
-    return set_service_option(options, assignment.service, assignment.name, assignment.value);
+  if (!assignment.service.empty()) return set_service_option(assignment, options);
   const auto* registered = find_option(assignment.name);
   TROUPE_INVARIANT(registered != nullptr);
   auto* const owner = registered->owner_in(options);
@@ -63,20 +79,6 @@ result<void> apply_assignment(const option_assignment& assignment, node_options&
   return registered->spec->set(
       owner, existing_rules.empty() ? assignment.value : existing_rules + "," + assignment.value,
       assignment.display_name);
-}
-
-bool is_service_routing_option(const std::string& name) {
-  const auto names = service_option_names();
-  return name.starts_with("weights.") || std::find(names.begin(), names.end(), name) != names.end();
-}
-
-error unknown_service_option_error(std::string_view name) {
-  auto names = service_option_names();
-  names.emplace_back("weights");
-  return {code::invalid_argument,
-          "unknown per-service option '" + std::string(name) +
-              "'; valid options are 'policy', 'weights', 'aperture', balancing.*, retry.* and hosting.*" +
-              did_you_mean(normalize_option_name(name), {names.begin(), names.end()})};
 }
 
 int application_order(const option_assignment& assignment) {
@@ -109,32 +111,11 @@ bool is_rule_option(std::string_view name) {
 }
 
 result<void> apply_assignments(std::vector<option_assignment> assignments, node_options& options) {
-  std::stable_sort(assignments.begin(), assignments.end(), [](const auto& left, const auto& right) {
-    return application_order(left) < application_order(right);
-  });
+  std::ranges::stable_sort(assignments, {}, application_order);
   for (const auto& assignment : assignments)
     if (const auto status = apply_assignment(assignment, options); !status)
       return error{status.error().code, assignment.location + status.error().message};
   return {};
-}
-
-result<void> set_service_option(node_options& options, const std::string& service, std::string_view name,
-                                std::string_view value) {
-  if (const auto* spec = server::hosting_option_list().find(normalize_option_name(name))) {
-    service_config scratch;
-    if (auto status = spec->set(&scratch, value, normalize_option_name(name)); !status) return status;
-    options.hosting[service].push_back({normalize_option_name(name), std::string(value)});
-    return {};
-  }
-  if (!is_service_routing_option(normalize_option_name(name))) return unknown_service_option_error(name);
-  return options.routing.services[service].set(name, value);
-}
-
-std::vector<std::string> service_option_names() {
-  auto names = router::settable_option_names();
-  for (const auto& spec : server::hosting_option_list().options)
-    names.push_back(server::hosting_option_list().full_name(spec));
-  return names;
 }
 
 std::string format_option_name(std::string_view name, spelling style) {
@@ -163,13 +144,12 @@ std::string unknown_option_message(std::string_view raw_name, spelling style,
              service_option + "=...";
   const auto dot = name.rfind('.');
   const auto section_name = dot == std::string::npos ? std::string("node") : name.substr(0, dot);
-  std::string valid_names;
+  std::vector<std::string_view> valid_names;
   for (const auto& registered : option_registry())
-    if (registered.section() == section_name)
-      valid_names.append(valid_names.empty() ? "" : ", ").append(registered.spec->name);
+    if (registered.section() == section_name) valid_names.push_back(registered.spec->name);
   return valid_names.empty() || style == spelling::command_line
              ? message
-             : message + "; valid options are " + valid_names;
+             : message + "; valid options are " + strings::join(valid_names, ", ");
 }
 
 }  // namespace troupe

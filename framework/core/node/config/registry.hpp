@@ -21,7 +21,6 @@ struct registered_option {
   std::string name;
   const option* spec;
   void* (*owner_in)(node_options& options);  // returns the struct within `options` that holds this option
-  const char* environment_variable = "";     // sets the option too; empty if no variable does
 
   /// Returns the name of the option's section, or "node" for a top-level option.
   std::string_view section() const;
@@ -53,14 +52,6 @@ struct option_assignment {
 /// starts with the assignment's location.
 /// REQUIRES: the name of every assignment without a service is in the registry.
 result<void> apply_assignments(std::vector<option_assignment> assignments, node_options& options);
-
-/// Sets one per-service option: a `service_options` key, or a hosting option such as
-/// "hosting.weight". Fails with `invalid_argument` if the name or the value is invalid. Combinations of
-/// options are checked later, by `node_options::validate`.
-result<void> set_service_option(node_options& options, const std::string& service, std::string_view name,
-                                std::string_view value);
-/// Returns the names that `set_service_option` accepts.
-std::vector<std::string> service_option_names();
 
 /// How an option's name is written: "pool_threads" in a file, or "--pool-threads" on the command line.
 enum class spelling : bool { file, command_line };

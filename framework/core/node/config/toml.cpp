@@ -4,8 +4,6 @@
 #include <array>
 #include <charconv>
 
-#include "base/did_you_mean.hpp"
-#include "node/config/registry.hpp"
 #include "node/config/toml_parser.hpp"
 
 namespace troupe {
@@ -29,47 +27,36 @@ std::optional<std::string> list_to_string(const toml::node& value, const std::st
   return joined;
 }
 
-/// Converts `value` to the string form that `option::set` parses, and stores it in `out`.
-std::optional<toml_error> read_value(const toml::node& value, const std::string& name, option_kind kind,
-                                     std::string& out) {
+std::string location_of(const toml::node& value) {
+  return location_prefix(*value.source().path, value.source());
+}
+
+option_assignment read_assignment(const std::string& name, const toml::node& value, option_kind kind) {
   const auto text = kind == option_kind::string_list ? list_to_string(value, name) : scalar_to_string(value);
   if (kind == option_kind::string_list && !text)
-    return toml_error{value.source(),
-                      name + " must be a list of strings, as in " + name + " = [\"...\", \"...\"]"};
+    throw toml_error{value.source(),
+                     name + " must be a list of strings, as in " + name + " = [\"...\", \"...\"]"};
   if (!text || (kind == option_kind::string && value.is_floating_point()))
-    return toml_error{value.source(), "expected a string, an integer, true or false"};
-  out = *text;
-  return std::nullopt;
+    throw toml_error{value.source(), "expected a string, an integer, true or false"};
+  return {name, *text, location_of(value), name};
 }
 
 /// Calls `visit` with the dotted name and the value of every leaf under `table`. `prefix` is prepended to the
-/// names. Stops at the first error.
-template <class Visit>
-std::optional<toml_error> visit_values(const toml::table& table, const std::string& prefix, Visit& visit) {
+/// names.
+void visit_values(const toml::table& table, const std::string& prefix, const auto& visit) {
   for (const auto& [key, value] : table) {
     const auto name = prefix + std::string(key.str());
-    const auto* subtable = value.as_table();
-    if (auto problem = subtable != nullptr ? visit_values(*subtable, name + ".", visit) : visit(name, value))
-      return problem;
+    value.is_table() ? visit_values(*value.as_table(), name + ".", visit) : visit(name, value);
   }
-  return std::nullopt;
 }
 
-std::optional<toml_error> read_service(const toml::table& table, const std::string& service,
-                                       std::vector<toml_setting>& settings) {
-  const auto* weights = table.get("weights");
-  if (weights != nullptr && !weights->is_table())
-    return toml_error{weights->source(),
-                      "'weights' must be a table of numbers, as in weights = { load = 0.5 }"};
-  const auto visit = [&](const std::string& name, const toml::node& value) -> std::optional<toml_error> {
-    // The load-balancing weights are validated together, so an error points to the whole table.
-    const auto location = name.starts_with("weights.") ? weights->source() : value.source();
-    toml_setting setting{service, name, {}, location};
-    if (auto problem = read_value(value, name, option_kind::integer, setting.value)) return problem;
-    settings.push_back(std::move(setting));
-    return std::nullopt;
-  };
-  return visit_values(table, "", visit);
+/// Returns null if `root` has no such key.
+const toml::table* find_table(const toml::table& root, const std::string& name) {
+  if (const auto* found = root.get(name); found != nullptr && !found->is_table())
+    throw toml_error{found->source(), name == "service"
+                                          ? service_table_error
+                                          : "'" + name + "' must be a table; write [" + name + "]"};
+  return root[name].as_table();
 }
 
 }  // namespace
@@ -118,55 +105,55 @@ std::vector<std::string> option_table_names() {
   return names;
 }
 
-std::optional<toml_error> read_option_tables(const toml::table& root, const std::vector<std::string>& tables,
-                                             std::vector<toml_setting>& settings) {
-  const auto visit = [&](const std::string& name, const toml::node& value) -> std::optional<toml_error> {
+std::vector<option_assignment> read_option_tables(const toml::table& root,
+                                                  const std::vector<std::string>& tables) {
+  std::vector<option_assignment> assignments;
+  const auto visit = [&](const std::string& name, const toml::node& value) {
     const auto* registered = find_option(name);
-    if (registered == nullptr)
-      return toml_error{value.source(), unknown_option_message(name, spelling::file)};
-    toml_setting setting{{}, registered->name, {}, value.source()};
-    if (auto problem = read_value(value, registered->name, registered->spec->kind, setting.value))
-      return problem;
-    settings.push_back(std::move(setting));
-    return std::nullopt;
+    if (registered == nullptr) throw toml_error{value.source(), unknown_option_message(name, spelling::file)};
+    assignments.push_back(read_assignment(registered->name, value, registered->spec->kind));
   };
-  for (const auto& table : tables) {
-    const auto* found = root.get(table);
-    if (found == nullptr) continue;
-    if (!found->is_table())
-      return toml_error{found->source(), "'" + table + "' must be a table; write [" + table + "]"};
-    const auto prefix = table == "node" || table == "options" ? std::string() : table + ".";
-    if (auto problem = visit_values(*found->as_table(), prefix, visit)) return problem;
-  }
-  return std::nullopt;
+  for (const auto& name : tables)
+    if (const auto* table = find_table(root, name))
+      visit_values(*table, name == "node" || name == "options" ? "" : name + ".", visit);
+  return assignments;
 }
 
-std::optional<toml_error> read_service_tables(const toml::node& tables, std::vector<toml_setting>& settings) {
-  const auto* services = tables.as_table();
-  if (services == nullptr) return toml_error{tables.source(), service_table_error};
-  for (const auto& [name, value] : *services) {
-    const auto* table = value.as_table();
-    if (table == nullptr || name.str().empty()) return toml_error{value.source(), service_table_error};
-    if (auto problem = read_service(*table, std::string(name.str()), settings)) return problem;
+std::vector<option_assignment> read_service_tables(const toml::table& root) {
+  const auto* services = find_table(root, "service");
+  if (services == nullptr) return {};
+  std::vector<option_assignment> assignments;
+  for (const auto& [key, table] : *services) {
+    const auto service = key.str();
+    if (!table.is_table() || service.empty()) throw toml_error{table.source(), service_table_error};
+    const auto* weights = table.as_table()->get("weights");
+    if (weights != nullptr && !weights->is_table())
+      throw toml_error{weights->source(),
+                       "'weights' must be a table of numbers, as in weights = { load = 0.5 }"};
+    visit_values(*table.as_table(), "", [&](const std::string& name, const toml::node& value) {
+      auto& added = assignments.emplace_back(read_assignment(name, value, option_kind::integer));
+      added.service = service;
+      // The load-balancing weights are validated together, so an error points to the whole table.
+      if (weights != nullptr && name.starts_with("weights.")) added.location = location_of(*weights);
+    });
   }
-  return std::nullopt;
+  return assignments;
 }
 
-std::optional<toml_error> read_program_table(const toml::node& table, const program_options* program_opts,
-                                             std::vector<toml_setting>& settings) {
-  if (!table.is_table()) return toml_error{table.source(), "'program' must be a table; write [program]"};
-  for (const auto& [key, value] : *table.as_table()) {
+std::vector<option_assignment> read_program_table(const toml::table& root,
+                                                  const program_options* program_opts) {
+  const auto* table = find_table(root, "program");
+  if (table == nullptr) return {};
+  std::vector<option_assignment> assignments;
+  for (const auto& [key, value] : *table) {
     const auto* entry = program_opts != nullptr ? program_opts->find(key.str()) : nullptr;
     if (program_opts != nullptr && entry == nullptr)
-      return toml_error{value.source(), unknown_option_message(key.str(), spelling::file, program_opts)};
-    toml_setting setting{{}, normalize_option_name(key.str()), {}, value.source()};
+      throw toml_error{value.source(), unknown_option_message(key.str(), spelling::file, program_opts)};
     const auto kind_of_value = value.is_array() ? option_kind::string_list : option_kind::number;
-    if (auto problem = read_value(value, setting.name, entry != nullptr ? entry->spec.kind : kind_of_value,
-                                  setting.value))
-      return problem;
-    settings.push_back(std::move(setting));
+    assignments.push_back(read_assignment(normalize_option_name(key.str()), value,
+                                          entry != nullptr ? entry->spec.kind : kind_of_value));
   }
-  return std::nullopt;
+  return assignments;
 }
 
 }  // namespace troupe

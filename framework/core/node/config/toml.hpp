@@ -16,22 +16,14 @@
 
 #include <toml++/toml.h>
 
-#include <troupe/options/program_options.hpp>
+#include "node/config/registry.hpp"
 
 namespace troupe {
 
-/// An error in a TOML file, with its location.
+/// An error in a TOML file, with its location. The `read_` functions below throw it.
 struct toml_error {
   toml::source_region location;
   std::string message;
-};
-
-/// An option's full name and its value, converted to a string.
-struct toml_setting {
-  std::string service;  // empty unless this is a per-service option
-  std::string name;
-  std::string value;
-  toml::source_region location;
 };
 
 /// Converts a string, number or boolean to the form that `option::set` parses. Returns nullopt for any other
@@ -47,14 +39,13 @@ std::string annotate_with_location(const toml::value<std::string>& rule);
 /// Returns the names of the tables that hold node options ("node", "balancing", ...). The result does not
 /// include "service" and "program".
 std::vector<std::string> option_table_names();
-/// Appends the options in the named `tables` of `root` to `settings`. Checks the names but not the values.
-std::optional<toml_error> read_option_tables(const toml::table& root, const std::vector<std::string>& tables,
-                                             std::vector<toml_setting>& settings);
-/// Appends the per-service options to `settings`. `tables` is the value of the top-level key "service".
-/// Checks neither names nor values.
-std::optional<toml_error> read_service_tables(const toml::node& tables, std::vector<toml_setting>& settings);
-/// Appends the options in the table [program] to `settings`. Checks the names unless `program_opts` is null.
-std::optional<toml_error> read_program_table(const toml::node& table, const program_options* program_opts,
-                                             std::vector<toml_setting>& settings);
+/// Returns the options in the named `tables` of `root`. Checks the names but not the values.
+std::vector<option_assignment> read_option_tables(const toml::table& root,
+                                                  const std::vector<std::string>& tables);
+/// Returns the options in the tables [service."NAME"]. Checks neither names nor values.
+std::vector<option_assignment> read_service_tables(const toml::table& root);
+/// Returns the options in the table [program]. Checks the names unless `program_opts` is null.
+std::vector<option_assignment> read_program_table(const toml::table& root,
+                                                  const program_options* program_opts);
 
 }  // namespace troupe

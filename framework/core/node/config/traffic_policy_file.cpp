@@ -17,6 +17,7 @@
 #include "base/option_list.hpp"
 #include "base/redaction.hpp"
 #include "base/rpc/load_metrics.hpp"
+#include "base/strings.hpp"
 #include "node/config/toml.hpp"
 #include "node/config/toml_parser.hpp"
 #include "router/calls/service_options.hpp"
@@ -165,12 +166,11 @@ class policy_parser {
 
   void reject_key(const entry& unknown, const key_list& valid_keys) {
     if (mode_ == unknown_keys::ignored) return;
-    std::string names;
-    for (const auto name : valid_keys) names.append(names.empty() ? "" : ", ").append(name);
     auto advice = did_you_mean(unknown.name, valid_keys);
     if (advice.empty() && unknown.value.is_table())
       advice = "; put a name that contains dots in quotes, as in [service.\"shop.Cart\"]";
-    fail(unknown, "unknown key '" + unknown.name + "'; valid keys are " + names + advice);
+    fail(unknown,
+         "unknown key '" + unknown.name + "'; valid keys are " + strings::join(valid_keys, ", ") + advice);
   }
 
   /// Returns the entries of a table, sorted by name, and records their locations.
@@ -430,13 +430,8 @@ std::string format_policy_table(const std::string& service, std::string_view tex
 }
 
 std::vector<std::string> policy_settings_of(std::string_view text) {
-  std::vector<std::string> settings;
-  for (auto end = text.find('\n'); end != std::string_view::npos && end + 1 < text.size();) {
-    const auto start = end + 1;
-    end = text.find('\n', start);
-    settings.emplace_back(text.substr(start, end - start));
-  }
-  return settings;
+  (void)strings::take_until(text, '\n');
+  return strings::split(text, "\n");
 }
 
 std::vector<std::string> code_names_of(rpc::code_set codes) {

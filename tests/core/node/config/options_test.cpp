@@ -54,6 +54,22 @@ std::string file_error(const std::string& text) {
 
 }  // namespace
 
+TEST_CASE("a flag with an empty value does not take the next flag as its value") {
+  const auto parsed =
+      parse_arguments({"--state-directory", "", "--zone=", "--name=ann"}, {.zone = "from-code"});
+  REQUIRE(parsed);
+  CHECK(parsed->options.name == "ann");
+  CHECK(parsed->options.zone.empty());
+}
+
+TEST_CASE("a flag whose variable is unset does not silently disable its option") {
+  for (const char* flag : {"--allow=", "--keyring=", "--gateway.client-ca=", "--config=", "--join="}) {
+    const auto parsed = parse_arguments({flag, "--name=ann"});
+    REQUIRE_FALSE(parsed);
+    CHECK(parsed.error().message.find("requires a value") != std::string::npos);
+  }
+}
+
 TEST_CASE("the command line overrides the file and the file overrides the program's defaults") {
   const temp_file file(
       "[node]\nname = \"from-file\"\ncluster = \"from-file\"\ndrain_timeout = \"3s\"\n"
@@ -237,5 +253,5 @@ TEST_CASE("a misplaced key or password never appears in an error or in the help 
   }
   node_options defaults;
   defaults.cluster_key = key;
-  CHECK(parse_arguments({"--help-all"}, defaults)->help.find("HUNTER2") == std::string::npos);
+  CHECK(parse_arguments({"--help-all"}, defaults).value().help.find("HUNTER2") == std::string::npos);
 }

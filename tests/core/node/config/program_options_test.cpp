@@ -132,7 +132,7 @@ TEST_CASE("the help lists program options first and shows advanced options only 
   test_program program;
   std::vector<std::string> words;
   program.declared.add_positional("WORD...", words, "What to look for.");
-  const auto help = program.parse({"--help"})->help;
+  const auto help = program.parse({"--help"}).value().help;
   CAPTURE(help);
   for (const auto* part : {"One replica of one shard.", "Usage: program [OPTIONS] WORD...",
                            "Options for program:", "--shard NUMBER", "Which part this is. 0 to 9. Required.",
@@ -141,7 +141,7 @@ TEST_CASE("the help lists program options first and shows advanced options only 
     CHECK_MESSAGE(contains(help, part), part);
   CHECK(help.find("--shard") < help.find("--listen"));
   CHECK_FALSE(contains(help, "--membership.probe-interval"));
-  const auto full_help = program.parse({"--help-all"})->help;
+  const auto full_help = program.parse({"--help-all"}).value().help;
   for (const auto* part :
        {"--shard NUMBER", "Options in section membership:", "--membership.probe-interval DURATION",
         "Options in section balancing.outlier_detection:", "hosting.max_in_flight"})

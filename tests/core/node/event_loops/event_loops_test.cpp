@@ -160,7 +160,7 @@ TEST_CASE("explain covers the calls of all routers") {
   two_nodes nodes({.max_in_flight = 4});
   for (std::size_t loop = 0; loop < loop_count; ++loop) (void)nodes.hold(loop);
   REQUIRE(eventually([&] { return nodes.state.held == 4; }));
-  const auto replicas = nodes.caller.explain("loops.Probe")->candidates;
+  const auto replicas = nodes.caller.explain("loops.Probe").value().candidates;
   REQUIRE(replicas.size() == 1);
   CHECK(replicas[0].in_flight == 4);
   CHECK(replicas[0].share == doctest::Approx(1));
