@@ -99,6 +99,9 @@ struct LoggedCall {
   # A hash of the method and the parameters, if there is a key.
   account @9 :UInt64;
   # A hash of the principal to which the entry is charged, or 0 if there is none.
+  headers @10 :List(MessageCall.Entry);
+  trailers @11 :List(MessageCall.Entry);
+  # The metadata that the handler has added to its response.
 
   enum Outcome {
     noEffect @0;

@@ -20,13 +20,13 @@ interface Topic $Troupe.service("troupe.Topic") $Troupe.virtualActor $Troupe.tim
   # longer retained.
   #
   # If `after` is 0, the first item is a start marker. It is followed by the messages that are published from then on,
-  # or, if `fromOldest` is set, by all retained messages too.
+  # or, if `fromOldest` is set, by all retained messages too. The header "start-position" has the marker's position.
 
   struct State {
     createdMicros @0 :UInt64;
     # When the topic was created. All positions are higher.
     lastPosition @1 :UInt64;
-    # The position of the last message, whether or not it is still retained.
+    # The position of the last message, whether or not it is still retained, or `createdMicros` if there was none.
     typeId @2 :UInt64;
     messages @3 :Troupe.StateLog(RetainedMessage);
   }

@@ -128,12 +128,12 @@ TEST_CASE("metadata: an opened stream outlasts its timeout, and can end while th
   }));
 }
 
-TEST_CASE("metadata: a virtual actor does not store it with the results of a call") {
+TEST_CASE("metadata: a virtual actor stores it with the results of a call") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
     const auto loans = troupe::with_metadata(sim.host<loans_actor>(1), "idempotency-key", "1");
     sim.check(loans.borrow("ann").result().wait().trailers().size() == 1, "the handler's trailer arrives");
     const auto repeated = loans.borrow("ann").result().wait();
-    sim.check(repeated && repeated.trailers().empty(), "a repetition gets only the results");
+    sim.check(repeated && repeated.trailers().size() == 1, "a repetition gets the trailer too");
   }));
 }
 

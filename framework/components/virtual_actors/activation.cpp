@@ -11,6 +11,7 @@
 #include "api/time_limit.hpp"
 #include "base/escape.hpp"
 #include "virtual_actors/receiver_directory.hpp"
+#include "virtual_actors/shard_ownership.hpp"
 #include "virtual_actors/stored_row.hpp"
 
 namespace troupe::virtual_actors {
@@ -31,6 +32,10 @@ struct use_context {
 };
 
 constexpr std::size_t max_reminder_name_bytes = 1024;
+
+auto earliest_timer(const std::map<std::string, scheduled_timer>& timers) {
+  return std::ranges::min_element(timers, {}, [](const auto& timer) { return timer.second.due; });
+}
 
 bool is_about_messages(const storage::entry& due) {
   return kind_of_entry(due.name) == entry_kind::message || kind_of_entry(due.name) == entry_kind::hold;
@@ -62,9 +67,9 @@ result<void> check_actor_key(const actor_key& key) {
                                            std::to_string(actor_key::max_bytes)};
 }
 
-activation::activation(const runtime_context& runtime, actor_totals& counters, actor_key key,
-                       sharding::shard shard_id, sharding::term owner_term)
-    : storage_(runtime, counters, *this, std::move(key), shard_id, owner_term) {}
+activation::activation(const runtime_context& runtime, actor_key key, sharding::shard shard_id,
+                       sharding::term owner_term)
+    : storage_(runtime, *this, std::move(key), shard_id, owner_term) {}
 
 activation::~activation() {
   // Destroy the spawned tasks first, because they refer to the user's object. Destroy the object next,
@@ -162,19 +167,19 @@ task<> activation::start_object(context& ctx) {
   co_await object_->on_activate(ctx);
 }
 
-task<> activation::deactivate() {
-  std::exception_ptr thrown;
+task<> activation::deactivate(const char* reason) {
   try {
     if (object_ && !end_reason()) {
       co_await run_hook("on_deactivate()", [this](context& ctx) { return object_->on_deactivate(ctx); });
       co_await commit_turn();
     }
   } catch (...) {
-    thrown = std::current_exception();
+    runtime().log_error("on_deactivate() of '" + escape_control_characters(key().text) + "' " +
+                        describe_current_exception());
     roll_back();
   }
   co_await settle();
-  if (thrown) std::rethrow_exception(thrown);
+  end(reason);
 }
 
 task<> activation::settle() {
@@ -243,17 +248,17 @@ void activation::delete_actor() {
 
 wire::waiting_turn activation::identify_turn() {
   auto actor_name = name();
-  if (turn_id_ == 0) {
+  if (scheduling.turn_id == 0) {
     const auto seed = mix(runtime().self.value ^ runtime().wall_micros()) + ++identified_turns_;
-    turn_id_ = hash_of(actor_name.data(), actor_name.size(), seed) | 1;
+    scheduling.turn_id = hash_of(actor_name.data(), actor_name.size(), seed) | 1;
   }
-  return {turn_id_, std::move(actor_name), scheduling.is_handed_off};
+  return {scheduling.turn_id, std::move(actor_name), scheduling.is_handed_off};
 }
 
-task<result<std::optional<flat_struct>>> activation::find_earlier_attempt(const call_identity& identity) {
+task<result<std::optional<logged_call>>> activation::find_earlier_attempt(const call_identity& identity) {
   auto earlier = co_await check_call(storage_, identity);
   if (earlier && !*earlier && identity.lost_attempts > 0)
-    if (const auto* const results = unsaved_.find(identity)) *earlier = *results;
+    if (const auto* const unsaved = unsaved_.find(identity)) *earlier = *unsaved;
   if (earlier && *earlier) ++storage_.counters().duplicate_calls;
   co_return earlier;
 }
@@ -268,11 +273,17 @@ crash_recorder activation::make_crash_recorder(const context& ctx, bool is_for_c
   return crash_recorder_for(storage_, is_for_callback ? name_of_callback(work) : work);
 }
 
+bool is_first_call_after_deaths(activation& actor) {
+  return actor.scheduling.calls == 1 &&
+         actor.storage().runtime().ownership->assignment_of(actor.shard()).previous_death != 0;
+}
+
 task<result<void>> activation::screen_call(std::string work, std::optional<duration> retry_age) {
   auto age = retry_age.value_or(0s);
-  // A client may be repeating a call that has timed out during an earlier failover. Only the first retry is
-  // treated like that, so that the others can share commits.
-  if (retry_age && !std::exchange(has_seen_retry_, true)) age += suspect::quarantine_time;
+  // A client may be repeating a call that has timed out during an earlier failover. Only the first call and
+  // the first retry are treated like that, so that the others can share commits.
+  const bool is_first_retry = retry_age && !std::exchange(has_seen_retry_, true);
+  if (is_first_retry || is_first_call_after_deaths(*this)) age += suspect::quarantine_time;
   const auto now = runtime().store_time();
   const auto admitted = co_await screen_work(storage_, work, now - std::min(to_micros(age), now));
   if (admitted && !storage_.head().suspects.empty()) cold_fields().suspect_call = std::move(work);
@@ -289,12 +300,12 @@ task<bool> activation::begin_delivery(std::uint64_t token) {
 // Even a call that changes nothing is saved if an earlier attempt may still commit. The save makes that
 // attempt's compare-and-set fail, so that attempt cannot take effect after this one has responded.
 
-task<> activation::complete_call(capnp::AnyPointer::Reader results) {
+task<> activation::complete_call(capnp::AnyPointer::Reader results, rpc::response_metadata metadata) {
   if (is_delivery_) co_return messages().record_success();
   if (cold_) clear_suspect(storage_, cold_->suspect_call);
   if (call_ == nullptr) co_return;
-  logged_call call{*call_, call_outcome::completed, flat_struct::copy_of(results)};
-  if (!has_changes() && !call_->may_be_repetition()) co_return unsaved_.add(*call_, std::move(call.results));
+  logged_call call{*call_, call_outcome::COMPLETED, flat_struct::copy_of(results), std::move(metadata)};
+  if (!has_changes() && !call_->may_be_repetition()) co_return unsaved_.add(std::move(call));
   if (const auto storable = check_storable(call.results, "results"); !storable)
     throw framework_error(storable.error().code, name() + ": " + storable.error().message);
   co_await record_call(storage_, std::move(call));
@@ -305,7 +316,7 @@ task<> activation::fail_call() {
   if (end_reason()) co_return;
   if (cold_) clear_suspect(storage_, cold_->suspect_call);
   if (call_ != nullptr && call_->may_be_repetition() && !has_committed_early_) {
-    co_await record_call(storage_, {*call_, call_outcome::no_effect});
+    co_await record_call(storage_, {*call_, call_outcome::NO_EFFECT});
   }
   co_await commit_turn();
 }
@@ -316,7 +327,7 @@ task<> activation::fail_delivery(error failure) {
 }
 
 void activation::roll_back() {
-  turn_id_ = 0;
+  scheduling.turn_id = 0;
   if (transaction_ && transaction_->state != transaction::state_change::none) state_.discard_edits();
   transaction_.reset();
   storage_.discard();
@@ -331,9 +342,7 @@ task<> activation::commit() {
         "on_migrate() of " + name() +
             " cannot commit early, because it could then migrate data twice; leave long work to a reminder");
   ++changes().items.revision;
-  if (call_ != nullptr) {
-    co_await record_call(storage_, {*call_, call_outcome::partial});
-  }
+  if (call_ != nullptr) co_await record_call(storage_, {*call_, call_outcome::PARTIAL});
   co_await resolve_changes();
   if (is_delivery_) messages().record_early_commit();
   storage_.stage();
@@ -343,7 +352,7 @@ task<> activation::commit() {
 }
 
 task<> activation::commit_turn() {
-  turn_id_ = 0;  // the handler or hook no longer waits for its calls
+  scheduling.turn_id = 0;  // the handler or hook no longer waits for its calls
   if (transaction_ && !(transaction_->reminders_if_absent.empty() && transaction_->receivers.empty()))
     co_await resolve_changes();
   seal_changes();
@@ -415,7 +424,7 @@ void put_reminder(actor_storage& stored, std::string name, const scheduled_timer
 
 void activation::set_timer(std::string_view name, std::optional<schedule> timing) {
   require_turn("set a timer");
-  auto& timers = cold_fields().timers.by_name;
+  auto& timers = cold_fields().timers;
   if (timing)
     timers[std::string(name)] = scheduled_timer::starting(*timing, timer_clock());
   else
@@ -480,10 +489,9 @@ time_point activation::alarm_of(work_source source) const {
   };
   if (source == work_source::inbox)
     return cold_->messages && cold_->messages->has_work() ? time_point() : never;
-  if (source == work_source::timers) {
-    const auto* const timer = cold_->timers.earliest();
-    return timer != nullptr ? alarm_for(timer->second.due, timer_clock()) : never;
-  }
+  if (source == work_source::timers)
+    return cold_->timers.empty() ? never
+                                 : alarm_for(earliest_timer(cold_->timers)->second.due, timer_clock());
   const auto* const next = cold_->due.front();
   const bool must_wait =
       next != nullptr && is_about_messages(*next) && cold_->messages && cold_->messages->is_delivering();
@@ -523,8 +531,8 @@ task<> activation::run_next_due() {
 
 task<> activation::fire_timer() {
   const auto now = timer_clock();
-  auto& timers = cold_->timers.by_name;
-  const auto name = cold_->timers.earliest()->first;
+  auto& timers = cold_->timers;
+  const auto name = earliest_timer(timers)->first;
   const bool should_fire = timers.at(name).should_fire(now);
   if (!timers.at(name).advance(now)) timers.erase(name);
   if (!should_fire) co_return;

@@ -21,7 +21,7 @@
 #include "virtual_actors/decoded_state.hpp"
 #include "virtual_actors/due_entries.hpp"
 #include "virtual_actors/inbox.hpp"
-#include "virtual_actors/timer_set.hpp"
+#include "virtual_actors/scheduled_timer.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -32,8 +32,8 @@ void put_reminder(actor_storage& stored, std::string name, const scheduled_timer
 
 class activation final : public activation_interface, private actor_storage::listener {
  public:
-  /// `runtime` and `counters` must outlive the activation.
-  activation(const runtime_context& runtime, actor_totals& counters, actor_key key, sharding::shard shard_id,
+  /// `runtime` must outlive the activation.
+  activation(const runtime_context& runtime, actor_key key, sharding::shard shard_id,
              sharding::term owner_term);
   activation(const activation&) = delete;
   ~activation();
@@ -54,18 +54,18 @@ class activation final : public activation_interface, private actor_storage::lis
   /// changes. Exceptions from these steps propagate to the caller. If the actor has expired, deletes its
   /// state first.
   task<> activate();
-  /// Runs the actor's `on_deactivate` hook, if the object exists, and then `settle`. Propagates the hook's
-  /// exceptions.
-  task<> deactivate();
+  /// Runs the actor's `on_deactivate` hook, if the object exists, and then `settle` and `end`. Logs the
+  /// hook's exceptions.
+  task<> deactivate(const char* reason);
   /// Waits until the earlier turns are durable and have their responses, or until the activation has ended.
   task<> settle();
   /// Does one piece of work that no call triggers, if any is due: a spawned task, a timer, a due entry or the
   /// next step of the inbox. Propagates exceptions.
   task<> run_next_due();
 
-  /// Returns nothing if the handler of the call `identity` must run, or else the call's results. Fails as
+  /// Returns nothing if the handler of the call `identity` must run, or else its earlier attempt. Fails as
   /// `check_call` does.
-  task<result<std::optional<flat_struct>>> find_earlier_attempt(const call_identity& identity);
+  task<result<std::optional<logged_call>>> find_earlier_attempt(const call_identity& identity);
   /// Applies `screen_work` to the call of this turn. `retry_age` is its age if an earlier attempt was lost.
   task<result<void>> screen_call(std::string work, std::optional<duration> retry_age);
   /// Makes the rest of the turn belong to a call. `identity` must outlive the turn, and is null unless the
@@ -78,7 +78,7 @@ class activation final : public activation_interface, private actor_storage::lis
   /// `token`. Returns false if there is no such message.
   task<bool> begin_delivery(std::uint64_t token);
   /// Adds the success of the call or message to the turn's changes.
-  task<> complete_call(capnp::AnyPointer::Reader results);
+  task<> complete_call(capnp::AnyPointer::Reader results, rpc::response_metadata metadata);
   /// Discards the turn's changes, because its handler has failed, and commits that outcome if it matters.
   task<> fail_call();
   /// Commits the failure of the message that this turn has accepted, if any. Call it if the activation is
@@ -104,6 +104,8 @@ class activation final : public activation_interface, private actor_storage::lis
   /// Returns the time at which `run_next_due` next has work, or `never`. It has passed if the activation has
   /// ended.
   time_point next_alarm() const;
+  /// Returns when the next reminder or delayed message is due, or `never`.
+  time_point next_stored_alarm() const { return cold_ ? alarm_of(work_source::due_entries) : never; }
   /// Marks the activation as ended, so that it can no longer save state or respond to calls, and cancels the
   /// context of a running timer, reminder or task. If this is called more than once, the first `reason` is
   /// kept.
@@ -138,8 +140,6 @@ class activation final : public activation_interface, private actor_storage::lis
   void spawn(task<> work) override;
   void spawn(task_function work) override;
   wire::waiting_turn identify_turn() override;
-  /// Returns the id that `identify_turn` has given to the running handler or hook, or 0 if there is none.
-  std::uint64_t turn_id() const { return turn_id_; }
 
   /// The state that `activation_table` and `activation_manager` keep in order to schedule this virtual
   /// actor's calls, timers and deactivation.
@@ -161,6 +161,7 @@ class activation final : public activation_interface, private actor_storage::lis
     time_point turn_started{};
     time_point alarm = never;
     std::uint64_t calls = 0;
+    std::uint64_t turn_id = 0;        // 0 until `identify_turn` is called in this turn
     std::size_t accounted_bytes = 0;  // what this actor adds to `actor_totals::bytes`
   } scheduling;
 
@@ -172,7 +173,7 @@ class activation final : public activation_interface, private actor_storage::lis
   /// State that most actors never need. It is allocated on first use, so that each actor in memory stays
   /// small.
   struct cold_state {
-    timer_set timers;
+    std::map<std::string, scheduled_timer> timers;
     std::list<task<>> spawned;
     due_entries due;
     std::unique_ptr<inbox> messages;
@@ -251,10 +252,12 @@ class activation final : public activation_interface, private actor_storage::lis
   const call_identity* call_ = nullptr;       // null unless the turn belongs to a call that is logged
   std::uint64_t commit_deadline_ = 0;         // of that call or of a message; see `seal_changes`
   background_state* running_hook_ = nullptr;  // cancelled if the activation ends
-  std::uint64_t turn_id_ = 0;
 
   std::unique_ptr<virtual_actor> object_;
   std::unique_ptr<cold_state> cold_;
 };
+
+/// Returns true if this turn has the activation's first call, and two owners of the shard have died.
+bool is_first_call_after_deaths(activation& actor);
 
 }  // namespace troupe::virtual_actors

@@ -10,9 +10,8 @@
 #include <troupe/combinators.hpp>
 #include <troupe/detail/api/exception_message.hpp>
 
-#include "api/start_task.hpp"
+#include "api/queued_waits.hpp"
 #include "server/incoming_request.hpp"
-#include "virtual_actors/turn_limits.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -49,12 +48,71 @@ task<> finish_durably(activation& actor, const turn& request) {
   if (thrown) std::rethrow_exception(thrown);
 }
 
+/// Waits for a task that has been started and is suspended.
+struct join_task {
+  bool await_ready() const noexcept { return false; }
+  void await_suspend(std::coroutine_handle<> waiter) const noexcept {
+    detail::task_access::frame(*work).promise().set_continuation(waiter);
+  }
+  void await_resume() const noexcept {}
+
+  task<>* work;
+};
+
+/// Waits until `work`, a suspended turn of `actor`, has finished. If that takes longer than `limit`, destroys
+/// `work`, rolls the turn back, logs it and throws `application_error`.
+task<> finish_turn(const runtime_context& runtime, activation& actor, task<>& work,
+                   std::optional<duration> limit) {
+  if (!limit) co_return co_await join_task{&work};
+  const auto finished = co_await with_timeout(*limit, join_task{&work}).result();
+  if (finished) co_return;
+  work = {};
+  const auto message = "a handler of " + actor.name() + " did not finish within " + format_duration(*limit) +
+                       " (hosting.actors.turn_timeout); its uncommitted changes were discarded";
+  runtime.log_error(message);
+  co_await actor.fail_call();
+  throw framework_error(code::deadline_exceeded, message);
+}
+
+/// Throws `application_error` if the current turn of `actor` is waiting for the request of `ctx`.
+void reject_call_cycle(const activation& actor, const context& ctx) {
+  if (actor.scheduling.turn_id == 0) return;
+  const auto turns = waiting_turns_of(ctx);
+  const auto first = std::ranges::find(turns, actor.scheduling.turn_id, &wire::waiting_turn::id);
+  if (first == turns.end()) return;
+  std::string cycle;
+  for (auto waiting = first; waiting != turns.end(); ++waiting) cycle += waiting->actor + " -> ";
+  throw framework_error(code::failed_precondition,
+                        "call cycle: " + cycle + actor.name() +
+                            "; an actor runs one call at a time, so use send_message to call back");
+}
+
 }  // namespace
+
+task<> run_read(activation& actor, const context& ctx, task<> handler) {
+  auto running = std::move(handler);  // unlike a parameter, it is destroyed when this coroutine finishes
+  running.start(nullptr, nullptr, co_await current_cancellation());
+  if (running.done()) co_return void(detail::take_value(running));
+  // A read that has overtaken a waiting turn invites no others, so that reads cannot starve that turn. A
+  // read that is suspected of a crash needs a turn of its own.
+  auto& state = actor.scheduling;
+  const bool invites = detail::context_access::activation_of(ctx) != nullptr &&
+                       (state.joined_reads == 0 || state.waiters.waiter_count() == 0) &&
+                       std::ranges::all_of(actor.storage().head().suspects, &suspect::is_idle);
+  state.inviting_reads += invites;
+  KJ_DEFER(state.inviting_reads -= invites);
+  if (invites) state.joined_reads += state.waiters.wake_sharers();
+  const auto first = co_await when_any(join_task{&running}, sleep(ctx.remaining()));
+  if (first.index() == 1)
+    throw framework_error(code::deadline_exceeded,
+                          "a read of " + actor.name() + " did not finish by its deadline");
+  detail::take_value(running);
+}
 
 activation_manager::activation_manager(runtime_context actor_context)
     : runtime_(std::move(actor_context)),
       receivers_(runtime_),
-      table_(runtime_, counters_),
+      table_(runtime_),
       coordinator_(runtime_.instance == instance_group::coordinator_instance
                        ? std::make_unique<shard_coordinator>(runtime_, [this] { ownership_.update(); })
                        : nullptr),
@@ -63,11 +121,12 @@ activation_manager::activation_manager(runtime_context actor_context)
                    for (const auto shard : lost) handoffs_.drop_all(shard, reason);
                    schedule_tick_by(runtime_.now());
                  }),
-      handoffs_(runtime_, counters_, table_, ownership_,
+      handoffs_(runtime_, table_, ownership_,
                 [this](activation_ptr actor) { start_background_task(deactivate(std::move(actor))); }),
-      due_scanner_(make_scanner(due_scanner::target::due_entries)),
-      inbox_scanner_(make_scanner(due_scanner::target::inboxes)),
-      hold_scanner_(make_scanner(due_scanner::target::held_messages)) {
+      due_scanner_(*this, due_scanner::target::due_entries),
+      inbox_scanner_(*this, due_scanner::target::inboxes),
+      hold_scanner_(*this, due_scanner::target::held_messages) {
+  runtime_.ownership = &ownership_;
   runtime_.receivers = &receivers_;
   runtime_.on_alarm_changed = [this](activation& actor) { update_alarm(actor, runtime_.now()); };
   schedule_tick_by(runtime_.now());
@@ -89,7 +148,7 @@ task<turn_outcome> activation_manager::run_turn(const turn& request, time_point 
     now = runtime_.now();
   }
   actor->scheduling.turn_started = now;
-  actor->storage().set_background(!request.has_response);
+  actor->storage().set_user(request.has_response ? store_user::call : store_user::background);
   if (request.is_awaited) table_.record_call(*actor, now);
 
   std::exception_ptr thrown;
@@ -104,7 +163,7 @@ task<turn_outcome> activation_manager::run_turn(const turn& request, time_point 
       }
     }
     auto work = request.work(*actor);
-    co_await start_with_same_cancellation{work};
+    work.start(nullptr, nullptr, co_await current_cancellation());
     if (!work.done()) co_await finish_turn(runtime_, *actor, work, request.time_limit);
     detail::take_value(work);
     if (actor->has_changes()) co_await actor->commit_turn();
@@ -181,7 +240,7 @@ task<std::variant<activation_ptr, redirection>> activation_manager::acquire(cons
     if (!ownership_.serves(request.shard, now, origin)) {
       auto redirect = co_await ownership_.admit(request.shard, origin);
       if (!redirect) continue;
-      counters_.redirected += request.is_awaited != nullptr;
+      runtime_.counters.redirected += request.is_awaited != nullptr;
       co_return std::move(*redirect);
     }
     auto actor = table_.find(request.shard, request.key.text);
@@ -280,7 +339,7 @@ void activation_manager::tick() {
   if (coordinator_) coordinator_->tick(now);
   const bool is_handing_off = handoffs_.tick(now) || (coordinator_ && coordinator_->is_handing_off());
   ownership_.tick();
-  check_stream_lease(now);
+  check_lease(now);
   for (int i = 0; i < background_batch_size && table_.next_alarm() <= now && has_capacity(); ++i) {
     auto& due = table_.pop_alarm();
     if (due.end_reason()) {
@@ -297,14 +356,23 @@ void activation_manager::tick() {
   }
   scanned_changes_ = changes;
   activate_resident(now);
-  counters_.store = runtime_.store_metrics;
-  counters_.inbox_messages = inbox_scanner_.found() + hold_scanner_.found();
-  counters_.inbox_age_micros = std::max(inbox_scanner_.oldest_micros(), hold_scanner_.oldest_micros());
-  if (coordinator_) coordinator_->update_totals(counters_, now);
-  runtime_.group->set_counters(runtime_.instance, counters_);
+  runtime_.counters.inbox_messages = inbox_scanner_.found() + hold_scanner_.found();
+  runtime_.counters.inbox_age_micros =
+      std::max(inbox_scanner_.oldest_micros(), hold_scanner_.oldest_micros());
+  if (coordinator_) coordinator_->update_totals(runtime_.counters, now);
+  runtime_.group->set_counters(runtime_.instance, runtime_.counters);
   const bool is_busy = is_handing_off || !has_capacity() || table_.next_to_deactivate(now) != nullptr;
   const auto next_tick = now + (is_busy ? busy_tick_interval : tick_interval);
   schedule_tick_by(std::min(next_tick, has_capacity() ? table_.next_alarm() : never));
+}
+
+void activation_manager::check_lease(time_point now) {
+  lease_missed_at_ = leases().has_lease(now) ? never : std::min(lease_missed_at_, now);
+  if (lease_missed_at_ == never) return;
+  lease_expired_.set();
+  lease_expired_.reset();
+  if (now - lease_missed_at_ >= runtime_.options.lease)
+    for (const auto& interrupt : runtime_.interrupters) interrupt();
 }
 
 void activation_manager::start_background_task(task<> work) {
@@ -329,12 +397,7 @@ task<> activation_manager::deactivate(activation_ptr actor) {
   actor->scheduling.is_busy = true;
   actor->scheduling.turn_started = runtime_.now();
   table_.unlist(*actor);
-  try {
-    co_await actor->deactivate();
-  } catch (...) {
-    runtime_.log_error("on_deactivate() of '" + actor->key().text + "' " + describe_current_exception());
-  }
-  actor->end("the actor was deactivated");
+  co_await actor->deactivate("the actor was deactivated");
   release(actor);
 }
 
@@ -381,7 +444,7 @@ task<> activation_manager::run_due_work(activation& actor, time_point queued_at)
     } else if (auto gate = messages != nullptr ? messages->gate_before_next_page() : nullptr) {
       co_await wait_for_gate(std::move(gate));
     } else {
-      co_await await_callback<bool>([](auto resume) { resume(true); });  // lets other actors run
+      co_await yield_to_queue();  // lets other actors run
     }
     alarm = actor.next_alarm();
   } while (may_continue() && alarm <= runtime_.now());
@@ -416,11 +479,6 @@ void activation_manager::activate_resident(time_point now) {
   start_background_task(fire_timer(*key, shard));
 }
 
-due_scanner activation_manager::make_scanner(due_scanner::target scanned) {
-  return {runtime_, ownership_, scanned, [this](const wakeup& target) { wake(target); },
-          [this] { return table_.next_alarm() > runtime_.now() - 2 * tick_interval; }};
-}
-
 void activation_manager::wake(const wakeup& target) {
   const auto now = runtime_.now();
   if (const auto actor = table_.find(target.shard, target.key)) {
@@ -439,12 +497,6 @@ void activation_manager::wake(const wakeup& target) {
 // Streams and `$Troupe.interleave` methods do not take the actor's turn, so a handoff does not wait for them.
 // Such a call shares ownership of the activation, and is abandoned when the activation ends. The caller's
 // router then resumes or retries it.
-
-void activation_manager::check_stream_lease(time_point now) {
-  if (leases().has_lease(now)) return;
-  lease_expired_.set();
-  lease_expired_.reset();
-}
 
 task<> activation_manager::wait_until_stale(activation& actor, bool is_stream) {
   co_await detail::detach_from_cancellation();  // the handler itself reacts to a cancellation

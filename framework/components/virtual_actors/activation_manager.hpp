@@ -66,6 +66,10 @@ struct abandoned {
 };
 using turn_outcome = std::variant<done, redirection, abandoned>;
 
+/// Runs the handler of a unary `readOnly` method, and destroys it if the call of `ctx` is cancelled or
+/// reaches its deadline. While the handler is suspended, other reads can join its turn.
+task<> run_read(activation& actor, const context& ctx, task<> handler);
+
 class activation_manager {
  public:
   /// REQUIRES: the first manager of `actor_context.group` is that of the coordinator's instance.
@@ -123,8 +127,10 @@ class activation_manager {
   task<std::variant<activation_ptr, redirection>> find_active(const turn& request);
   /// Completes when `actor` may no longer serve an interleaved call or a stream.
   task<> wait_until_stale(activation& actor, bool is_stream);
-  /// Ends the open streams if this replica's lease has expired.
-  void check_stream_lease(time_point now);
+  /// Ends the open streams if this replica's lease has expired. If it stays expired for another period, the
+  /// store hangs. The actors then stop waiting for it, so that their calls are retried or fail with the
+  /// cause.
+  void check_lease(time_point now);
 
   void schedule_tick_by(time_point deadline);
   void tick();
@@ -144,17 +150,16 @@ class activation_manager {
   void update_alarm(activation& actor, time_point earliest);
   /// Activates the actor of `actor_class::resident_key` if this replica owns it and it is not in memory.
   void activate_resident(time_point now);
-  due_scanner make_scanner(due_scanner::target scanned);
 
   runtime_context runtime_;
-  actor_totals counters_;
   receiver_directory receivers_;
   activation_table table_;
   std::unique_ptr<shard_coordinator> coordinator_;  // null except in `instance_group::coordinator_instance`
   shard_ownership ownership_;
   handoff_manager handoffs_;
   async_event lease_expired_;
-  std::uint64_t scanned_changes_ = 0;  // of the ownership and the table
+  std::uint64_t scanned_changes_ = 0;   // of the ownership and the table
+  time_point lease_missed_at_ = never;  // not the expiry, so that a pause of this process does not count
   time_point next_tick_ = never;
   time_point next_resident_attempt_{};
   std::list<task<>> background_tasks_;

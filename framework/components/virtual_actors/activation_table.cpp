@@ -4,6 +4,8 @@
 
 #include <tsl/robin_set.h>
 
+#include "virtual_actors/due_scanner.hpp"
+
 namespace troupe::virtual_actors {
 
 namespace {
@@ -35,12 +37,12 @@ struct key_equal {
 struct activation_table::shard_table
     : tsl::robin_set<activation_ptr, key_hash, key_equal, std::allocator<activation_ptr>, true> {};
 
-activation_table::activation_table(const runtime_context& runtime, actor_totals& counters)
-    : runtime_(runtime), counters_(counters), memory_(runtime.memory), shards_(runtime.shards) {}
+activation_table::activation_table(const runtime_context& runtime)
+    : runtime_(runtime), memory_(runtime.memory), shards_(runtime.shards) {}
 
 activation_table::~activation_table() {
   auto& group = *runtime_.group;
-  group.live_actors -= counters_.live;
+  group.live_actors -= runtime_.counters.live;
   for (sharding::shard shard = 0; shard < runtime_.shards; ++shard)
     if (has_any(shard)) group.report_of(shard).has_actors = false;
 }
@@ -58,12 +60,12 @@ std::vector<activation_ptr> activation_table::list_shard(sharding::shard shard) 
 
 activation_ptr activation_table::add(const actor_key& key, sharding::shard shard, sharding::term owner_term,
                                      time_point now) {
-  auto actor = std::make_shared<activation>(runtime_, counters_, key, shard, owner_term);
+  auto actor = std::make_shared<activation>(runtime_, key, shard, owner_term);
   if (!has_any(shard)) runtime_.group->report_of(shard).has_actors = true;
   shards_[shard].insert(actor);
   actor->scheduling.lru_position = lru_.insert(lru_.end(), actor.get());
   actor->scheduling.last_used = actor->scheduling.lru_updated = now;
-  ++counters_.live;
+  ++runtime_.counters.live;
   ++runtime_.group->live_actors;
   return actor;
 }
@@ -73,7 +75,7 @@ void activation_table::record_call(activation& actor, time_point now) {
   actor.scheduling.last_used = now;
   // Moving an actor in the LRU list touches its neighbors, which causes cache misses if there are many
   // actors. In that case, move it at most once per eighth of the idle timeout.
-  if (counters_.live < exact_lru_limit ||
+  if (runtime_.counters.live < exact_lru_limit ||
       now - actor.scheduling.lru_updated >= runtime_.options.idle_timeout / 8)
     move_to_lru_back(actor);
 }
@@ -97,15 +99,15 @@ void activation_table::account_bytes(activation& actor, std::size_t bytes) {
   // A decrease wraps around, and so does the addition.
   const auto growth = std::uint64_t{bytes} - std::exchange(actor.scheduling.accounted_bytes, bytes);
   if (growth == 0) return;
-  counters_.bytes += growth;
-  memory_.resize(counters_.bytes);
+  runtime_.counters.bytes += growth;
+  memory_.resize(runtime_.counters.bytes);
 }
 
 void activation_table::unlist(activation& actor) {
   if (!std::exchange(actor.scheduling.is_listed, false)) return;
   lru_.erase(actor.scheduling.lru_position);
   set_alarm(actor, never);
-  --counters_.live;
+  --runtime_.counters.live;
   --runtime_.group->live_actors;
   account_bytes(actor, 0);
 }
@@ -125,8 +127,8 @@ bool activation_table::must_shrink() const {
   const auto exceeds = [&](std::uint64_t local, std::uint64_t total, std::uint64_t limit) {
     return local * group.size() > limit && total > limit;
   };
-  return exceeds(counters_.live, group.live_actors, runtime_.options.max_activations) ||
-         exceeds(counters_.bytes, runtime_.memory->used(), runtime_.memory->limit());
+  return exceeds(runtime_.counters.live, group.live_actors, runtime_.options.max_activations) ||
+         exceeds(runtime_.counters.bytes, runtime_.memory->used(), runtime_.memory->limit());
 }
 
 activation_ptr activation_table::next_to_deactivate(time_point now) {
@@ -142,6 +144,8 @@ activation_ptr activation_table::next_to_deactivate(time_point now) {
       if (skips_left-- == 0) break;
       actor.scheduling.last_used = now;
       move_to_lru_back(actor);
+    } else if (!is_full && actor.next_stored_alarm() <= now + 2 * due_scanner::interval) {
+      if (skips_left-- == 0) break;  // The actor stays, because a scan might not find it again in time.
     } else if (is_full && has_due_work(actor, now)) {
       if (skips_left-- == 0) break;
       move_to_lru_back(actor);

@@ -25,8 +25,8 @@ using activation_ptr = std::shared_ptr<activation>;
 
 class activation_table {
  public:
-  /// `runtime` and `counters` must outlive the table.
-  activation_table(const runtime_context& runtime, actor_totals& counters);
+  /// `runtime` must outlive the table.
+  activation_table(const runtime_context& runtime);
   ~activation_table();
 
   /// Returns the in-memory instance of the virtual actor `key`, or null if that actor is not loaded.
@@ -74,7 +74,6 @@ class activation_table {
   void set_alarm(activation& actor, time_point alarm);
 
   const runtime_context& runtime_;
-  actor_totals& counters_;
   runtime::permit memory_;
   std::uint64_t removals_ = 0;
   std::vector<shard_table> shards_;

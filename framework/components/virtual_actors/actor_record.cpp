@@ -10,8 +10,6 @@ namespace troupe::virtual_actors {
 
 namespace {
 
-capnp::uint count_of(const auto& elements) { return static_cast<capnp::uint>(elements.size()); }
-
 log_index read_log(stored::Actor::Log::Reader source) {
   KJ_REQUIRE(source.getFirst() <= source.getEnd(), "the index of a log is invalid");
   log_index log{source.getCollection(), source.getFirst(), source.getEnd()};
@@ -62,8 +60,8 @@ void write_sweep(stored::Actor::Sweep::Builder target, const collection_sweep& s
 }  // namespace
 
 result<actor_record> actor_record::parse(std::string_view bytes) {
-  actor_record record;
-  const auto status = read_stored_row<stored::Actor>(bytes, [&](stored::Actor::Reader root) {
+  return read_stored_row<stored::Actor>(bytes, [](stored::Actor::Reader root) {
+    actor_record record;
     record.state = flat_struct::copy_of(root.getState());
     record.state_version = root.getStateVersion();
     record.term = root.getTerm();
@@ -81,9 +79,8 @@ result<actor_record> actor_record::parse(std::string_view bytes) {
     for (const auto known : root.getSuspects()) record.suspects.push_back(read_suspect(known));
     for (const auto sweep : root.getSweeps())
       record.sweeps.push_back({sweep.getCollection(), sweep.getGeneration(), sweep.getHasGarbage()});
+    return record;
   });
-  if (!status) return status.error();
-  return record;
 }
 
 std::string actor_record::serialize() const {

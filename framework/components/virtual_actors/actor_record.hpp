@@ -28,6 +28,10 @@ struct collection_sweep {
 struct actor_record {
   /// Parses a stored row. Fails with `data_loss` if the row is corrupt.
   static result<actor_record> parse(std::string_view bytes);
+  /// Like `parse`, for a row that may not exist.
+  static result<actor_record> of(const storage::row& row) {
+    return row.version != 0 ? parse(row.bytes) : actor_record();
+  }
   /// REQUIRES: the state and the results have passed `check_storable`.
   std::string serialize() const;
 

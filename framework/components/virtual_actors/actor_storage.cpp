@@ -7,6 +7,7 @@
 #include "base/escape.hpp"
 #include "base/format_bytes.hpp"
 #include "virtual_actors/receiver_directory.hpp"
+#include "virtual_actors/shard_ownership.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -77,14 +78,9 @@ storage::row_update replace_head(const storage::row& row, actor_record head, sha
           .entries = {{row.service, row.key, entry_name(entry_kind::cleanup), shard, head.cleanup_at}}};
 }
 
-actor_storage::actor_storage(const runtime_context& runtime, actor_totals& counters, listener& owner,
-                             actor_key key, sharding::shard shard_id, sharding::term owner_term)
-    : runtime_(runtime),
-      counters_(counters),
-      listener_(owner),
-      key_(std::move(key)),
-      shard_(shard_id),
-      term_(owner_term) {}
+actor_storage::actor_storage(const runtime_context& runtime, listener& owner, actor_key key,
+                             sharding::shard shard_id, sharding::term owner_term)
+    : runtime_(runtime), listener_(owner), key_(std::move(key)), shard_(shard_id), term_(owner_term) {}
 
 actor_storage::~actor_storage() {
   if (!failure_) abandon_commits();
@@ -115,24 +111,16 @@ void actor_storage::require_usable() const {
   if (failure_) throw framework_error(code::unavailable, *failure_);
 }
 
-template <class Value>
-task<Value> actor_storage::track(task<Value> operation) const {
-  const bool is_background = is_background_;
-  runtime_.background_operations += is_background;
-  KJ_DEFER(runtime_.background_operations -= is_background);
-  co_return co_await std::move(operation);
-}
-
 // --- Reading -------------------------------------------------------------------------------------------
 
 task<result<void>> actor_storage::load() {
   storage::row query{runtime_.service, key_.text};
-  const auto stored_row = co_await track(runtime_.load(query));
+  const auto stored_row = co_await runtime_.load(query, user_);
   if (!stored_row) co_return stored_row.error();
-  auto parsed = stored_row->version != 0 ? actor_record::parse(stored_row->bytes) : actor_record();
+  auto parsed = actor_record::of(*stored_row);
   if (!parsed) co_return parsed.error();
   if (parsed->term > term_) {
-    runtime_.report_newer_term(shard_, parsed->term);
+    runtime_.ownership->report_newer_term(shard_, parsed->term);
     co_return error{code::unavailable,
                     "this node no longer owns the actor: a newer owner has already saved the actor's state"};
   }
@@ -154,7 +142,7 @@ task<result<void>> actor_storage::load() {
 // Only a row can record that it has been fenced. Without a limit, every read of an unknown key would write
 // one.
 bool actor_storage::needs_fence() const {
-  const auto settled_term = runtime_.assignment_of(shard_).settled_term;
+  const auto settled_term = runtime_.ownership->assignment_of(shard_).settled_term;
   const std::uint64_t unsettled_at = runtime_.group->report_of(shard_).unsettled_at;
   if (version_ != 0) return head_.term < settled_term || head_.saved_at <= unsettled_at;
   const auto latest = std::max(settled_term, unsettled_at);
@@ -239,7 +227,7 @@ task<std::uint64_t> actor_storage::count(name_range names, read_view view) {
 
 task<storage::entry_page> actor_storage::fetch_page(storage::entry_query query, std::uint64_t oldest,
                                                     const batch_list& batches) {
-  auto page = co_await track(runtime_.read(query));
+  auto page = co_await runtime_.read(query, user_);
   const auto is_shown = [&](const auto& pending) { return pending->version == page->version; };
   if (!page) {
     fail(page.error().message);
@@ -254,7 +242,7 @@ task<storage::entry_page> actor_storage::fetch_page(storage::entry_query query, 
 task<storage::entry_page> actor_storage::read_inbox(storage::entry_query query) {
   query.range.service = runtime_.service + std::string(inbox_suffix);
   query.range.key = key_.text;
-  auto page = co_await track(runtime_.read(query));
+  auto page = co_await runtime_.read(query, user_);
   if (!page) fail(page.error().message);
   require_usable();
   co_return std::move(*page);
@@ -340,15 +328,15 @@ task<> actor_storage::commit_batches() {
   while (waiting_ && !failure_) {
     committing_ = std::move(waiting_);
     auto update = prepare_update(*committing_);
-    const auto outcome = co_await track(runtime_.save(update));
+    const auto outcome = co_await runtime_.save(update, user_);
     if (!outcome || *outcome == storage::save_result::conflict) {
-      ++(outcome ? counters_.save_conflicts : counters_.failed_saves);
+      ++(outcome ? runtime_.counters.save_conflicts : runtime_.counters.failed_saves);
       if (outcome) co_await check_for_rollback();
       co_return fail(outcome ? conflict_reason : outcome.error().message);
     }
     const auto committed = std::move(committing_);
     version_ = *committed->version;
-    ++counters_.saves;
+    ++runtime_.counters.saves;
     for (const auto& report : committed->on_durable) report();
     if (gates_) gates_->set(gate());
     listener_.before_gates();
@@ -363,10 +351,10 @@ task<> actor_storage::commit_batches() {
 task<> actor_storage::check_for_rollback() {
   const auto confirmed = version_;
   storage::row query{runtime_.service, key_.text};
-  const auto stored_row = co_await track(runtime_.load(query));
+  const auto stored_row = co_await runtime_.load(query, user_);
   if (!failure_ && stored_row && stored_row->version != 0 && stored_row->version < confirmed)
-    runtime_.report_rollback("the row of " + name() +
-                             " is older than a version that the store had confirmed");
+    runtime_.ownership->report_rollback("the row of " + name() +
+                                        " is older than a version that the store had confirmed");
 }
 
 gate_ptr actor_storage::gate() {

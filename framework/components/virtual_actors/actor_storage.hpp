@@ -79,17 +79,17 @@ class actor_storage {
   };
 
   /// The references must outlive this object.
-  actor_storage(const runtime_context& runtime, actor_totals& counters, listener& owner, actor_key key,
-                sharding::shard shard_id, sharding::term owner_term);
+  actor_storage(const runtime_context& runtime, listener& owner, actor_key key, sharding::shard shard_id,
+                sharding::term owner_term);
   actor_storage(const actor_storage&) = delete;
   ~actor_storage();
 
   const runtime_context& runtime() const { return runtime_; }
-  actor_totals& counters() const { return counters_; }
+  actor_totals& counters() const { return runtime_.counters; }
   const actor_key& key() const { return key_; }
   sharding::shard shard() const { return shard_; }
-  /// Sets whether the next operations count as `runtime_context::background_operations`.
-  void set_background(bool is_background) { is_background_ = is_background; }
+  /// Sets the user of the next store operations.
+  void set_user(store_user user) { user_ = user; }
   /// Returns a name for messages, such as "bank.Account 'ann'".
   std::string name() const;
   std::size_t memory_bytes() const { return head_bytes_ + (cache_ ? cache_->bytes() : 0); }
@@ -159,8 +159,6 @@ class actor_storage {
   std::array<const entry_changes*, 3> pending_changes(read_view view) const {
     return {view == read_view::current_turn ? staged_.get() : nullptr, waiting_.get(), committing_.get()};
   }
-  template <class Value>
-  task<Value> track(task<Value> operation) const;
   bool needs_fence() const;
   void abandon_commits();
   /// Moves the staged changes to the waiting batch.
@@ -174,11 +172,11 @@ class actor_storage {
                                        const batch_list& batches);
 
   const runtime_context& runtime_;
-  actor_totals& counters_;
   listener& listener_;
   actor_key key_;
   sharding::shard shard_;
-  bool is_loaded_ = false, is_background_ = false;
+  store_user user_ = store_user::call;
+  bool is_loaded_ = false;
   bool is_fence_waiting_ = false;  // for the first change or the first use of `gate`, to save a commit
   sharding::term term_;
   std::uint64_t version_ = 0;  // of the last row that was loaded or committed

@@ -95,22 +95,14 @@ std::string usage_name(std::uint64_t account) {
   return entry_name(entry_kind::usage, encode_number(account));
 }
 
-/// Returns nothing if `bytes` is corrupt.
-template <class Value, class Root>
-std::optional<Value> parse(std::string_view bytes) {
-  std::optional<Value> parsed;
-  (void)read_stored_row<Root>(bytes, [&](typename Root::Reader root) { parsed = Value::read(root); });
-  return parsed;
-}
-
 /// Throws `application_error` if the entry is corrupt.
 template <class Value, class Root>
 task<std::optional<Value>> get(actor_storage& stored, std::string name) {
   const auto bytes = co_await stored.get(std::move(name));
-  auto parsed = bytes ? parse<Value, Root>(*bytes) : std::nullopt;
-  if (bytes && !parsed)
-    throw framework_error(code::data_loss, stored.name() + ": a stored result is corrupt");
-  co_return parsed;
+  if (!bytes) co_return std::nullopt;
+  auto parsed = read_stored_row<Root>(*bytes, Value::read);
+  if (!parsed) throw framework_error(code::data_loss, stored.name() + ": a stored result is corrupt");
+  co_return std::move(*parsed);
 }
 auto get_call(actor_storage& stored, std::string name) {
   return get<logged_call, stored::LoggedCall>(stored, std::move(name));
@@ -205,7 +197,7 @@ task<> update_caller(actor_storage& stored, const logged_call& call, bool is_in_
 
 }  // namespace
 
-task<result<std::optional<flat_struct>>> check_call(actor_storage& stored, const call_identity& attempt) {
+task<result<std::optional<logged_call>>> check_call(actor_storage& stored, const call_identity& attempt) {
   const auto now = stored.runtime().store_time();
   const bool has_entries = now <= stored.head().call_entries_until,
              has_key = !attempt.idempotency_key.empty();
@@ -221,9 +213,9 @@ task<result<std::optional<flat_struct>>> check_call(actor_storage& stored, const
       history.earlier = std::move(keyed);
     }
   }
-  const auto outcome = history.earlier ? history.earlier->outcome : call_outcome::no_effect;
-  if (outcome == call_outcome::completed) co_return std::optional(history.earlier->results);
-  if (outcome == call_outcome::partial)
+  const auto outcome = history.earlier ? history.earlier->outcome : call_outcome::NO_EFFECT;
+  if (outcome == call_outcome::COMPLETED) co_return std::move(history.earlier);
+  if (outcome != call_outcome::NO_EFFECT)
     co_return error{
         code::aborted,
         "an earlier attempt of this call committed changes but did not succeed, so the call is not "
@@ -235,13 +227,13 @@ task<result<std::optional<flat_struct>>> check_call(actor_storage& stored, const
                       "the actor already stores " + format_bytes(used) +
                           " of this caller's results in order to recognize its retries; try again later"};
   }
-  co_return std::optional<flat_struct>();
+  co_return std::optional<logged_call>();
 }
 
 task<> record_call(actor_storage& stored, logged_call call) {
   auto& identity = call.identity;
   // A call that had no effect leaves its key unused, so that the client can repeat it.
-  if (call.outcome == call_outcome::no_effect) identity.idempotency_key.clear();
+  if (call.outcome == call_outcome::NO_EFFECT) identity.idempotency_key.clear();
   if (!identity.idempotency_key.empty()) co_return co_await record_keyed_call(stored, call);
   const auto now = stored.runtime().store_time();
   auto& head = stored.stage().head;
@@ -262,10 +254,10 @@ task<> record_call(actor_storage& stored, logged_call call) {
 task<> forget_calls(actor_storage& stored, const storage::entry& expired) {
   stored.stage().own.erase(name_range::starting_with(expired.name));
   if (kind_of_entry(expired.name) == entry_kind::keyed_call) {
-    const auto call = parse<logged_call, stored::LoggedCall>(expired.bytes);
+    const auto call = read_stored_row<stored::LoggedCall>(expired.bytes, logged_call::read);
     if (call) co_await charge(stored, call->identity.account, 0, call->bytes());
   } else {
-    const auto caller = parse<caller_summary, stored::Caller>(expired.bytes);
+    const auto caller = read_stored_row<stored::Caller>(expired.bytes, caller_summary::read);
     if (caller) co_await charge(stored, caller->account, 0, caller->bytes);
   }
 }
@@ -273,17 +265,14 @@ task<> forget_calls(actor_storage& stored, const storage::entry& expired) {
 // --- The stored form -----------------------------------------------------------------------------------
 
 logged_call logged_call::read(stored::LoggedCall::Reader source) {
-  using stored_outcome = stored::LoggedCall::Outcome;
   KJ_REQUIRE(source.hasCaller(), "a logged call has no caller");
-  const auto outcome = source.getOutcome() == stored_outcome::COMPLETED   ? call_outcome::completed
-                       : source.getOutcome() == stored_outcome::NO_EFFECT ? call_outcome::no_effect
-                                                                          : call_outcome::partial;
   return {
       {std::string(wire::bytes_of(source.getCaller())), source.getSequence(), source.getOldestOpen(),
        source.getLostAttempts(), source.getKeepUntil(),
        std::string(wire::bytes_of(source.getIdempotencyKey())), source.getFingerprint(), source.getAccount()},
-      outcome,
-      flat_struct::copy_of(source.getResults())};
+      source.getOutcome(),
+      flat_struct::copy_of(source.getResults()),
+      {read_metadata(source.getHeaders()), read_metadata(source.getTrailers())}};
 }
 
 void logged_call::write(stored::LoggedCall::Builder target) const {
@@ -295,32 +284,38 @@ void logged_call::write(stored::LoggedCall::Builder target) const {
   if (!identity.idempotency_key.empty()) target.setIdempotencyKey(wire::data_of(identity.idempotency_key));
   target.setFingerprint(identity.fingerprint);
   target.setAccount(identity.account);
-  if (outcome == call_outcome::partial) target.setOutcome(stored::LoggedCall::Outcome::PARTIAL);
-  if (outcome == call_outcome::completed) target.setOutcome(stored::LoggedCall::Outcome::COMPLETED);
+  target.setOutcome(outcome);
   target.getResults().set(results.get());
+  if (metadata.empty()) return;
+  write_metadata(target.initHeaders(count_of(metadata.headers)), metadata.headers);
+  write_metadata(target.initTrailers(count_of(metadata.trailers)), metadata.trailers);
 }
 
 std::size_t logged_call::bytes() const {
-  constexpr std::size_t fixed_bytes = 80;
-  return fixed_bytes + identity.caller.size() + identity.idempotency_key.size() + results.bytes().size();
+  constexpr std::size_t fixed_bytes = 80, entry_bytes = 24;
+  auto total =
+      fixed_bytes + identity.caller.size() + identity.idempotency_key.size() + results.bytes().size();
+  for (const auto* const entries : {&metadata.headers, &metadata.trailers})
+    for (const auto& [key, value] : *entries) total += entry_bytes + key.size() + value.size();
+  return total;
 }
 
 // --- Results in memory ---------------------------------------------------------------------------------
 
-const flat_struct* unsaved_results::find(const call_identity& attempt) const {
+const logged_call* unsaved_results::find(const call_identity& attempt) const {
   const auto found =
       std::ranges::find_if(calls_, [&](const auto& call) { return is_same_call(call.identity, attempt); });
-  return found != calls_.end() ? &found->results : nullptr;
+  return found != calls_.end() ? &*found : nullptr;
 }
 
-void unsaved_results::add(const call_identity& identity, flat_struct results) {
+void unsaved_results::add(logged_call added) {
   constexpr std::size_t max_calls = 256, max_bytes = 1 << 20;
   std::erase_if(calls_, [&](const logged_call& call) {
-    return is_superseded(call.identity, identity) && (bytes_ -= call.bytes(), true);
+    return is_superseded(call.identity, added.identity) && (bytes_ -= call.bytes(), true);
   });
   for (; calls_.size() >= max_calls || bytes_ > max_bytes; calls_.erase(calls_.begin()))
     bytes_ -= calls_.front().bytes();
-  bytes_ += calls_.emplace_back(logged_call{identity, call_outcome::completed, std::move(results)}).bytes();
+  bytes_ += calls_.emplace_back(std::move(added)).bytes();
 }
 
 }  // namespace troupe::virtual_actors

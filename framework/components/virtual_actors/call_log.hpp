@@ -18,6 +18,7 @@
 #include <troupe/task.hpp>
 #include <troupe/time.hpp>
 
+#include "base/rpc/metadata.hpp"
 #include "virtual_actors/flat_struct.hpp"
 
 namespace troupe::virtual_actors {
@@ -42,11 +43,8 @@ struct call_identity {
   bool may_be_repetition() const { return lost_attempts > 0 || !idempotency_key.empty(); }
 };
 
-enum class call_outcome : std::uint8_t {
-  no_effect,  // a later attempt may run, but an earlier one may not
-  partial,    // has committed changes, but has not finished
-  completed,
-};
+/// After `NO_EFFECT`, a later attempt may run, but an earlier one may not.
+using call_outcome = stored::LoggedCall::Outcome;
 
 struct logged_call {
   /// Throws `kj::Exception` if `source` is malformed.
@@ -56,18 +54,19 @@ struct logged_call {
   std::size_t bytes() const;
 
   call_identity identity;
-  call_outcome outcome = call_outcome::no_effect;
-  flat_struct results;  // set if the outcome is `completed`
+  call_outcome outcome = call_outcome::NO_EFFECT;
+  flat_struct results;              // set if the outcome is `COMPLETED`
+  rpc::response_metadata metadata;  // likewise; without that of interceptors, which run for each attempt
 };
 
 // The next three functions belong to a turn, and throw as the reads of `actor_storage` do.
 
-/// Decides what to do with an attempt. Returns nothing if it may run, or else the results of the earlier one.
+/// Decides what to do with an attempt. Returns nothing if it may run, or else the earlier one.
 /// Fails with:
 /// - `aborted` if an earlier attempt stopped after a commit, or if the caller no longer waits for this one;
 /// - `failed_precondition` if its idempotency key was used for another request;
 /// - `resource_exhausted` if its principal has reached `runtime_context::max_result_bytes`.
-task<result<std::optional<flat_struct>>> check_call(actor_storage& stored, const call_identity& attempt);
+task<result<std::optional<logged_call>>> check_call(actor_storage& stored, const call_identity& attempt);
 /// Stages `call`, and drops the calls that it makes unnecessary, including its own earlier attempts.
 task<> record_call(actor_storage& stored, logged_call call);
 /// Stages the removal of `expired`, a due entry of the kind `call` or `keyed_call`.
@@ -77,10 +76,10 @@ task<> forget_calls(actor_storage& stored, const storage::entry& expired);
 /// they keep a retry from changing the actor's C++ members twice.
 class unsaved_results {
  public:
-  /// Returns the results of an earlier attempt of the call, or null.
-  const flat_struct* find(const call_identity& attempt) const;
+  /// Returns an earlier attempt of the call, or null.
+  const logged_call* find(const call_identity& attempt) const;
   /// Adds a call. Drops those that its caller has finished, and the oldest ones if there are many.
-  void add(const call_identity& identity, flat_struct results);
+  void add(logged_call added);
   std::size_t bytes() const { return bytes_; }
 
  private:

@@ -3,23 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "virtual_actors/activation_manager.hpp"
 #include "virtual_actors/entries.hpp"
 
 namespace troupe::virtual_actors {
-
-namespace {
-
-constexpr std::uint32_t entries_per_page = 1024;
-
-}  // namespace
-
-due_scanner::due_scanner(const runtime_context& runtime, shard_ownership& ownership, target scanned,
-                         std::function<void(const wakeup&)> on_found, std::function<bool()> has_capacity)
-    : runtime_(runtime),
-      ownership_(ownership),
-      target_(scanned),
-      on_found_(std::move(on_found)),
-      has_capacity_(std::move(has_capacity)) {}
 
 void due_scanner::tick(time_point now) {
   const bool is_idle = now >= busy_until_ || target_ == target::held_messages;
@@ -30,37 +17,41 @@ void due_scanner::tick(time_point now) {
 }
 
 task<> due_scanner::scan(bool is_idle) {
-  const auto now = runtime_.now();
-  const auto started = runtime_.store_time();
+  constexpr std::uint32_t entries_per_page = 1024;
+  constexpr duration max_lag = 100ms;  // a scan pauses between pages while due work has waited for this long
+  const auto& runtime = manager_.runtime();
+  auto& ownership = manager_.ownership();
+  const auto now = runtime.now();
+  const auto started = runtime.store_time();
   const auto expected_pause = std::max(std::exchange(pause_, interval), is_idle ? idle_interval : interval);
   last_scan_ = now, was_idle_ = is_idle;
-  storage::due_query query{.service = runtime_.service, .limit = entries_per_page};
+  storage::due_query query{.service = runtime.service, .limit = entries_per_page};
   if (target_ == target::inboxes)
     query.service += inbox_suffix;
   else if (target_ == target::held_messages)
     query.after.due = held_due, query.until = waiting_due;
   else
     query.until = started + to_micros(expected_pause + interval);
-  query.shards.assign(runtime_.shards, '0');
-  for (const auto shard : ownership_.shards())
-    if (ownership_.serves(shard, now))
+  query.shards.assign(runtime.shards, '0');
+  for (const auto shard : ownership.shards())
+    if (ownership.serves(shard, now))
       query.shards[shard] = '1';
-    else if (ownership_.leases().term_of(shard) != 0)
+    else if (ownership.leases().term_of(shard) != 0)
       expect_work(now);
   std::uint64_t count = 0, earliest = started;
   duration spent{0};
   for (bool has_more = true; has_more;) {
-    const auto page_started = runtime_.now();
-    const auto page = co_await runtime_.scan_due(query);
-    if (!page || !page->entries.empty()) expect_work(runtime_.now());
+    const auto page_started = runtime.now();
+    const auto page = co_await runtime.scan_due(query);
+    if (!page || !page->entries.empty()) expect_work(runtime.now());
     if (!page) co_return;
     // A long backlog, also that of other nodes, makes scans less frequent.
-    spent += std::min<duration>(runtime_.now() - page_started, interval / 2);
+    spent += std::min<duration>(runtime.now() - page_started, interval / 2);
     pause_ = std::max(interval, 10 * spent);
     for (const auto& entry : page->entries) {
-      if (target_ != target::held_messages && entry.shard < runtime_.shards &&
+      if (target_ != target::held_messages && entry.shard < runtime.shards &&
           (count == 0 || entry.key != query.after.key))
-        on_found_({entry.key, entry.shard, target_ == target::inboxes ? 0 : entry.due});
+        manager_.wake({entry.key, entry.shard, target_ == target::inboxes ? 0 : entry.due});
       // The name of a message ends with its number, which is the time at which it was sent.
       if (target_ == target::held_messages && entry.due != waiting_due)
         earliest = std::min(earliest, entry.due - held_due);
@@ -70,7 +61,8 @@ task<> due_scanner::scan(bool is_idle) {
       ++count;
     }
     has_more = page->is_full;
-    while (has_more && !has_capacity_()) co_await ownership_.wait_for_update();
+    while (has_more && manager_.table().next_alarm() <= runtime.now() - max_lag)
+      co_await ownership.wait_for_update();
   }
   found_ = count;
   oldest_micros_ = started - earliest;

@@ -6,10 +6,8 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 
 #include "virtual_actors/runtime_context.hpp"
-#include "virtual_actors/shard_ownership.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -20,10 +18,8 @@ class due_scanner {
 
   static constexpr duration interval = 1s, idle_interval = 5s;
 
-  /// `on_found` is called for each actor that the scan finds. A scan pauses between pages while
-  /// `has_capacity` returns false. `runtime` and `ownership` must outlive this object.
-  due_scanner(const runtime_context& runtime, shard_ownership& ownership, target scanned,
-              std::function<void(const wakeup&)> on_found, std::function<bool()> has_capacity);
+  /// Wakes the actors of `manager`, which must outlive this object.
+  due_scanner(activation_manager& manager, target scanned) : manager_(manager), target_(scanned) {}
   due_scanner(const due_scanner&) = delete;
 
   /// Starts a scan if it is time for one and the previous scan has finished.
@@ -37,11 +33,8 @@ class due_scanner {
  private:
   task<> scan(bool is_idle);
 
-  const runtime_context& runtime_;
-  shard_ownership& ownership_;
+  activation_manager& manager_;
   target target_;
-  std::function<void(const wakeup&)> on_found_;
-  std::function<bool()> has_capacity_;
   std::uint64_t found_ = 0, oldest_micros_ = 0;
   time_point last_scan_{}, busy_until_{};
   duration pause_ = interval;

@@ -10,18 +10,6 @@
 
 namespace troupe::virtual_actors {
 
-namespace {
-
-void write_entries(capnp::List<stored::MessageCall::Entry>::Builder list, const metadata_list& entries) {
-  for (capnp::uint i = 0; i < list.size(); ++i) {
-    const auto& [key, value] = entries[i];
-    wire::fill(list[i].initKey(wire::size_of(key)), key);
-    wire::fill(list[i].initValue(wire::size_of(value)), value);
-  }
-}
-
-}  // namespace
-
 router::call_ptr durable_message::to_call(std::uint64_t delivery) const {
   const auto source = target();
   auto outgoing = router::outgoing_call::make();
@@ -33,8 +21,7 @@ router::call_ptr durable_message::to_call(std::uint64_t delivery) const {
   outgoing->spec.affinity = source.getAffinity();
   outgoing->spec.traits.timeout = std::chrono::microseconds(source.getTimeout());
   outgoing->spec.traits.criticality = rpc::criticality_from_wire(source.getCriticality());
-  for (const auto entry : source.getMetadata())
-    outgoing->metadata.emplace_back(wire::text_of(entry.getKey()), wire::text_of(entry.getValue()));
+  outgoing->metadata = read_metadata(source.getMetadata());
   if (source.hasUserSubject()) {
     end_user user(wire::text_of(source.getUserSubject()), wire::text_of(source.getUserIssuer()));
     for (const auto claim : source.getUserClaims())
@@ -72,11 +59,11 @@ result<durable_message> durable_message::from_call(router::outgoing_call& unsent
   root.getParams().set(unsent.params().asReader());
   root.setTimeout(to_micros(unsent.spec.traits.timeout));
   root.setCriticality(static_cast<std::uint8_t>(unsent.spec.traits.criticality_or_normal()));
-  write_entries(root.initMetadata(static_cast<capnp::uint>(unsent.metadata.size())), unsent.metadata);
+  write_metadata(root.initMetadata(count_of(unsent.metadata)), unsent.metadata);
   if (const auto user = unsent.envelope().user()) {
     wire::fill(root.initUserSubject(wire::size_of(user->subject())), user->subject());
     wire::fill(root.initUserIssuer(wire::size_of(user->issuer())), user->issuer());
-    write_entries(root.initUserClaims(static_cast<capnp::uint>(user->claims().size())), user->claims());
+    write_metadata(root.initUserClaims(count_of(user->claims())), user->claims());
   }
   wire::fill(root.initSenderActor(wire::size_of(origin.actor)), origin.actor);
   wire::fill(root.initSenderNode(wire::size_of(origin.node)), origin.node);
@@ -87,17 +74,14 @@ result<durable_message> durable_message::from_call(router::outgoing_call& unsent
 }
 
 result<durable_message> durable_message::parse(std::string_view bytes) {
-  durable_message parsed;
-  const auto status = read_stored_row<stored::Message>(bytes, [&](stored::Message::Reader source) {
+  return read_stored_row<stored::Message>(bytes, [&](stored::Message::Reader source) {
     const auto target = source.getCall();
     KJ_REQUIRE(
         target.getService().size() > 0 && target.getMethod().size() > 0 && target.getSenderActor().size() > 0,
         "a message has no receiver or no sender");
-    parsed = {flat_struct(target), source.getSender(), source.getNumber(), source.getHoldsSender(),
-              retry_state::read(source.getRetry())};
+    return durable_message{flat_struct(target), source.getSender(), source.getNumber(),
+                           source.getHoldsSender(), retry_state::read(source.getRetry())};
   });
-  if (!status) return status.error();
-  return parsed;
 }
 
 std::string durable_message::serialize() const {

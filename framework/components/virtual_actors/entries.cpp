@@ -2,8 +2,8 @@
 
 #include "router/calls/shard_placement.hpp"
 #include "virtual_actors/durable_message.hpp"
+#include "virtual_actors/scheduled_timer.hpp"
 #include "virtual_actors/stored_row.hpp"
-#include "virtual_actors/timer_set.hpp"
 
 namespace troupe::virtual_actors {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/waiting_turns.hpp"
+#include "api/activation_interface.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -13,11 +13,9 @@ call_origin origin_of(const context* ctx) {
              : call_origin::ordinary;
 }
 
-handoff_manager::handoff_manager(const runtime_context& runtime, actor_totals& counters,
-                                 activation_table& table, shard_ownership& ownership,
-                                 std::function<void(activation_ptr)> deactivate)
+handoff_manager::handoff_manager(const runtime_context& runtime, activation_table& table,
+                                 shard_ownership& ownership, std::function<void(activation_ptr)> deactivate)
     : runtime_(runtime),
-      counters_(counters),
       table_(table),
       ownership_(ownership),
       deactivate_(std::move(deactivate)),
@@ -68,7 +66,7 @@ bool handoff_manager::hand_off(sharding::shard shard, time_point now) {
   if (ownership_.phase_of(shard) != phase::emptying) return false;
   for (auto& actor : table_.list_shard(shard)) {
     if (actor->scheduling.is_busy) continue;
-    ++counters_.handoffs;
+    ++runtime_.counters.handoffs;
     actor->scheduling.is_handed_off = true;
     deactivate_(std::move(actor));
   }
@@ -88,14 +86,13 @@ bool handoff_manager::quiesce(sharding::shard shard, time_point now) {
   const auto is_held_and_busy = [](const auto& actor) {
     return actor->scheduling.is_held && actor->scheduling.is_busy;
   };
-  if (is_first_round || std::none_of(actors.begin(), actors.end(), is_held_and_busy)) {
+  if (is_first_round || std::ranges::none_of(actors, is_held_and_busy)) {
     waiting_since_[shard] = now;
     for (const auto& actor : actors)
       actor->scheduling.is_held = actor->scheduling.is_busy || (actor->scheduling.is_held && !is_first_round);
   }
   ownership_.allow_turns_while_closing(shard, now - waiting_since_[shard] >= long_turn);
-  return std::none_of(actors.begin(), actors.end(),
-                      [](const auto& actor) { return actor->scheduling.is_busy; });
+  return std::ranges::none_of(actors, [](const auto& actor) { return actor->scheduling.is_busy; });
 }
 
 }  // namespace troupe::virtual_actors

@@ -23,8 +23,8 @@ call_origin origin_of(const context* ctx);
 class handoff_manager {
  public:
   /// The references must outlive this object. `deactivate` starts the deactivation of an actor.
-  handoff_manager(const runtime_context& runtime, actor_totals& counters, activation_table& table,
-                  shard_ownership& ownership, std::function<void(activation_ptr)> deactivate);
+  handoff_manager(const runtime_context& runtime, activation_table& table, shard_ownership& ownership,
+                  std::function<void(activation_ptr)> deactivate);
 
   /// Advances the handoffs of this instance's shards. Returns true if any of them is in progress.
   bool tick(time_point now);
@@ -45,7 +45,6 @@ class handoff_manager {
   bool quiesce(sharding::shard shard, time_point now);
 
   const runtime_context& runtime_;
-  actor_totals& counters_;
   activation_table& table_;
   shard_ownership& ownership_;
   std::function<void(activation_ptr)> deactivate_;

@@ -10,7 +10,6 @@
 
 #include "server/incoming_request.hpp"
 #include "server/result_stream.hpp"
-#include "virtual_actors/turn_limits.hpp"
 #include "wire/kj_errors.hpp"
 
 namespace troupe::virtual_actors {
@@ -119,7 +118,7 @@ task<> run_handler(activation& actor, context& ctx, const method_descriptor& met
 }
 
 bool may_be_suspect(activation& actor, const attempt_identity& attempt) {
-  return attempt.retry_age || !actor.storage().head().suspects.empty();
+  return attempt.retry_age || !actor.storage().head().suspects.empty() || is_first_call_after_deaths(actor);
 }
 
 /// Returns true if the request is `admitted`, and otherwise sets its response.
@@ -134,10 +133,24 @@ bool passes_screening(activation& actor, context& ctx, const result<void>& admit
   return false;
 }
 
+/// Returns the metadata of `response` that follows the entries of `earlier`.
+rpc::response_metadata metadata_since(const rpc::response_metadata& earlier,
+                                      const server::response& response) {
+  if (!response.metadata) return {};
+  const auto& [headers, trailers] = *response.metadata;
+  return {{headers.begin() + std::ssize(earlier.headers), headers.end()},
+          {trailers.begin() + std::ssize(earlier.trailers), trailers.end()}};
+}
+
+void repeat_response(context& ctx, const logged_call& earlier) {
+  detail::context_access::request(ctx).response.results().set(earlier.results.get());
+  for (const auto& [key, value] : earlier.metadata.headers) ctx.add_header(key, value);
+  for (const auto& [key, value] : earlier.metadata.trailers) ctx.add_trailer(key, value);
+}
+
 /// Prepares the actor for the handler. Returns false after setting the response instead.
 task<bool> begin_attempt(activation& actor, context& ctx, const method_descriptor& method,
                          const attempt_identity& attempt) {
-  auto& request = detail::context_access::request(ctx);
   if (attempt.delivery != 0) {
     const bool is_current = co_await actor.begin_delivery(attempt.delivery);
     if (!is_current) ctx.fail(error{code::unavailable, "the message is no longer being delivered"});
@@ -146,7 +159,7 @@ task<bool> begin_attempt(activation& actor, context& ctx, const method_descripto
   if (attempt.call) {
     const auto earlier = co_await actor.find_earlier_attempt(*attempt.call);
     if (!earlier) co_return ctx.fail(earlier.error().code, earlier.error().message), false;
-    if (*earlier) co_return request.response.results().set((*earlier)->get()), false;
+    if (*earlier) co_return repeat_response(ctx, **earlier), false;
   }
   if (may_be_suspect(actor, attempt)) {
     const auto admitted = co_await actor.screen_call(name_of_call(ctx), attempt.retry_age);
@@ -167,9 +180,11 @@ task<> run_handler_once(activation& actor, context& ctx, const method_descriptor
   try {
     const bool must_run = co_await begin_attempt(actor, ctx, method, attempt);
     if (!must_run) co_return;
+    const auto of_interceptors = metadata_since({}, request.response);
     co_await run_handler(actor, ctx, method);
     if (!request.response.failed()) {
-      co_await actor.complete_call(request.response.results().asReader());
+      co_await actor.complete_call(request.response.results().asReader(),
+                                   metadata_since(of_interceptors, request.response));
       co_return co_await actor.commit_turn();
     }
   } catch (const restart_service& restart) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <troupe/ids.hpp>
+#include <troupe/timer.hpp>
 
 #include "base/escape.hpp"
 
@@ -174,8 +175,7 @@ task<> inbox::run_call(delivery& current) {
       current.failure = error{reply.error().code, reply.error().message};
       break;
     }
-    co_await await_callback<bool>(
-        [&](auto resume) { runtime.run_after(overload_backoff, [resume] { resume(true); }); });
+    co_await sleep(overload_backoff);
   }
   current.has_ended = true;
   on_ready_();

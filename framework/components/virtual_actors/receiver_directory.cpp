@@ -11,7 +11,7 @@ namespace troupe::virtual_actors {
 task<result<bool>> receiver_directory::shares_store(std::string service) {
   if (service == runtime_.service || services_[service].shares_store) co_return true;
   const storage::scan_range heartbeats{.service = service + "/heartbeat", .limit = 1};
-  const auto rows = co_await runtime_.scan(heartbeats);
+  const auto rows = co_await runtime_.scan(heartbeats, store_user::call);
   if (!rows) co_return rows.error();
   co_return services_[service].shares_store = !rows->empty();
 }
@@ -42,8 +42,7 @@ task<> receiver_directory::send_wakeups(const std::string& name, receiver_servic
         for (const auto& assignment : directory->shards) service.owners.push_back(assignment.owner);
     }
   } else {
-    co_await await_callback<bool>(
-        [](auto resume) { resume(true); });  // lets commits that finish together share a call
+    co_await yield_to_queue();  // lets commits that finish together share a call
   }
   std::map<node_id, std::vector<wakeup>> by_owner;
   for (const auto& actor : std::exchange(service.unsent, {}))

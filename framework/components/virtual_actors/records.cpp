@@ -1,7 +1,5 @@
 #include "virtual_actors/records.hpp"
 
-#include <algorithm>
-
 #include <troupe/stored.capnp.h>
 
 #include "virtual_actors/flat_struct.hpp"
@@ -23,7 +21,7 @@ std::string serialize_directory(const sharding::directory& shard_directory) {
   auto root = message.initRoot<stored::Directory>();
   wire::fill(root.initCluster(wire::size_of(shard_directory.cluster)), shard_directory.cluster);
   root.setLastRollback(shard_directory.last_rollback);
-  auto replicas = root.initReplicas(static_cast<capnp::uint>(shard_directory.replicas.size()));
+  auto replicas = root.initReplicas(count_of(shard_directory.replicas));
   for (capnp::uint i = 0; i < replicas.size(); ++i) {
     const auto& source = shard_directory.replicas[i];
     auto entry = replicas[i];
@@ -34,10 +32,10 @@ std::string serialize_directory(const sharding::directory& shard_directory) {
     entry.setWeight(source.weight);
     entry.setLease(ceil_micros(source.lease));
     entry.setHeartbeatSlot(source.heartbeat_slot);
-    auto reporters = entry.initUnreachableFrom(static_cast<capnp::uint>(source.unreachable_from.size()));
+    auto reporters = entry.initUnreachableFrom(count_of(source.unreachable_from));
     for (capnp::uint j = 0; j < reporters.size(); ++j) reporters.set(j, source.unreachable_from[j].value);
   }
-  auto shards = root.initShards(static_cast<capnp::uint>(shard_directory.shards.size()));
+  auto shards = root.initShards(count_of(shard_directory.shards));
   for (capnp::uint i = 0; i < shards.size(); ++i) {
     const auto& source = shard_directory.shards[i];
     auto entry = shards[i];
@@ -55,10 +53,10 @@ std::string serialize_directory(const sharding::directory& shard_directory) {
 
 result<sharding::directory> parse_directory(std::string_view bytes, std::uint32_t shards) {
   using std::chrono::microseconds;
-  const auto max_replicas = bytes.size() / sizeof(capnp::word);
-  sharding::directory parsed;
-  const auto status = read_stored_row<stored::Directory>(bytes, [&](auto root) {
-    if (root.getShards().size() != shards || root.getReplicas().size() > max_replicas) return;
+  return read_stored_row<stored::Directory>(bytes, [&](stored::Directory::Reader root) {
+    KJ_REQUIRE(root.getShards().size() == shards, "it does not assign every shard");
+    KJ_REQUIRE(root.getReplicas().size() <= bytes.size() / sizeof(capnp::word), "it has too many replicas");
+    sharding::directory parsed;
     parsed.cluster = wire::text_of(root.getCluster());
     parsed.last_rollback = root.getLastRollback();
     for (const auto entry : root.getReplicas()) {
@@ -81,15 +79,11 @@ result<sharding::directory> parse_directory(std::string_view bytes, std::uint32_
                                entry.getSettledTerm(),
                                entry.getLastDeath(),
                                entry.getPreviousDeath()});
+    for (const auto& assignment : parsed.shards)
+      if (assignment.owner && parsed.find(assignment.owner) == nullptr)
+        KJ_FAIL_REQUIRE("it does not assign every shard to a known replica");
+    return parsed;
   });
-  if (!status) return status.error();
-  const auto has_valid_owner = [&](const auto& assignment) {
-    return !assignment.owner || parsed.find(assignment.owner) != nullptr;
-  };
-  if (parsed.shards.empty() || !std::all_of(parsed.shards.begin(), parsed.shards.end(), has_valid_owner))
-    return error{code::data_loss,
-                 "the stored row is corrupt: it does not assign every shard to a known replica"};
-  return parsed;
 }
 
 }  // namespace troupe::virtual_actors

@@ -2,15 +2,29 @@
 
 #include <utility>
 
+#include "virtual_actors/shard_coordinator.hpp"
+
 namespace troupe::virtual_actors {
 
 namespace {
 
-template <class Value, class Start>
-task<result<Value>> run_store_operation(const runtime_context& runtime, store_operation_totals& totals,
-                                        Start start) {
+template <class Request, class Value>
+task<result<Value>> run_store_operation(const runtime_context& runtime,
+                                        void (storage::store::*operation)(Request, storage::callback<Value>),
+                                        auto& request, store_operation_totals& totals, store_user user) {
   const auto started = runtime.now();
-  auto outcome = co_await await_callback<result<Value>>(std::move(start));
+  const auto interrupter = runtime.interrupters.emplace(runtime.interrupters.end(), [] {});
+  KJ_DEFER(runtime.interrupters.erase(interrupter));
+  runtime.background_operations += user == store_user::background;
+  KJ_DEFER(runtime.background_operations -= user == store_user::background);
+  auto outcome = co_await await_callback<result<Value>>([&](auto on_done) {
+    if (user != store_user::replica)
+      *interrupter = [&runtime, started, on_done] {
+        if (runtime.now() - started >= runtime.options.lease)
+          on_done(error{code::unavailable, "it has stopped responding"});
+      };
+    std::invoke(operation, runtime.store, std::move(request), std::move(on_done));
+  });
   const auto elapsed = runtime.now() - started;
   totals.latency.record_duration(elapsed);
   if (outcome && elapsed > runtime.options.lease)
@@ -22,39 +36,32 @@ task<result<Value>> run_store_operation(const runtime_context& runtime, store_op
   ++totals.errors;
   runtime.last_store_error = outcome.error().message;
   runtime.log_error(std::string(store_unavailable_message) + ": " + runtime.last_store_error);
-  if (runtime.on_store_error) runtime.on_store_error();
+  runtime.group->post_to_coordinator(&shard_coordinator::request_heartbeat);
   co_return error{code::unavailable, store_unavailable_message};
 }
 
 }  // namespace
 
-task<result<storage::row>> runtime_context::load(storage::row& query) const {
-  return run_store_operation<storage::row>(*this, store_metrics.load, [this, &query](auto on_done) {
-    store->load(std::move(query), std::move(on_done));
-  });
+task<result<storage::row>> runtime_context::load(storage::row& query, store_user user) const {
+  return run_store_operation(*this, &storage::store::load, query, counters.store.load, user);
 }
 
-task<result<storage::save_result>> runtime_context::save(storage::row_update& update) const {
-  return run_store_operation<storage::save_result>(*this, store_metrics.save, [this, &update](auto on_done) {
-    store->save(std::move(update), std::move(on_done));
-  });
+task<result<storage::save_result>> runtime_context::save(storage::row_update& update, store_user user) const {
+  return run_store_operation(*this, &storage::store::save, update, counters.store.save, user);
 }
 
-task<result<storage::entry_page>> runtime_context::read(storage::entry_query& query) const {
-  return run_store_operation<storage::entry_page>(*this, store_metrics.load, [this, &query](auto on_done) {
-    store->read(std::move(query), std::move(on_done));
-  });
+task<result<storage::entry_page>> runtime_context::read(storage::entry_query& query, store_user user) const {
+  return run_store_operation(*this, &storage::store::read, query, counters.store.load, user);
+}
+
+task<result<std::vector<storage::row>>> runtime_context::scan(const storage::scan_range& range,
+                                                              store_user user) const {
+  return run_store_operation(*this, &storage::store::scan, range, counters.store.scan, user);
 }
 
 task<result<storage::entry_page>> runtime_context::scan_due(const storage::due_query& query) const {
-  return run_store_operation<storage::entry_page>(*this, store_metrics.scan, [this, &query](auto on_done) {
-    store->scan_due(query, std::move(on_done));
-  });
-}
-
-task<result<std::vector<storage::row>>> runtime_context::scan(const storage::scan_range& range) const {
-  return run_store_operation<std::vector<storage::row>>(
-      *this, store_metrics.scan, [this, &range](auto on_done) { store->scan(range, std::move(on_done)); });
+  return run_store_operation(*this, &storage::store::scan_due, query, counters.store.scan,
+                             store_user::replica);
 }
 
 }  // namespace troupe::virtual_actors

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -30,6 +31,15 @@ inline constexpr const char* store_unavailable_message = "the actor store is una
 
 class activation;
 class receiver_directory;
+class shard_ownership;
+
+/// The work that waits for a store operation. Only `call` and `background` belong to an actor.
+enum class store_user : std::uint8_t { replica, call, background };
+
+/// Returns an awaitable that lets the other work of this instance run first.
+inline auto yield_to_queue() {
+  return await_callback<bool>([](auto resume) { resume(true); });
+}
 
 /// Tells the owner of an actor that the store has a new entry for it. See `Wakeup` in actor_admin.capnp.
 struct wakeup {
@@ -88,22 +98,12 @@ struct runtime_context {
   /// Sets the id of the store that the other replicas see for this one.
   std::function<void(std::uint64_t)> announce_store;
 
-  // The `activation_manager` sets the next two members.
+  // The `activation_manager` sets the next three members.
 
+  shard_ownership* ownership = nullptr;
   receiver_directory* receivers = nullptr;
   /// Called if an actor's `next_alarm` has changed outside a turn.
   std::function<void(activation&)> on_alarm_changed;
-
-  // The `shard_ownership` sets the next four functions.
-
-  std::function<sharding::shard_assignment(sharding::shard)> assignment_of;
-  /// Called after a store operation has failed.
-  std::function<void()> on_store_error;
-  /// Reports that an actor's row has a higher term than the one under which this replica owns the shard.
-  std::function<void(sharding::shard, sharding::term)> report_newer_term;
-  /// Reports proof that the store has lost committed data. Logs `detail`, and makes all replicas drop their
-  /// actors. This instance's actors have ended when the function returns.
-  std::function<void(const std::string& detail)> report_rollback;
 
   /// Returns the time of the `store_clock`, in microseconds since the Unix epoch.
   std::uint64_t store_time() const {
@@ -113,15 +113,20 @@ struct runtime_context {
   // The store's operations. They move from their argument when they are awaited, and record metrics. A
   // failure is logged, and is then returned with the message `store_unavailable_message`, which is safe for
   // callers.
-  task<result<storage::row>> load(storage::row& query) const;
-  task<result<storage::save_result>> save(storage::row_update& update) const;
-  task<result<storage::entry_page>> read(storage::entry_query& query) const;
-  task<result<std::vector<storage::row>>> scan(const storage::scan_range& range) const;
+  task<result<storage::row>> load(storage::row& query, store_user user = store_user::replica) const;
+  task<result<storage::save_result>> save(storage::row_update& update,
+                                          store_user user = store_user::replica) const;
+  task<result<storage::entry_page>> read(storage::entry_query& query,
+                                         store_user user = store_user::replica) const;
+  task<result<std::vector<storage::row>>> scan(const storage::scan_range& range,
+                                               store_user user = store_user::replica) const;
   task<result<storage::entry_page>> scan_due(const storage::due_query& query) const;
 
+  /// For each operation in flight, a function that fails it if an actor has waited for it for a lease period.
+  mutable std::list<std::function<void()>> interrupters;
   mutable std::size_t background_operations = 0;            // those in flight for work that has no caller
   mutable std::map<std::uint64_t, std::uint32_t> restarts;  // see `keeps_losing_commits` in retry_state.cpp
-  mutable store_totals store_metrics;
+  mutable actor_totals counters;
   mutable std::string last_store_error;  // the store's own message, which only operators may see
 };
 

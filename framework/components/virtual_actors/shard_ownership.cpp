@@ -2,14 +2,12 @@
 
 #include <utility>
 
-#include "virtual_actors/shard_coordinator.hpp"
-
 namespace troupe::virtual_actors {
 
 using sharding::phase;
 using sharding::shard_status;
 
-shard_ownership::shard_ownership(runtime_context& runtime, change_listener on_change)
+shard_ownership::shard_ownership(const runtime_context& runtime, change_listener on_change)
     : runtime_(runtime),
       on_change_(std::move(on_change)),
       snapshot_(runtime.group->fetch_snapshot(runtime.instance)),
@@ -24,15 +22,6 @@ shard_ownership::shard_ownership(runtime_context& runtime, change_listener on_ch
     if (group.report_of(shard).drained_tenure == snapshot_->revisions.tenures[shard])
       states_[shard].final_phase = phase::released;
   }
-  runtime.assignment_of = [this](sharding::shard shard) {
-    return leases().current_directory().shards[shard];
-  };
-  runtime.on_store_error = [&group] { group.post_to_coordinator(&shard_coordinator::request_heartbeat); };
-  runtime.report_newer_term = [&group](sharding::shard shard, sharding::term saved_term) {
-    group.post_to_coordinator(
-        [shard, saved_term](shard_coordinator& coordinator) { coordinator.observe_term(shard, saved_term); });
-  };
-  runtime.report_rollback = [this](const std::string& detail) { report_rollback(detail); };
 }
 
 void shard_ownership::update() {
@@ -63,20 +52,25 @@ void shard_ownership::refresh_directory() {
 }
 
 void shard_ownership::report_redirect(sharding::shard shard) {
-  const auto owner = leases().current_directory().shards[shard].owner;
+  const auto owner = assignment_of(shard).owner;
   if (!owner || owner == runtime_.self || !reported_owners_.insert(owner).second) return;
   runtime_.group->post_to_coordinator(
       [owner](shard_coordinator& coordinator) { coordinator.observe_redirect(owner); });
 }
 
 bool shard_ownership::require_method(sharding::shard shard, std::uint64_t method) {
-  const auto& assignment = leases().current_directory().shards[shard];
+  const auto& assignment = assignment_of(shard);
   if (assignment.owner == runtime_.self || !leases().lacks_method(assignment.owner, method)) return true;
   if (leases().lacks_method(runtime_.self, method)) return false;
   if (assignment.required_method != method)
     runtime_.group->post_to_coordinator(
         [=](shard_coordinator& coordinator) { coordinator.require_method(shard, method); });
   return true;
+}
+
+void shard_ownership::report_newer_term(sharding::shard shard, sharding::term saved_term) {
+  runtime_.group->post_to_coordinator(
+      [=](shard_coordinator& coordinator) { coordinator.observe_term(shard, saved_term); });
 }
 
 void shard_ownership::report_rollback(const std::string& detail) {
@@ -140,7 +134,7 @@ task<std::optional<redirection>> shard_ownership::admit(sharding::shard shard, c
 }
 
 redirection shard_ownership::redirect(sharding::shard shard, time_point now) const {
-  const auto owner = leases().current_directory().shards[shard].owner;
+  const auto owner = assignment_of(shard).owner;
   const auto status = status_of(shard, now, call_origin::ordinary);
   const std::string uncertain_prefix = "cannot confirm ownership of the key: ";
   if (const auto& problem = snapshot_->store_problem; !problem.empty())

@@ -16,8 +16,8 @@
 
 #include <troupe/synchronization.hpp>
 
-#include "virtual_actors/ownership_snapshot.hpp"
 #include "virtual_actors/runtime_context.hpp"
+#include "virtual_actors/shard_coordinator.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -39,9 +39,8 @@ class shard_ownership {
 
   /// `on_change` is called when the directory or a handoff has changed. It receives the shards that this
   /// instance has lost, including any that it has since regained. It receives all of `shards()` if the store
-  /// has lost data. `runtime` must outlive this object, which sets the functions by which `runtime` reports
-  /// to it. REQUIRES: a coordinator has published a snapshot.
-  shard_ownership(runtime_context& runtime, change_listener on_change);
+  /// has lost data. `runtime` must outlive this object. REQUIRES: a coordinator has published a snapshot.
+  shard_ownership(const runtime_context& runtime, change_listener on_change);
   shard_ownership(const shard_ownership&) = delete;
 
   /// Adopts the coordinator's latest snapshot, and wakes the waiting calls.
@@ -50,11 +49,19 @@ class shard_ownership {
   void tick() { waiters_.wake_all(); }
   /// Asks the coordinator to read the shard directory again.
   void refresh_directory();
+  /// Reports that an actor's row has a higher term than the one under which this replica owns the shard.
+  void report_newer_term(sharding::shard shard, sharding::term saved_term);
+  /// Reports proof that the store has lost committed data. Logs `detail`, and makes all replicas drop their
+  /// actors. This instance's actors have ended when the function returns.
+  void report_rollback(const std::string& detail);
 
   /// Returns the shards that this instance runs whenever the replica owns them.
   const std::vector<sharding::shard>& shards() const { return shards_; }
   /// Returns the replica's leases. The reference is valid until the caller suspends.
   const sharding::shard_lease_manager& leases() const { return snapshot_->leases; }
+  const sharding::shard_assignment& assignment_of(sharding::shard shard) const {
+    return leases().current_directory().shards[shard];
+  }
   std::uint64_t revision() const { return snapshot_->revisions.current; }
 
   // --- Calls -----------------------------------------------------------------------------------------
@@ -99,7 +106,6 @@ class shard_ownership {
   void apply_changes(const ownership_revisions& previous);
   /// Makes the coordinator check that the owner of `shard` accepts connections.
   void report_redirect(sharding::shard shard);
-  void report_rollback(const std::string& detail);
 
   const runtime_context& runtime_;
   change_listener on_change_;

@@ -9,12 +9,15 @@
 #include <capnp/message.h>
 #include <kj/debug.h>
 
+#include <troupe/metadata.hpp>
 #include <troupe/result.hpp>
+#include <troupe/stored.capnp.h>
 
 #include "base/format_bytes.hpp"
 #include "base/nesting_limit.hpp"
 #include "virtual_actors/flat_struct.hpp"
 #include "wire/kj_errors.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -29,10 +32,11 @@ inline constexpr capnp::ReaderOptions read_limits{
     .traversalLimitInWords = 4 * write_limits.traversalLimitInWords,
     .nestingLimit = write_limits.nestingLimit + 8};
 
-/// Validates the single-segment message in `bytes` and passes its root to `consume`, which may throw
-/// `kj::Exception`. Any failure is returned as `data_loss`.
-template <class Root, class Consume>
-result<void> read_stored_row(std::string_view bytes, Consume consume) {
+/// Validates the single-segment message in `bytes`, and returns what `convert` makes of its root. `convert`
+/// may throw `kj::Exception`. Any failure is returned as `data_loss`.
+template <class Root, class Convert, class Value = std::invoke_result_t<Convert, typename Root::Reader>>
+result<Value> read_stored_row(std::string_view bytes, Convert convert) {
+  Value converted;
   auto aligned = kj::heapArray<capnp::word>(bytes.size() / sizeof(capnp::word));
   std::copy_n(bytes.begin(), aligned.asChars().size(), aligned.asChars().begin());
   const kj::ArrayPtr<const capnp::word> segment = aligned;
@@ -40,18 +44,15 @@ result<void> read_stored_row(std::string_view bytes, Consume consume) {
     capnp::SegmentArrayMessageReader message({&segment, 1}, read_limits);
     KJ_REQUIRE(message.getRoot<Root>().totalSize().wordCount < aligned.size(),
                "objects in the message overlap");
-    consume(message.getRoot<Root>());
+    converted = convert(message.getRoot<Root>());
   });
-  return status ? status : error{code::data_loss, status.error().message};
+  if (!status) return error{code::data_loss, status.error().message};
+  return converted;
 }
 
 /// Fails with `data_loss` if `bytes` is corrupt.
 inline result<flat_struct> parse_struct(std::string_view bytes) {
-  flat_struct parsed;
-  const auto status = read_stored_row<capnp::AnyStruct>(
-      bytes, [&](capnp::AnyStruct::Reader root) { parsed = flat_struct(root); });
-  if (!status) return status.error();
-  return parsed;
+  return read_stored_row<capnp::AnyStruct>(bytes, [](auto root) { return flat_struct(root); });
 }
 
 /// Returns the stored form of a `Root` that `build` fills in. `size_hint` is in bytes.
@@ -60,6 +61,28 @@ std::string serialize_struct(std::size_t size_hint, Build build) {
   capnp::MallocMessageBuilder builder(static_cast<capnp::uint>(size_hint / sizeof(capnp::word) + 32));
   build(builder.initRoot<Root>());
   return std::string(flat_struct(builder.getRoot<Root>().asReader()).bytes());
+}
+
+/// The stored form of metadata.
+using stored_metadata = capnp::List<stored::MessageCall::Entry>;
+
+inline capnp::uint count_of(const auto& elements) { return static_cast<capnp::uint>(elements.size()); }
+
+inline void write_metadata(stored_metadata::Builder list, const metadata_list& entries) {
+  for (capnp::uint i = 0; i < list.size(); ++i) {
+    const auto& [key, value] = entries[i];
+    wire::fill(list[i].initKey(wire::size_of(key)), key);
+    wire::fill(list[i].initValue(wire::size_of(value)), value);
+  }
+}
+
+inline metadata_list read_metadata(stored_metadata::Reader list) {
+  metadata_list entries;
+  for (const auto entry : list) {
+    KJ_REQUIRE(entry.hasKey(), "stored metadata has no key");
+    entries.emplace_back(wire::text_of(entry.getKey()), wire::text_of(entry.getValue()));
+  }
+  return entries;
 }
 
 /// Fails with `resource_exhausted` if a value of the application is too large to store, or could not be read

@@ -7,6 +7,7 @@
 #include "server/incoming_request.hpp"
 #include "virtual_actors/actor_storage.hpp"
 #include "virtual_actors/records.hpp"
+#include "virtual_actors/shard_ownership.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -36,9 +37,9 @@ struct row_editor {
   void operator()(const std::function<void()>& on_done) const {
     store->load(query, [*this, on_done](const result<storage::row>& row) {
       auto update = row ? edit(*row) : row.error();
-      if (!update) return on_done();
+      if (!update) return;
       store->save(std::move(*update), [*this, on_done](auto saved) {
-        if (!saved) return on_done();
+        if (!saved) return;
         if (*saved == storage::save_result::conflict) return (*this)(on_done);
         next ? next(on_done) : on_done();
       });
@@ -106,7 +107,7 @@ crash_recorder crash_recorder_for(const actor_storage& stored, std::string work)
   const auto& runtime = stored.runtime();
   auto accuse = [work = std::move(work), shard = stored.shard(),
                  now = runtime.store_time()](const storage::row& row) -> result<storage::row_update> {
-    auto head = row.version != 0 ? actor_record::parse(row.bytes) : actor_record();
+    auto head = actor_record::of(row);
     if (!head) return head.error();
     add_suspect(*head, work).phase = CRASHED;
     return replace_head(row, std::move(*head), shard, now);
@@ -130,7 +131,7 @@ crash_recorder excuse_replica(const runtime_context& runtime, crash_recorder nex
 
 void review_suspects(actor_storage& stored) {
   if (std::ranges::all_of(stored.head().suspects, &suspect::is_idle)) return;
-  const auto shard = stored.runtime().assignment_of(stored.shard());
+  const auto shard = stored.runtime().ownership->assignment_of(stored.shard());
   auto& suspects = stored.stage().head.suspects;
   for (auto& known : suspects) {
     const bool has_died = shard.previous_death != 0 && shard.previous_death <= known.updated_at &&
@@ -166,7 +167,7 @@ task<result<void>> screen_work(actor_storage& stored, std::string work, std::uin
     if (!permit)
       co_return error{code::unavailable,
                       "a node died while it ran this work, so it waits to run with fewer others"};
-  } else if (since >= runtime.assignment_of(stored.shard()).previous_death) {
+  } else if (since >= runtime.ownership->assignment_of(stored.shard()).previous_death) {
     co_return result<void>();
   }
   auto& noted = add_suspect(stored.stage().head, work);

@@ -3,31 +3,36 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <troupe/interface.hpp>
 #include <troupe/topic_options.hpp>
 #include <troupe/virtual_actor.hpp>
 
-#include "virtual_actors/topic_log.hpp"
-
 namespace troupe::virtual_actors {
 
-class activation_manager;
+class activation;
 
 const interface_descriptor& topic_interface();
 /// Fails with `invalid_argument` if an option is out of range.
 result<actor_class> make_topic_class(const topic_options& options,
                                      std::vector<capnp::StructSchema> message_types);
 
-/// The state of an active topic, for `ActorAdmin.topics`.
+/// The state of an active topic, as in `TopicInfo` in actor_admin.capnp.
 struct topic_report {
   static constexpr std::size_t max_subscribers = 20;
   struct subscriber {
     std::string name;
-    topic_log::subscriber_lag lag;
+    std::uint32_t lag_messages = 0;
+    std::uint64_t lag_micros = 0;
   };
+
+  auto rank() const {
+    return std::pair(subscribers.empty() ? 0 : subscribers.front().lag_messages, subscriber_count);
+  }
 
   std::string name;
   std::uint32_t messages = 0;  // retained messages
@@ -35,14 +40,7 @@ struct topic_report {
   std::vector<subscriber> subscribers;  // up to `max_subscribers`, those with the largest lag first
 };
 
-struct topic_ranking {
-  std::vector<topic_report> topics;  // those with the largest lag first, and then by number of subscribers
-  std::uint64_t total = 0;           // includes the topics that are not in `topics`
-
-  /// Adds the topics of `other`, and keeps the first `limit`.
-  void merge(topic_ranking other, std::size_t limit);
-};
-/// Returns the first `limit` active topics of `manager`. Yields between shards so that calls keep running.
-task<topic_ranking> rank_topics(const activation_manager& manager, std::size_t limit);
+/// Returns nothing unless `actor` is an active topic.
+std::optional<topic_report> report_topic(const activation& actor);
 
 }  // namespace troupe::virtual_actors

@@ -19,7 +19,7 @@ struct call_log_fixture : manager_fixture {
             .oldest_open = oldest_open,
             .keep_until = to_micros(now.time_since_epoch() + 1000h + 10min)};
   }
-  void record(const call_identity& identity, call_outcome ending = call_outcome::completed) {
+  void record(const call_identity& identity, call_outcome ending = call_outcome::COMPLETED) {
     const cells::Item results{.note = std::string(result_bytes, 'x')};
     const auto write = [&](auto target) { detail::write_pointer(target, results); };
     const logged_call logged{identity, ending, flat_struct::written_by(write)};
@@ -69,10 +69,10 @@ TEST_CASE("after a failed attempt the call log admits later attempts but not ear
   SUBCASE("in an entry") { calls.result_bytes = 2000; }
   auto attempt = calls.numbered(1, 1);
   attempt.lost_attempts = 1;
-  calls.record(attempt, call_outcome::no_effect);
+  calls.record(attempt, call_outcome::NO_EFFECT);
   CHECK(calls.decide(attempt) == "run");
   CHECK(calls.decide(calls.numbered(1, 1)) == "ABORTED");
-  calls.record(attempt, call_outcome::partial);
+  calls.record(attempt, call_outcome::PARTIAL);
   CHECK(calls.decide(attempt) == "ABORTED");
   calls.result_bytes = 2008 - calls.result_bytes;
   calls.record(attempt);

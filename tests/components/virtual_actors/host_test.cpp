@@ -155,7 +155,7 @@ TEST_CASE("the admin service locates an actor without activating it and lists th
   const auto actor_stats = admin.actors("test.Cell", 5).result().wait();
   REQUIRE(actor_stats.value().getBusiest().size() == 2);
   CHECK(actor_stats->getBusiest()[0].getKey() == "-7");
-  CHECK(cluster.nodes.back().explain("test.Cell")->policy == "owner");
+  CHECK(cluster.nodes.back().explain("test.Cell").value().policy == "owner");
 }
 
 TEST_CASE("four instances run actors on four threads and the admin service reaches all of them") {

@@ -199,7 +199,7 @@ class random_schedule {
 
   void check_commit(const storage::row& row) {
     if (row.service != world_.service) return;
-    const auto term = virtual_actors::actor_record::parse(row.bytes)->term;
+    const auto term = virtual_actors::actor_record::parse(row.bytes).value().term;
     if (term < std::exchange(terms_[row.key], term)) failure_ = "a previous owner saved after a newer owner";
   }
 

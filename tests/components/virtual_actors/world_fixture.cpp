@@ -1,7 +1,7 @@
 #include "world_fixture.hpp"
 
 #include "node/ask_actor.hpp"
-#include "virtual_actors/storage/memory.hpp"
+#include "virtual_actors/storage/backends.hpp"
 #include "wire/annotations.hpp"
 
 namespace troupe::test {

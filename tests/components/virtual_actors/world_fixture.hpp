@@ -103,7 +103,6 @@ class world_fixture {
     background_tasks& background() override { std::abort(); }
     spdlog::logger& log() override { std::abort(); }
     const node_telemetry& telemetry() const override { std::abort(); }
-    bool is_read_only(const server::incoming_request&) const override { return false; }
   };
 
   time_point clock_of(const machine& host) const;

@@ -5,12 +5,12 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/actor_admin.troupe.hpp>
+
 #include "actors/blocking.hpp"
 #include "actors/clock.hpp"
 #include "actors/rate_limited_logger.hpp"
-#include "base/admin_services.hpp"
-#include "virtual_actors/activation_stats.hpp"
-#include "virtual_actors/hosting/actor_admin_service.hpp"
+#include "virtual_actors/hosting/operator_commands.hpp"
 #include "wire/annotations.hpp"
 #include "wire/text.hpp"
 
@@ -124,12 +124,6 @@ result<void> actor_registry::host(const interface_descriptor& interface, const s
   return hosted;
 }
 
-result<void> actor_registry::host_admin_service() {
-  if (node_.interface_of(actor_admin_service_name) != nullptr) return {};
-  return node_.host(actor_admin_service::descriptor(), {.runs_on = placement::event_loop},
-                    [this](std::size_t) { return std::make_unique<actor_admin_service>(*this); });
-}
-
 void actor_registry::send_wakeups(node_id target, const std::string& service,
                                   std::vector<wakeup> actors) const {
   if (target == node_.shared->self.node()) {
@@ -194,7 +188,7 @@ void actor_registry::drain(duration timeout) {
 
 void actor_registry::before_leaving() {
   if (const std::lock_guard lock(mutex_); groups_.empty()) return;
-  runtime::sleep_for(retry::options{}.max_unavailable_backoff + 100ms);
+  runtime::sleep_for(retry::options::max_unavailable_backoff + 100ms);
 }
 
 }  // namespace troupe::virtual_actors

@@ -46,7 +46,7 @@ class actor_registry final : public node_extension {
   node_impl& node_;
   const std::shared_ptr<suspect_limiter> suspects_ = std::make_shared<suspect_limiter>();
   const runtime::budget_ptr memory_ =
-      runtime::make_memory_share(node_.shared->memory, runtime::long_lived_percent);
+      runtime::make_memory_share(node_.shared->memory, runtime::memory_percent::virtual_actors);
   mutable std::mutex mutex_;
   std::map<std::string, std::shared_ptr<instance_group>, std::less<>> groups_;
   crash_recorder excuse_replicas_;

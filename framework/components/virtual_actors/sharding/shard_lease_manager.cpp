@@ -212,8 +212,7 @@ void shard_lease_manager::apply_local_changes(directory& proposed, time_point no
   if (!is_leaving_) return;
   for (auto& enrolled : proposed.replicas)
     if (enrolled.id.node == self_) enrolled.weight = 0;
-  if (std::none_of(proposed.shards.begin(), proposed.shards.end(),
-                   [&](const shard_assignment& assignment) { return assignment.owner == self_; }))
+  if (std::ranges::count(proposed.shards, self_, &shard_assignment::owner) == 0)
     proposed.evict(self_, false, wall_micros);
 }
 

@@ -2,12 +2,37 @@
 // weak symbol that is null unless the program links that library.
 #pragma once
 
+#include <atomic>
 #include <memory>
+#include <string>
+#include <string_view>
 
 #include "virtual_actors/storage/database.hpp"
-#include "virtual_actors/storage/location.hpp"
 
 namespace troupe::storage {
+
+struct store_options {
+  bool is_durable = true;  // false with `durability=relaxed`
+  unsigned pool_size = 4;
+  duration request_timeout = 5s;
+  /// False for a backup file, which must be readable on a read-only file system. Not a parameter of a
+  /// location.
+  bool uses_write_ahead_log = true;
+};
+
+struct store_location {
+  std::string address;  // the location without Troupe's parameters; it keeps all others
+  store_options options;
+  /// Counts the connections to this location that have stopped responding. Copies of this object share it.
+  std::shared_ptr<std::atomic<unsigned>> dead_connections = std::make_shared<std::atomic<unsigned>>();
+};
+
+/// Fails with `invalid_argument` if one of Troupe's parameters has an invalid value. The error quotes nothing
+/// from `location`, which may contain a password.
+result<store_location> parse_location(std::string_view location);
+
+/// Returns a store that invokes callbacks synchronously, on the calling thread.
+std::shared_ptr<store> make_memory_store();
 
 /// Like `open`, but if the database is unavailable or slow to respond, returns a store that keeps trying to
 /// open it in the background. Until that succeeds, each operation fails at once with the last attempt's

@@ -1,11 +1,10 @@
-#include "virtual_actors/storage/memory.hpp"
-
 #include <iterator>
 #include <map>
 #include <mutex>
 #include <tuple>
 #include <utility>
 
+#include "virtual_actors/storage/backends.hpp"
 #include "virtual_actors/storage/page_builder.hpp"
 
 namespace troupe::storage {

@@ -269,4 +269,21 @@ TEST_CASE("a call that crashes nodes without a report is quarantined after five 
     });
 }
 
+TEST_CASE(
+    "a call that crashes nodes without a report is quarantined even if it times out before each retry") {
+  simulate(1, [](simulation& sim) {
+    const crash_cluster cluster(sim, 1);
+    int crashes = 0;
+    for (int i = 0; i < 9; ++i, sim.wait(10s)) {
+      cluster.last_error =
+          cluster.stub().run("shop", "crash", 0).timeout(100ms).result().wait().error().message;
+      if (std::exchange(cluster.victim, "").empty()) continue;
+      ++crashes;
+      sim.kill(0), sim.restart(0);
+    }
+    CHECK(crashes == 5);
+    cluster.check_quarantined();
+  });
+}
+
 }  // namespace popular

@@ -276,6 +276,80 @@ TEST_CASE("the error and the log name the store if a call times out during a slo
     });
 }
 
+TEST_CASE("the error names the store if it hangs before a handler has finished") {
+  for (const std::string step : {"load", "get", "commit"})
+    simulate(1, [&](simulation& sim) {
+      CAPTURE(step);
+      const puppet_cluster cluster(sim, 1);
+      cluster.script["get"] = [](puppet& self, context&, std::uint64_t) -> task<> {
+        (void)co_await self.items_.get(1);
+      };
+      cluster.script["commit"] = [](puppet& self, context&, std::uint64_t) { return self.state_.commit(); };
+      if (step != "load") cluster.run("ann", "");
+      sim.impair_whole_store({.delay = 20s});
+      const auto reply = cluster.stub().run("ann", step, 0).timeout(3s).result().wait();
+      sim.check(reply.error().message.find(" store") != std::string::npos, reply.error().explain());
+      sim.impair_whole_store({});
+      sim.wait(45s);
+      sim.impair_whole_store({.delay = 100ms});
+      const auto recovered = cluster.stub().run("ann", step, 0).wait();
+      CHECK(cluster.count_of("ann") == recovered.count);
+    });
+}
+
+TEST_CASE("the first page of pending items reaches past an actor's stored results") {
+  simulate(1, [](simulation& sim) {
+    const puppet_cluster cluster(sim, 1);
+    cluster.script["remind"] = [](puppet& self, context&, std::uint64_t) -> task<> {
+      self.set_reminder("early", {.delay = 10min});
+      co_return self.set_reminder("late", {.delay = 24h});
+    };
+    cluster.run("ann", "remind");
+    for (int i = 0; i < 260; ++i)
+      (void)cluster.stub().run("ann", "", 0).metadata("idempotency-key", std::to_string(i)).wait();
+    const auto listed = sim.client<troupe::admin::ActorAdmin>()
+                            .listPending("popular.Puppet", "ann", false, false, capnp::Data::Reader())
+                            .wait();
+    CHECK(listed->getItems().size() == 2);
+  });
+}
+
+TEST_CASE("a pause of the node does not interrupt a commit") {
+  simulate(1, [](simulation& sim) {
+    auto& store = count_traffic(sim);
+    const puppet_cluster cluster(sim, 1);
+    store.hold_next_commit("ann");
+    cluster.stub().run("ann", "", 0).then([](const auto&) {});
+    sim.wait(100ms);
+    sim.freeze(0), sim.wait(3s), sim.thaw(0), sim.wait(2s);
+    store.release_held();
+    CHECK(cluster.count_of("ann") == 1);
+    CHECK(store.commits == 1);
+  });
+}
+
+TEST_CASE("a call that waits for a commit of its caller ends at its timeout, and is never sent") {
+  simulate(1, [](simulation& sim) {
+    auto& store = count_traffic(sim);
+    const puppet_cluster cluster(sim, 1);
+    auto& failure = sim.make_fixture<troupe::call_error>();
+    cluster.script["call"] = [&failure](puppet&, context& ctx, std::uint64_t) -> task<> {
+      const auto reply = co_await ctx.client<Puppet>().run(ctx, "bob", "", 0).timeout(100ms).result();
+      failure = reply.error();
+    };
+    store.hold_next_commit("ann");
+    for (const auto* const step : {"", "call"}) {
+      cluster.stub().run("ann", step, 0).then([](const auto&) {});
+      sim.wait(200ms);
+    }
+    CHECK(failure.code == troupe::code::deadline_exceeded);
+    CHECK(failure.message.find("actor store") != std::string::npos);
+    store.release_held();
+    sim.wait(1s);
+    CHECK(cluster.count_of("bob") == 0);
+  });
+}
+
 TEST_CASE("a node whose clock is an hour ahead remembers completed calls, and fires no reminder early") {
   simulate(1, [](simulation& sim) {
     const puppet_cluster cluster(sim, 1, {.actors = {.idempotency_window = 10min}});

@@ -335,7 +335,7 @@ TEST_CASE("reminders and delayed messages are punctual on idle nodes, also if th
           cluster.run(std::to_string(seconds), step, seconds);
           sim.wait(seconds * 1s - 50ms);
           CHECK(handled == 0);
-          sim.wait(idle_timeout < 1s ? 1100ms : 150ms);  // an actor that has left memory again needs a scan
+          sim.wait(150ms);
           CHECK(std::exchange(handled, 0) == 1);
         }
     });

@@ -174,6 +174,21 @@ TEST_CASE("an idle topic is deleted, and its positions are neither accepted nor 
   });
 }
 
+TEST_CASE("a subscriber that has received no message notices that an operator has deleted its topic") {
+  simulate_topics(1, [](simulation& sim) {
+    const auto topics = add_topic_hosts(sim, {});
+    const auto empty = start_position(topics);
+    publish(topics, "missed");
+    (void)sim.client<troupe::admin::ActorAdmin>().deleteActor("troupe.Topic", "news").wait();
+    sim.check(is_out_of_range(topics, empty), "the position is rejected");
+    const auto saved =
+        sim.client<troupe::admin::ActorAdmin>().inspect("troupe.Topic", "news").result().wait();
+    sim.check(!saved && saved.error().code == troupe::code::not_found, "the topic stays deleted");
+    publish(topics, "new");
+    sim.check(is_out_of_range(topics, empty), "the new topic rejects it too");
+  });
+}
+
 TEST_CASE("a subscriber whose last message was lost by the store gets an error instead of a gap") {
   simulate_topics(1, [](simulation& sim) {
     const auto topics = add_topic_hosts(sim, {});

@@ -70,7 +70,10 @@ TEST_CASE("a typed subscriber starts from now, from the oldest message or after 
 TEST_CASE("a subscription that has received nothing is continued from the position at which it started") {
   simulate_with_node([](simulation& sim, const troupe::node& node) {
     const troupe::topic<std::string> lines(node, "chat");
+    const auto start = lines.subscribe().wait().position();
     const auto first = lines.publish("first").wait();
+    auto restarted = lines.subscribe({.after = start}).wait();
+    sim.check(start != 0 && next_value(restarted) == "first", "a new subscription has a position at once");
     const auto position = lines.subscribe({.after = first}).result().wait().position();
     sim.check(position == first, "the subscription starts with its position");
     sim.check(lines.publish("second").result().wait(), "the message is published");

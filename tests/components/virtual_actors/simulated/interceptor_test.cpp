@@ -18,7 +18,9 @@ namespace {
 
 class tally_actor final : public TallyService {
  public:
-  task<std::uint32_t> add(context&, std::uint32_t millis) override {
+  task<std::uint32_t> add(context& ctx, std::uint32_t millis) override {
+    ctx.add_header("source", "handler");
+    ctx.add_trailer("sum-bin", std::string(2, static_cast<char>(sum_)));
     co_await troupe::sleep(std::chrono::milliseconds(millis));
     co_return ++sum_;
   }
@@ -75,6 +77,22 @@ TEST_CASE("an interceptor that stops waiting for proceed does not destroy the ha
     });
     const auto reply = tally.add("ann", 0).result().wait();
     CHECK(reply.value() == 3);
+  });
+}
+
+TEST_CASE("a repeated call gets the handler's stored metadata, and that of interceptors only once") {
+  simulate_with_journal([](simulation& sim, journal&) {
+    sim.options.interceptors.server = {on_request([](context& ctx, intercepted_request& request) -> task<> {
+      ctx.add_header("source", "interceptor");
+      co_await request.proceed();
+    })};
+    const auto tally = sim.host<tally_actor>();
+    for (int i = 0; i < 2; ++i) {
+      const auto reply = tally.add("ann", 0).metadata("idempotency-key", "1").result().wait();
+      CHECK(reply.value() == 1);
+      CHECK(reply.headers() == troupe::metadata_list{{"source", "interceptor"}, {"source", "handler"}});
+      CHECK(reply.trailers() == troupe::metadata_list{{"sum-bin", std::string(2, '\0')}});
+    }
   });
 }
 

@@ -17,9 +17,9 @@
 #include "virtual_actors/actor_record.hpp"
 #include "virtual_actors/durable_message.hpp"
 #include "virtual_actors/records.hpp"
+#include "virtual_actors/scheduled_timer.hpp"
 #include "virtual_actors/storage/backends.hpp"
 #include "virtual_actors/stored_json.hpp"
-#include "virtual_actors/timer_set.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::command {

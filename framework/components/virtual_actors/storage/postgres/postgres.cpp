@@ -28,29 +28,48 @@ constexpr const char* postgres_list_entries = R"(
   SELECT name, shard, due, bytes, service, key FROM troupe_entries
   WHERE (service, key, name) > ($1::text, $2::bytea, $3::bytea) ORDER BY service, key, name LIMIT $4)";
 
-using enum postgres_array::element_type;
+/// Encodes an integer, by default as a bigint parameter. Parameters of type text or bytea need no encoding.
+std::string postgres_number(std::uint64_t value, int bytes = 8) {
+  std::string encoded;
+  while (bytes-- > 0) encoded.push_back(static_cast<char>(value >> (8 * bytes)));
+  return encoded;
+}
+
+/// The values are PostgreSQL's type OIDs.
+enum column_type : std::uint8_t { bytea = 17, bigint = 20, text = 25 };
 
 /// Encodes a list of records as one array parameter for each column.
 class column_arrays {
  public:
-  column_arrays(std::initializer_list<postgres_array::element_type> types) {
-    for (const auto type : types) arrays_.emplace_back(type);
-  }
+  column_arrays(std::initializer_list<column_type> types) : types_(types), arrays_(types.size()) {}
 
-  template <class... Values>
-  void add(const Values&... values) {
+  void add(const auto&... values) {
     auto array = arrays_.begin();
-    ((array++)->add(values), ...);
+    (append(*array++, values), ...);
+    ++size_;
   }
 
   /// Returns `parameters`, followed by the arrays.
   std::vector<std::string> take(std::vector<std::string> parameters = {}) {
-    for (auto& array : arrays_) parameters.push_back(array.take());
+    constexpr std::size_t dimensions = 1, has_nulls = 0, first_index = 1;
+    for (std::size_t i = 0; i < types_.size(); ++i) {
+      std::string header;
+      for (const auto field : {dimensions, has_nulls, std::size_t{types_[i]}, size_, first_index})
+        header += postgres_number(field, 4);
+      parameters.push_back(header + std::move(arrays_[i]));
+    }
     return parameters;
   }
 
  private:
-  std::vector<postgres_array> arrays_;
+  static void append(std::string& array, const std::string& value) {
+    array.append(postgres_number(value.size(), 4)).append(value);
+  }
+  static void append(std::string& array, std::uint64_t value) { append(array, postgres_number(value)); }
+
+  std::vector<column_type> types_;
+  std::vector<std::string> arrays_;  // without their headers
+  std::size_t size_ = 0;
 };
 
 bool changes_entries(const row_update& update) {

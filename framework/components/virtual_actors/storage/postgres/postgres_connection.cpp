@@ -30,10 +30,6 @@ constexpr const char* relaxed_preamble = R"(
   SELECT current_setting('transaction_read_only') = 'on', current_setting('fsync') = 'on',
     set_config('synchronous_commit', 'off', true))";
 
-void append_big_endian(std::string& out, std::uint64_t value, int bytes) {
-  while (bytes-- > 0) out.push_back(static_cast<char>(value >> (8 * bytes)));
-}
-
 bool wait_until_ready(PGconn* connection, short events, duration timeout) {
   pollfd watched{PQsocket(connection), events, 0};
   int ready = 0;
@@ -142,28 +138,8 @@ std::uint64_t postgres_table::number(int row_index, int column) const {
 }
 
 std::string postgres_table::error_field(int field) const {
-  const auto* const text = PQresultErrorField(rows_.get(), field);
-  return text != nullptr ? text : "";
-}
-
-std::string postgres_number(std::uint64_t value) {
-  std::string bytes;
-  append_big_endian(bytes, value, 8);
-  return bytes;
-}
-
-void postgres_array::add(std::string_view element) {
-  append_big_endian(bytes_, element.size(), 4);
-  bytes_ += element;
-  ++size_;
-}
-
-std::string postgres_array::take() {
-  constexpr std::size_t dimensions = 1, has_nulls = 0, first_index = 1;
-  std::string header;
-  for (const auto field : {dimensions, has_nulls, static_cast<std::size_t>(type_), size_, first_index})
-    append_big_endian(header, field, 4);
-  return std::move(bytes_.replace(0, header_size, header));
+  const auto* const value = PQresultErrorField(rows_.get(), field);
+  return value != nullptr ? value : "";
 }
 
 // --- The connection ------------------------------------------------------------------------------------

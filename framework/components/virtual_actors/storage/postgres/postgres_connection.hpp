@@ -8,14 +8,13 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include <libpq-fe.h>
 
 #include <troupe/result.hpp>
 
-#include "virtual_actors/storage/location.hpp"
+#include "virtual_actors/storage/backends.hpp"
 
 namespace troupe::storage {
 
@@ -36,27 +35,6 @@ class postgres_table {
 
  private:
   std::unique_ptr<PGresult, void (*)(PGresult*)> rows_;
-};
-
-/// Encodes a bigint parameter. Parameters of type text or bytea need no encoding.
-std::string postgres_number(std::uint64_t value);
-
-/// Encodes a one-dimensional array parameter.
-class postgres_array {
- public:
-  /// The values are PostgreSQL's type OIDs.
-  enum class element_type : std::uint32_t { bytea = 17, bigint = 20, text = 25 };
-  explicit postgres_array(element_type type) : type_(type), bytes_(header_size, '\0') {}
-  void add(std::string_view element);
-  void add(std::uint64_t element) { add(postgres_number(element)); }
-  std::string take();
-
- private:
-  static constexpr std::size_t header_size = 20;
-
-  element_type type_;
-  std::size_t size_ = 0;
-  std::string bytes_;
 };
 
 /// A connection to PostgreSQL. If it breaks, the next operation reconnects. Operations fail with `aborted` if

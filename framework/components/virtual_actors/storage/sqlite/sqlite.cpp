@@ -172,19 +172,15 @@ class sqlite_database final : public database {
   }
 
   batch_result<row> load(std::span<const row> queries, std::uint32_t max_bytes) override {
-    if (const auto status = check_file(); !status) return status.error();
-    std::vector<std::optional<row>> rows;
-    for (const auto& query : queries) {
-      auto& response = rows.emplace_back(row{query.service, query.key});
+    return run_batch<row>("BEGIN", queries, [&](const row& query, auto& response) {
+      response = row{query.service, query.key};
       const auto keep = [&](const sqlite_statement& found) {
         const bool is_too_large = found.number(4) != 0;
         response = is_too_large ? std::nullopt : std::optional(found.to_row());
         return false;
       };
-      if (!select(sqlite_load, keep, query.service, query.key, query.version, max_bytes))
-        return roll_back_with_error();
-    }
-    return rows;
+      return select(sqlite_load, keep, query.service, query.key, query.version, max_bytes);
+    });
   }
 
   batch_result<save_result> save(std::span<const row_update> updates) override {

@@ -1,9 +1,7 @@
-// The schedule of one timer or reminder, and the set of an actor's timers. All times are in microseconds, on
-// a clock that the caller chooses.
+// The schedule of one timer or reminder. Times are in microseconds, on a clock that the caller chooses.
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <string>
 #include <string_view>
 
@@ -33,14 +31,6 @@ struct scheduled_timer {
   // Only reminders use these two fields.
   std::string payload;
   retry_state retry;
-};
-
-struct timer_set {
-  using entry = std::pair<const std::string, scheduled_timer>;
-  std::map<std::string, scheduled_timer, std::less<>> by_name;
-
-  /// Returns the timer that is due first, or null if there is none.
-  const entry* earliest() const;
 };
 
 }  // namespace troupe::virtual_actors

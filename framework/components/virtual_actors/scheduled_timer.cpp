@@ -1,4 +1,4 @@
-#include "virtual_actors/timer_set.hpp"
+#include "virtual_actors/scheduled_timer.hpp"
 
 #include <algorithm>
 
@@ -14,13 +14,11 @@ scheduled_timer scheduled_timer::starting(const schedule& timing, std::uint64_t 
 }
 
 result<scheduled_timer> scheduled_timer::parse(std::string_view bytes) {
-  scheduled_timer parsed;
-  const auto status = read_stored_row<stored::Reminder>(bytes, [&](stored::Reminder::Reader source) {
-    parsed = {source.getDue(), source.getPeriod(), static_cast<missed_policy>(source.getMissedPolicy()),
-              std::string(wire::bytes_of(source.getPayload())), retry_state::read(source.getRetry())};
+  return read_stored_row<stored::Reminder>(bytes, [&](stored::Reminder::Reader source) {
+    return scheduled_timer{
+        source.getDue(), source.getPeriod(), static_cast<missed_policy>(source.getMissedPolicy()),
+        std::string(wire::bytes_of(source.getPayload())), retry_state::read(source.getRetry())};
   });
-  if (!status) return status.error();
-  return parsed;
 }
 
 std::string scheduled_timer::serialize() const {
@@ -43,12 +41,6 @@ bool scheduled_timer::advance(std::uint64_t now) {
   retry = {};
   due += period * (missed == missed_policy::catch_up ? 1 : (std::max(now, due) - due) / period + 1);
   return true;
-}
-
-const timer_set::entry* timer_set::earliest() const {
-  const auto found =
-      std::ranges::min_element(by_name, {}, [](const entry& timer) { return timer.second.due; });
-  return found != by_name.end() ? &*found : nullptr;
 }
 
 }  // namespace troupe::virtual_actors
