@@ -86,7 +86,7 @@ task<> forwarded_call::run_stream() {
 }
 
 // A server may send nothing for longer than the method's timeout, not even headers. Opening its stream at
-// once would make a deadlocked server look fast.
+// once would make a deadlocked server look fast, and would prevent a retry if the server rejects the call.
 task<> forwarded_call::open_silent_stream() {
   co_await sleep(std::min(ctx_.remaining() / 2, max_silence_before_opening));
   ctx_.open_stream();

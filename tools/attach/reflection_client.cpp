@@ -12,7 +12,7 @@ namespace troupe::attach {
 
 namespace {
 
-using query = protobuf::reflection_request::query;
+using query = protobuf::reflection_query;
 
 // The field numbers in a response, and in a `FileDescriptorProto`.
 constexpr int files_field = 4, services_field = 6, file_name_field = 1, dependency_field = 3;

@@ -11,7 +11,7 @@
 #include "base/escape.hpp"
 #include "base/glob.hpp"
 #include "gateway/protobuf/wire_fields.hpp"
-#include "http/port/executor.hpp"
+#include "http/port/port_state.hpp"
 #include "node/admin/managed_node.hpp"
 #include "reflection_client.hpp"
 
@@ -149,8 +149,7 @@ task<std::vector<reflection::interface_view>> server_monitor::fetch_replica_sche
     std::vector<std::string> services) {
   membership::gossip_actor::report cluster;
   for (;;) {
-    cluster = co_await http::await_callback<membership::gossip_actor::report>(
-        [this](auto on_result) { node_.gossip().inspect(on_result); });
+    cluster = co_await http::inspect_membership(node_);
     if (cluster.joined || runtime::now() - node_.started() > join_timeout) break;
     co_await sleep(20ms);
   }

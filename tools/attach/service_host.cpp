@@ -48,7 +48,9 @@ result<void> service_host::host(reflection::interface_view view) {
   const auto [entry, is_new] = hosted_.try_emplace(name);
   auto& current = entry->second;
   if (is_new || !schema->equals(*current.load())) {
-    current = versions_.emplace_back(std::move(schema)).get();
+    // A server that alternates between versions must not make the list grow.
+    const auto known = std::ranges::find_if(versions_, [&](const auto& old) { return schema->equals(*old); });
+    current = (known != versions_.end() ? *known : versions_.emplace_back(std::move(schema))).get();
     node_.managed().shared->log->info("serving {} {}", is_new ? "the service" : "a new schema of", name);
   }
   if (!is_new) return node_.replace_interface(name, &current.load()->descriptor());

@@ -52,10 +52,10 @@ upstream::upstream(const options& config, const runtime::node_context& node)
                                                           : config.address),
       max_message_bytes(node.connection_limits.frames.max_message_size),
       memory(node.memory),
-      response_memory(std::make_shared<runtime::budget>(memory, 25)),
-      window_memory(std::make_shared<runtime::budget>(memory, 10)),
-      unary_memory(std::make_shared<runtime::budget>(memory, 50)),
-      stream_memory(std::make_shared<runtime::budget>(memory, 50)),
+      response_memory(make_memory_share(memory, runtime::memory_percent::attached_responses)),
+      window_memory(make_memory_share(memory, runtime::memory_percent::attached_windows)),
+      unary_memory(make_memory_share(memory, runtime::memory_percent::attached_calls)),
+      stream_memory(make_memory_share(memory, runtime::memory_percent::attached_streams)),
       config_(config),
       loop_(node.engine.loop()) {
   if (!config.server_tls) return;

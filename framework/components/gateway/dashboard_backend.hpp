@@ -9,8 +9,8 @@
 #include <troupe/result.hpp>
 #include <troupe/task.hpp>
 
-#include "gateway/node_interface.hpp"
 #include "http/port/reply.hpp"
+#include "node/admin/managed_node.hpp"
 
 namespace troupe::gateway {
 
@@ -34,6 +34,6 @@ class dashboard_backend {
 /// Starts polling the cluster. This is a weak symbol, which is null unless the program links
 /// `troupe::dashboard`. `node` must outlive the result. Throws `os::thread_error` if no thread or no file
 /// descriptor is available.
-[[gnu::weak]] std::unique_ptr<dashboard_backend> start_dashboard(const node_interface& node);
+[[gnu::weak]] std::unique_ptr<dashboard_backend> start_dashboard(managed_node& node);
 
 }  // namespace troupe::gateway

@@ -7,8 +7,8 @@
 
 namespace troupe::gateway {
 
-exposed_service::exposed_service(std::shared_ptr<const reflection::interface_view> schema,
-                                 const std::vector<std::string>& patterns, bool exposes_all)
+exposed_service::exposed_service(interface_ptr schema, const std::vector<std::string>& patterns,
+                                 bool exposes_all)
     : schema_(std::move(schema)) {
   for (const auto& method : schema_->methods()) {
     const auto name = service() + "." + method.info.name;

@@ -20,13 +20,14 @@
 
 namespace troupe::gateway {
 
+using interface_ptr = std::shared_ptr<const reflection::interface_view>;
+
 /// Thread-safe.
 class exposed_service {
  public:
   /// `patterns` is the option `gateway.expose`. With `exposes_all`, neither they nor the annotations
   /// apply. REQUIRES: `schema` is not null.
-  exposed_service(std::shared_ptr<const reflection::interface_view> schema,
-                  const std::vector<std::string>& patterns, bool exposes_all = false);
+  exposed_service(interface_ptr schema, const std::vector<std::string>& patterns, bool exposes_all = false);
 
   const std::string& service() const { return schema_->service(); }
   /// Returns the exposed methods. If there are none, the whole service is hidden.
@@ -41,7 +42,7 @@ class exposed_service {
   const reflection::interface_view& full_schema() const { return *schema_; }
 
  private:
-  std::shared_ptr<const reflection::interface_view> schema_;  // owns the types that `methods_` refers to
+  interface_ptr schema_;  // owns the types that `methods_` refers to
   std::vector<reflection::method_view> methods_;
   mutable std::once_flag mapping_once_;
   mutable std::optional<result<std::shared_ptr<const protobuf::service_mapping>>> mapping_;

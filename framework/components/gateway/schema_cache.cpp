@@ -11,8 +11,9 @@
 #include "actors/clock.hpp"
 #include "base/admin_services.hpp"
 #include "base/did_you_mean.hpp"
-#include "http/port/executor.hpp"
+#include "base/strings.hpp"
 #include "membership/swim/precedence.hpp"
+#include "monitoring/readiness.hpp"
 
 namespace troupe::gateway {
 
@@ -41,8 +42,7 @@ error unknown_service_error(const std::string& service, const std::vector<servic
   std::vector<std::string_view> names;
   for (const auto& schema : exposed) names.emplace_back(schema->service());
   auto hint = did_you_mean(service, names);
-  if (hint.empty())
-    for (const auto name : names) hint.append(hint.empty() ? "; the known services are " : ", ").append(name);
+  if (hint.empty() && !names.empty()) hint = "; the known services are " + strings::join(names, ", ");
   if (may_start_later(service, config))
     return {code::unavailable, "the service '" + service + "' has not started yet, or is not exposed" + hint};
   return {code::not_found, "unknown service '" + service + "'" + hint};
@@ -74,13 +74,6 @@ result<interface_ptr> union_of(const std::vector<interface_ptr>& versions) {
 }
 
 }  // namespace
-
-schema_cache::schema_cache(const node_interface& node, const options& config, http::executor& tasks)
-    : node_(node),
-      config_(config),
-      tasks_(tasks),
-      log_hidden_(node.make_throttled_log()),
-      started_at_(runtime::now()) {}
 
 service_ptr schema_cache::find_fresh(const std::string& service) const {
   const std::lock_guard lock(mutex_);
@@ -168,7 +161,7 @@ task<> schema_cache::refresh(std::string service, std::shared_ptr<pending_refres
     pending->outcome = merge_versions(service, *replicas);
   } else {
     pending->outcome = replicas.error();
-    if (versions_.contains(service)) node_.report_conflicts(service, "");
+    if (versions_.contains(service)) node_.disagreements.set({service, "schemas"}, "", *node_.shared->log);
   }
   const std::lock_guard lock(mutex_);
   if (!*pending->outcome && entries_.contains(service)) pending->outcome = entries_[service].schema;
@@ -178,8 +171,7 @@ task<> schema_cache::refresh(std::string service, std::shared_ptr<pending_refres
 }
 
 task<result<schema_cache::replicas_by_digest>> schema_cache::find_replicas(std::string service) {
-  const auto report =
-      co_await http::await_callback<membership::gossip_actor::report>(node_.inspect_membership);
+  const auto report = co_await http::inspect_membership(node_);
   replicas_by_digest replicas;
   error absence{code::not_found, "unknown service '" + service + "'"};
   for (const auto& member : report.members)
@@ -208,7 +200,7 @@ task<> schema_cache::fetch(std::string service, std::uint64_t digest, std::share
     const auto replicas = co_await find_replicas(service);
     if (!replicas || !replicas->contains(digest)) break;
     const auto& nodes = replicas->at(digest);
-    target->schema = co_await fetch_schema(client<admin::Admin>(node_.channel), service, digest,
+    target->schema = co_await fetch_schema(client<admin::Admin>(node_.port), service, digest,
                                            nodes[attempt % nodes.size()]);
     if (target->schema || target->schema.error().code != code::unavailable) break;
     if (attempt + 1 < std::min(nodes.size(), max_awaited_attempts)) continue;
@@ -239,9 +231,9 @@ service_result schema_cache::merge_versions(const std::string& service, const re
       failure = merged.error();
     }
   }
-  node_.report_conflicts(service,
-                         failure ? "one version is unknown; repair or stop its replicas: " + failure->message
-                                 : known.merged->full_schema().conflicts());
+  const auto conflicts = failure ? "one version is unknown; repair or stop its replicas: " + failure->message
+                                 : known.merged->full_schema().conflicts();
+  node_.disagreements.set({service, "schemas"}, conflicts, *node_.shared->log);
   if (!known.merged) return *failure;
   return known.merged;
 }
@@ -264,9 +256,9 @@ task<bool> schema_cache::is_exposed(std::string service) {
 }
 
 task<std::vector<service_ptr>> schema_cache::find_all() {
-  const auto names = co_await http::await_callback<std::vector<std::string>>(node_.list_services);
+  const auto report = co_await http::inspect_membership(node_);
   std::vector<task<service_result>> lookups;
-  for (const auto& name : names) lookups.push_back(find_any(name));
+  for (const auto& name : live_service_names(report.members)) lookups.push_back(find_any(name));
   const auto outcomes = co_await when_all(std::move(lookups));
   std::vector<service_ptr> schemas;
   for (const auto& outcome : outcomes)

@@ -20,10 +20,9 @@
 
 #include "gateway/error_filter.hpp"
 #include "gateway/exposed_service.hpp"
-#include "gateway/node_interface.hpp"
 #include "http/port/executor.hpp"
+#include "http/port/port_state.hpp"
 #include "http/port/shared_event.hpp"
-#include "node/config/gateway_options.hpp"
 
 namespace troupe::gateway {
 
@@ -31,7 +30,8 @@ namespace troupe::gateway {
 class schema_cache {
  public:
   /// Schemas are fetched on `tasks`. The arguments must outlive the cache.
-  schema_cache(const node_interface& node, const options& config, http::executor& tasks);
+  schema_cache(const http::port_state& port, http::executor& tasks)
+      : node_(port.node), config_(port.config), tasks_(tasks), log_hidden_(port.make_log()) {}
 
   /// Returns the cached schema, or null if it is missing, stale or hidden.
   service_ptr find_fresh(const std::string& service) const;
@@ -74,7 +74,7 @@ class schema_cache {
   };
   using replicas_by_digest = std::map<std::uint64_t, std::vector<node_id>>;
 
-  std::uint64_t current_generation() const { return node_.membership_version() + fetch_count_; }
+  std::uint64_t current_generation() const { return node_.router().membership_version() + fetch_count_; }
   /// Like `find`, but also returns hidden services.
   task<service_result> find_any(std::string service);
   /// Returns the refresh in flight, or a new one, or a finished one if the entry is up to date.
@@ -89,11 +89,11 @@ class schema_cache {
   /// Keeps the services up to date that have had a call, even while they get none.
   task<> watch_membership();
 
-  const node_interface& node_;
+  managed_node& node_;
   const options& config_;
   http::executor& tasks_;
   const http::log_function log_hidden_;
-  const time_point started_at_;
+  const time_point started_at_ = runtime::now();
   std::map<std::string, version_set> versions_;  // used only on `tasks_`
   std::atomic<std::uint64_t> fetch_count_ = 0;
   mutable std::mutex mutex_;              // guards the following members

@@ -4,107 +4,117 @@
 // The gateway sends calls through its node like any other client, so load balancing, retries and deadlines
 // work the same way. It fetches service schemas from the replicas at run time, and needs no generated code.
 // See framework/docs/guides/http-gateway.md.
-#include <algorithm>
-#include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <stdexcept>
 #include <utility>
 #include <vector>
 
 #include "actors/actor_runtime.hpp"
 #include "actors/clock.hpp"
-#include "base/admin_services.hpp"
-#include "gateway/call_port.hpp"
-#include "monitoring/readiness.hpp"
+#include "gateway/http/routes.hpp"
+#include "http/port/acceptor.hpp"
+#include "http/port/loop_control.hpp"
 #include "node/admin/http_extensions.hpp"
-#include "node/admin/managed_node.hpp"
 
 namespace troupe::gateway {
 
 namespace {
 
-std::vector<named_node> live_nodes_of(const std::vector<membership::member>& members) {
-  std::vector<named_node> live_nodes;
-  for (const auto& member : members) {
-    if (member.state != membership::state::alive) continue;
-    const auto& services = member.registration.services;
-    const auto actor_admin =
-        std::ranges::find(services, actor_admin_service_name, &membership::service_entry::name);
-    live_nodes.push_back({member.name, member.id.node, actor_admin != services.end()});
+/// What all event loops share: the limits, the schemas and the credentials. Must be created and destroyed on
+/// the first loop.
+struct call_port : http::port_state {
+  /// Throws `std::runtime_error` if a configured file is invalid.
+  call_port(managed_node& host, const options& port_config, runtime::actor_runtime& engine)
+      : port_state("gateway", host, port_config,
+                   http::connection_limit(port_config, 12, engine.loop_count())),
+        tasks(engine.loop(), engine.make_run_queue(&engine.loop()), make_log()) {
+    callers.start(tasks);
+    if (certificate) tasks.spawn(certificate->run());
   }
-  return live_nodes;
-}
+  ~call_port() { tasks.stop(); }
 
-/// Passes `select(members)` to `on_done`, where `members` is the node's member list.
-template <class Select, class OnDone>
-void read_members(managed_node& node, Select select, OnDone on_done) {
-  node.gossip().inspect(
-      [select, on_done = std::move(on_done)](const membership::gossip_actor::report& report) {
-        on_done(select(report.members));
-      });
-}
+  http::executor tasks;  // loads schemas and credentials
+  schema_cache schemas{*this, tasks};
+  http_authenticator callers{*this};
+};
 
-node_interface make_node_interface(managed_node& node) {
-  return {
-      .name = node.shared->name,
-      .cluster = node.shared->cluster,
-      .cluster_client = reflection::dynamic_client(node.port),
-      .channel = node.port,
-      .list_services = [&node](auto on_done) { read_members(node, live_service_names, std::move(on_done)); },
-      .list_members = [&node](auto on_done) { read_members(node, live_nodes_of, std::move(on_done)); },
-      .inspect_membership = [&node](auto on_done) { node.gossip().inspect(std::move(on_done)); },
-      .read_membership_events = [&node](std::uint64_t after,
-                                        auto on_done) { node.gossip().history(after, std::move(on_done)); },
-      .membership_version = [&node] { return node.router().membership_version(); },
-      .report_conflicts =
-          [&node](const auto& service, const auto& description) {
-            node.disagreements.set({service, "schemas"}, description, *node.shared->log);
-          },
-      .report_jwt_keys = [&node] { node.has_jwt_keys = true; },
-      .run_task =
-          [&node](std::string name, std::function<task<>(context&)> work, duration timeout) {
-            node.run_task(std::move(name), std::move(work), runtime::now() + timeout);
-          },
-      .warn = [&node](const std::string& message) { node.shared->log->warn(message); },
-      .make_throttled_log = [&node] { return http::make_throttled_log(node.shared->log, "gateway"); }};
-}
+/// The HTTP connections and requests of one event loop. Must be created and destroyed on that loop.
+struct http_loop {
+  http_loop(call_port& port, dashboard_backend* dashboard, net::event_loop& loop)
+      : tasks(loop, port.node.shared->engine.make_run_queue(&loop), port.log_internal_error),
+        routes(port, requests, port.schemas, port.callers, dashboard, draining),
+        requests(port, tasks, [this](http::client_request& request) { return routes.serve(request); }) {}
+  ~http_loop() { tasks.stop(); }
+
+  http::executor tasks;
+  async_event draining;
+  call_routes routes;
+  http::request_server requests;
+};
 
 /// Returns null if the gateway has no dashboard.
-std::unique_ptr<dashboard_backend> make_dashboard(const options& config, const node_interface& node) {
+std::unique_ptr<dashboard_backend> make_dashboard(const options& config, managed_node& node) {
   if (start_dashboard != nullptr) return config.dashboard.value_or(true) ? start_dashboard(node) : nullptr;
   if (!config.dashboard.value_or(false)) return nullptr;
   throw std::runtime_error(missing_component_message("gateway.dashboard", "dashboard"));
 }
 
-/// Starts and stops the port and the dashboard. Its functions block, so they must not be called on an event
-/// loop.
+/// Starts and stops the port and the dashboard. The node's first event loop accepts the connections, and
+/// hands each of them, before TLS, to the loop that has the fewest.
+///
+/// Its functions block, so they must not be called on an event loop.
 class gateway_extension final : public node_extension {
  public:
   gateway_extension(managed_node& node, const options& config)
-      : engine_(node.shared->engine),
-        node_(make_node_interface(node)),
-        dashboard_(make_dashboard(config, node_)) {
-    http::run_and_wait(engine_.loop(),
-                       [&] { port_ = std::make_unique<call_port>(node, config, node_, dashboard_.get()); });
+      : engine_(node.shared->engine), dashboard_(make_dashboard(config, node)) {
+    http::run_and_wait(engine_.loop(), [&] { port_ = std::make_unique<call_port>(node, config, engine_); });
   }
   ~gateway_extension() override { stop(duration{0}); }
 
   void open(net::owned_fd socket) {
-    while (port_->loop_count() < engine_.loop_count())
-      http::run_and_wait(engine_.loop(port_->loop_count()), [this] { port_->add_loop(); });
-    http::run_and_wait(engine_.loop(), [&] { port_->open(std::move(socket)); });
+    while (loops_.size() < engine_.loop_count()) {
+      auto& loop = engine_.loop(loops_.size());
+      http::run_and_wait(
+          loop, [&] { loops_.push_back(std::make_unique<http_loop>(*port_, dashboard_.get(), loop)); });
+    }
+    const auto serve = [this](http::accepted_connection accepted) {
+      least_loaded_server().serve(std::move(accepted));
+    };
+    const auto evict = [this](http::connection_id id) {
+      for (const auto& loop : loops_) loop->requests.close_connection(id);
+    };
+    http::run_and_wait(engine_.loop(),
+                       [&] { acceptor_.emplace(engine_.loop(), *port_, std::move(socket), serve, evict); });
   }
 
   void collect_metrics(metric_set& metrics) const override {
     const std::lock_guard lock(port_mutex_);
-    if (port_) port_->collect_metrics(metrics);
+    if (!port_) return;
+    using enum metric_kind;
+    const std::string name = port_->config.is_outbound ? "outbound" : "listen";
+    port_->metrics.collect(metrics, name);
+    add_metrics(
+        metrics, {{"port", name}},
+        {{gauge, "gateway_connections_limit", port_->connections.capacity(), "The limit on HTTP connections"},
+         {gauge, "gateway_streams", port_->limits.open_streams(), "Open streaming calls"},
+         {gauge, "gateway_streams_limit", port_->limits.max_streams(), "The limit on streaming calls"}});
   }
 
+  // The first loop passes on a drain and a stop through the same queues as the sockets, so both apply to
+  // every connection that it has accepted before.
   void drain(duration timeout) override {
     const auto deadline = runtime::now() + timeout;
     http::completion_group drained;
-    http::run_and_wait(engine_.loop(), [&] { port_->drain(drained); });
+    http::run_and_wait(engine_.loop(), [&] {
+      if (acceptor_) acceptor_->drain();
+      for (const auto& loop : loops_)
+        loop->tasks.dispatch([&target = *loop, on_drained = drained.add()] {
+          target.draining.set();
+          target.requests.drain(on_drained);
+        });
+    });
     drained.wait_until(deadline);
   }
 
@@ -112,10 +122,14 @@ class gateway_extension final : public node_extension {
     if (!port_) return;
     const auto deadline = runtime::now() + timeout;
     http::completion_group closed;
-    http::run_and_wait(engine_.loop(), [&] { port_->close(closed); });
+    http::run_and_wait(engine_.loop(), [&] {
+      acceptor_.reset();
+      for (const auto& loop : loops_)
+        loop->tasks.dispatch(
+            [&target = *loop, on_closed = closed.add()] { target.requests.close(on_closed); });
+    });
     closed.wait_until(deadline);
-    while (port_->loop_count() > 0)
-      http::run_and_wait(engine_.loop(port_->loop_count() - 1), [this] { port_->remove_last_loop(); });
+    while (!loops_.empty()) http::run_and_wait(loops_.back()->tasks.loop(), [this] { loops_.pop_back(); });
     http::run_and_wait(engine_.loop(), [this] {
       const std::lock_guard lock(port_mutex_);
       port_ = nullptr;
@@ -124,11 +138,20 @@ class gateway_extension final : public node_extension {
   }
 
  private:
+  // On a tie, the last loop wins, because the first one has other work.
+  http::request_server& least_loaded_server() const {
+    auto* best = &loops_.front()->requests;
+    for (const auto& loop : loops_)
+      if (loop->requests.connection_count() <= best->connection_count()) best = &loop->requests;
+    return *best;
+  }
+
   runtime::actor_runtime& engine_;
-  const node_interface node_;
   std::unique_ptr<dashboard_backend> dashboard_;
   std::unique_ptr<call_port> port_;
   mutable std::mutex port_mutex_;  // keeps `stop` from destroying the port during a scrape
+  std::vector<std::unique_ptr<http_loop>> loops_;
+  std::optional<http::acceptor> acceptor_;
 };
 
 }  // namespace

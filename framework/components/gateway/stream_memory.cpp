@@ -16,17 +16,11 @@ std::size_t memory_of_item(std::size_t bytes) { return bytes + bytes / 4 + sizeo
 
 }  // namespace
 
-router::item_admission stream_memory::admission() {
-  return [weak_self = weak_from_this()](std::size_t bytes) {
+router::item_admission stream_memory::admission(part kind) {
+  return [kind, weak_self = weak_from_this()](std::size_t bytes) {
     const auto self = weak_self.lock();
-    return self ? self->reserve(bytes, true) : http::buffers_full_error(bytes, stream_cancelled);
-  };
-}
-
-router::partial_admission stream_memory::partial_admission() {
-  return [weak_self = weak_from_this()](std::size_t bytes) {
-    const auto self = weak_self.lock();
-    return self ? self->reserve(bytes, false) : http::buffers_full_error(bytes, stream_cancelled);
+    return self ? self->reserve(bytes, kind == part::item)
+                : http::buffers_full_error(bytes, http::stream_cancelled);
   };
 }
 
@@ -37,7 +31,7 @@ result<void> stream_memory::reserve(std::size_t bytes, bool is_complete) {
   if (queued_ + bytes > http::max_small_message_bytes &&
       (3 * bytes > pool_->limit() || pool_->would_overflow(bytes - std::min(bytes, partial_)))) {
     pool_->on_growth();  // The pool's limit may have shrunk.
-    return http::buffers_full_error(bytes, stream_cancelled);
+    return http::buffers_full_error(bytes, http::stream_cancelled);
   }
   partial_ = is_complete ? 0 : bytes;
   if (is_complete) queued_ += memory_of_item(bytes);

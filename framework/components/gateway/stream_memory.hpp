@@ -6,10 +6,9 @@
 #include <memory>
 #include <mutex>
 
-#include "gateway/message_memory.hpp"
 #include "http/port/eviction_pool.hpp"
+#include "http/port/message_memory.hpp"
 #include "router/incoming_stream.hpp"
-#include "router/outgoing_call.hpp"
 
 namespace troupe::gateway {
 
@@ -21,10 +20,11 @@ class stream_memory : public std::enable_shared_from_this<stream_memory> {
   explicit stream_memory(http::eviction_pool::member& request)
       : pool_(request.pool().shared_from_this()), memory_(request.extra_memory()) {}
 
-  /// These return the callbacks with which the router reserves an item, and a large message that is still
-  /// arriving. The callbacks fail if eviction cannot free enough memory, and may outlive this object.
-  router::item_admission admission();
-  router::partial_admission partial_admission();
+  /// A complete item, or a large message that is still arriving.
+  enum class part : bool { item, partial };
+  /// Returns the callback with which the router reserves memory. It fails if eviction cannot free enough, and
+  /// may outlive this object.
+  router::item_admission admission(part kind);
   /// Counts the response that precedes the items, until the stream ends.
   void add_head(std::size_t bytes);
   /// Call this when an item has been encoded.

@@ -6,11 +6,18 @@
 //   operator:ann      93b1...
 #pragma once
 
+#include <map>
+#include <memory>
+#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include <troupe/detail/logger.hpp>
+
+#include "http/port/credential_set.hpp"
 
 namespace troupe::gateway {
 
@@ -33,12 +40,32 @@ class tokens {
   std::set<std::string> ids() const;
 
  private:
-  struct entry {
-    std::string principal;
-    std::string token;
-  };
-  std::vector<entry> entries_;
+  std::map<std::string, std::string> principals_;  // by token
   std::vector<std::string> errors_;
+};
+
+/// The tokens in a file that may change. Thread-safe.
+class token_file {
+ public:
+  /// `log` must outlive this object. Throws `std::runtime_error` if the file is unreadable or has an invalid
+  /// line.
+  token_file(std::string path, spdlog::logger& log);
+
+  std::shared_ptr<const tokens> current() const;
+  /// Holds the `tokens::id_of` each valid token.
+  const http::credential_set& trusted() const { return trusted_; }
+  /// Reloads the file until the task is destroyed. Call it once.
+  task<> run();
+
+ private:
+  void install(tokens loaded);
+
+  const std::string path_;
+  spdlog::logger& log_;
+  std::optional<std::string> loaded_version_;  // empty if the file is unreadable
+  http::credential_set trusted_;
+  mutable std::mutex mutex_;  // guards `tokens_`
+  std::shared_ptr<const tokens> tokens_;
 };
 
 }  // namespace troupe::gateway

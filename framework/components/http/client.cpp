@@ -165,7 +165,7 @@ result<received_response> client::send(const outgoing_request& request, const st
   if (!addresses) return addresses.error();
   auto status = server.connect(*addresses);
   if (status && encoded->uses_tls)
-    status = server.start_tls(tls_, split_host_port(encoded->host_and_port)->host);
+    status = server.start_tls(tls_, split_host_port(encoded->host_and_port).value().host);
   if (status) status = server.write(std::as_bytes(std::span(encoded->bytes)));
   if (!status) return status.error();
   for (response_parser parser(max_body_bytes_);;) {

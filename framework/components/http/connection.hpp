@@ -15,10 +15,30 @@
 
 #include "http/codec/buffers.hpp"
 #include "http/codec/session.hpp"
-#include "http/server.hpp"
+#include "net/event_loop.hpp"
+#include "net/tls_server.hpp"
 #include "net/watched_fd.hpp"
 
 namespace troupe::http {
+
+using connection_id = std::uint64_t;
+
+/// The application's state for one connection. The server destroys it when the connection has closed. The
+/// destructor must not call into the server.
+class connection_handler : public session_handler {
+ public:
+  /// Called after a successful TLS handshake, before the first request.
+  virtual void on_tls_established(const net::tls_server_session& tls) = 0;
+  /// Called if the TLS handshake has failed, with the error of `tls_server_session::handshake`.
+  virtual void on_tls_failed(const error& reason) = 0;
+  /// Called when a step of the TLS handshake has to wait for those of other connections.
+  virtual void on_tls_deferred() {}
+  /// Called after each read from the socket, before the requests in it. See `transport_socket::arrival_time`.
+  /// Also called with 0 when reading resumes after backpressure.
+  virtual void on_input(duration /*arrival_time*/) {}
+  /// Called after each event of the connection.
+  virtual void on_memory(connection_memory /*used*/) {}
+};
 
 /// The state that all connections of a server share. The buffers are used only within one call.
 struct shared_state {

@@ -1,14 +1,8 @@
 #include "http/server.hpp"
 
 #include <algorithm>
-#include <map>
-#include <set>
-#include <utility>
-#include <vector>
 
-#include "http/connection.hpp"
 #include "net/clock.hpp"
-#include "net/timer.hpp"
 
 namespace troupe::http {
 
@@ -20,122 +14,91 @@ constexpr int max_handshake_steps_per_batch = 4;
 
 }  // namespace
 
-/// Owns the connections, runs them in batches, and multiplexes their deadlines onto one timer.
-class server::connection_set final : public connection::owner,
-                                     public std::enable_shared_from_this<connection_set> {
- public:
-  connection_set(net::event_loop& loop, const limits& config)
-      : shared_(loop, config), timer_(std::make_unique<net::timer>(loop, [this] { on_timer(); })) {
-    timer_->start();
-  }
-
-  ~connection_set() {
-    while (!open_.empty()) open_.begin()->second->close(end_reason::draining);
-    timer_->stop();
-    shared_.loop.dispose(std::move(timer_));
-  }
-
-  void add(connection_id id, net::owned_fd socket, const net::tls_server_config* tls,
-           std::unique_ptr<connection_handler> handler) {
-    auto& added = open_[id];
-    TROUPE_INVARIANT(added == nullptr);
-    added = std::make_unique<connection>(*this, shared_, id, std::move(socket), tls, std::move(handler));
-    added->open();
-  }
-
-  void close(connection_id id, end_reason reason) {
-    if (const auto found = open_.find(id); found != open_.end()) found->second->close(reason);
-  }
-
-  void drain() {
-    if (std::exchange(shared_.is_draining, true)) return;
-    for (const auto& [id, conn] : open_) conn->drain();
-  }
-
-  void drain(connection_id id) {
-    if (const auto found = open_.find(id); found != open_.end()) found->second->drain();
-  }
-
-  bool has_unsent_output() const {
-    return std::any_of(open_.begin(), open_.end(),
-                       [](const auto& entry) { return entry.second->has_unsent_output(); });
-  }
-
- private:
-  void run_soon(connection& conn) override {
-    scheduled_.push_back(&conn);
-    post_batch();
-  }
-
-  void move_timer(connection_id id, time_point previous, time_point deadline) override {
-    deadlines_.erase({previous, id});
-    if (deadline == never) return;
-    deadlines_.emplace(deadline, id);
-    timer_->fire_by(deadline);
-  }
-
-  bool admit_handshake_step() override {
-    if (handshake_steps_ == max_handshake_steps_per_batch) return false;
-    ++handshake_steps_;
-    post_batch();
-    return true;
-  }
-
-  void on_closed(connection& conn) override {
-    std::replace(scheduled_.begin(), scheduled_.end(), &conn, static_cast<connection*>(nullptr));
-    shared_.loop.dispose(std::move(open_.extract(conn.id()).mapped()));
-  }
-
-  void post_batch() {
-    if (std::exchange(is_batch_posted_, true)) return;
-    shared_.loop.post([weak = weak_from_this()] {
-      if (const auto self = weak.lock()) self->run_batch();
-    });
-  }
-
-  /// A connection that is scheduled during the batch waits for the next one, so that the loop can poll.
-  void run_batch() {
-    is_batch_posted_ = false;
-    handshake_steps_ = 0;
-    const auto count = scheduled_.size();
-    for (std::size_t index = 0; index < count; ++index)
-      if (auto* const conn = scheduled_[index]) conn->run(net::now());
-    scheduled_.erase(scheduled_.begin(), scheduled_.begin() + static_cast<std::ptrdiff_t>(count));
-    shared_.loop.flush();
-  }
-
-  void on_timer() {
-    const auto now = net::now();
-    while (!deadlines_.empty() && deadlines_.begin()->first <= now)
-      open_.at(deadlines_.extract(deadlines_.begin()).value().second)->on_timer();
-    if (!deadlines_.empty()) timer_->fire_by(deadlines_.begin()->first);
-  }
-
-  shared_state shared_;
-  std::map<connection_id, std::unique_ptr<connection>> open_;
-  std::vector<connection*> scheduled_;  // null for a connection that has closed
-  std::set<std::pair<time_point, connection_id>> deadlines_;
-  std::unique_ptr<net::timer> timer_;
-  int handshake_steps_ = 0;  // since the last batch
-  bool is_batch_posted_ = false;
-};
-
 server::server(net::event_loop& loop, const limits& config)
-    : connections_(std::make_shared<connection_set>(loop, config)) {}
+    : shared_(loop, config), timer_(std::make_unique<net::timer>(loop, [this] { on_timer(); })) {
+  timer_->start();
+}
 
-server::~server() = default;
+server::~server() {
+  while (!open_.empty()) open_.begin()->second->close(end_reason::draining);
+  timer_->stop();
+  shared_.loop.dispose(std::move(timer_));
+}
 
 void server::add_connection(connection_id id, net::owned_fd socket, const net::tls_server_config* tls,
                             std::unique_ptr<connection_handler> handler) {
-  connections_->add(id, std::move(socket), tls, std::move(handler));
+  auto& added = open_[id];
+  TROUPE_INVARIANT(added == nullptr);
+  added = std::make_unique<connection>(static_cast<owner&>(*this), shared_, id, std::move(socket), tls,
+                                       std::move(handler));
+  added->open();
 }
 
-void server::close_connection(connection_id id, end_reason reason) { connections_->close(id, reason); }
+void server::close_connection(connection_id id, end_reason reason) {
+  if (const auto found = open_.find(id); found != open_.end()) found->second->close(reason);
+}
 
-void server::drain() { connections_->drain(); }
+void server::drain() {
+  if (std::exchange(shared_.is_draining, true)) return;
+  for (const auto& [id, conn] : open_) conn->drain();
+}
 
-void server::drain_connection(connection_id id) { connections_->drain(id); }
+void server::drain_connection(connection_id id) {
+  if (const auto found = open_.find(id); found != open_.end()) found->second->drain();
+}
 
-bool server::has_unsent_output() const { return connections_->has_unsent_output(); }
+bool server::has_unsent_output() const {
+  return std::any_of(open_.begin(), open_.end(),
+                     [](const auto& entry) { return entry.second->has_unsent_output(); });
+}
+
+void server::run_soon(connection& conn) {
+  scheduled_.push_back(&conn);
+  post_batch();
+}
+
+void server::move_timer(connection_id id, time_point previous, time_point deadline) {
+  deadlines_.erase({previous, id});
+  if (deadline == never) return;
+  deadlines_.emplace(deadline, id);
+  timer_->fire_by(deadline);
+}
+
+bool server::admit_handshake_step() {
+  if (handshake_steps_ == max_handshake_steps_per_batch) return false;
+  ++handshake_steps_;
+  post_batch();
+  return true;
+}
+
+void server::on_closed(connection& conn) {
+  std::replace(scheduled_.begin(), scheduled_.end(), &conn, static_cast<connection*>(nullptr));
+  shared_.loop.dispose(std::move(open_.extract(conn.id()).mapped()));
+}
+
+void server::post_batch() {
+  if (std::exchange(is_batch_posted_, true)) return;
+  shared_.loop.post([weak = std::weak_ptr(self_)] {
+    if (const auto self = weak.lock()) (*self)->run_batch();
+  });
+}
+
+// A connection that is scheduled during the batch waits for the next one, so that the loop can poll.
+void server::run_batch() {
+  is_batch_posted_ = false;
+  handshake_steps_ = 0;
+  const auto count = scheduled_.size();
+  for (std::size_t index = 0; index < count; ++index)
+    if (auto* const conn = scheduled_[index]) conn->run(net::now());
+  scheduled_.erase(scheduled_.begin(), scheduled_.begin() + static_cast<std::ptrdiff_t>(count));
+  shared_.loop.flush();
+}
+
+void server::on_timer() {
+  const auto now = net::now();
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now)
+    open_.at(deadlines_.extract(deadlines_.begin()).value().second)->on_timer();
+  if (!deadlines_.empty()) timer_->fire_by(deadlines_.begin()->first);
+}
 
 }  // namespace troupe::http

@@ -5,41 +5,20 @@
 // HTTP/2 ("prior knowledge").
 #pragma once
 
-#include <cstdint>
+#include <map>
 #include <memory>
+#include <set>
+#include <utility>
+#include <vector>
 
-#include <troupe/result.hpp>
-
-#include "http/codec/exchange.hpp"
-#include "http/codec/limits.hpp"
-#include "http/codec/session.hpp"
-#include "net/event_loop.hpp"
-#include "net/socket.hpp"
-#include "net/tls_server.hpp"
+#include "http/connection.hpp"
+#include "net/timer.hpp"
 
 namespace troupe::http {
 
-using connection_id = std::uint64_t;
-
-/// The application's state for one connection. The server destroys it when the connection has closed. The
-/// destructor must not call into the server.
-class connection_handler : public session_handler {
- public:
-  /// Called after a successful TLS handshake, before the first request.
-  virtual void on_tls_established(const net::tls_server_session& tls) = 0;
-  /// Called if the TLS handshake has failed, with the error of `tls_server_session::handshake`.
-  virtual void on_tls_failed(const error& reason) = 0;
-  /// Called when a step of the TLS handshake has to wait for those of other connections.
-  virtual void on_tls_deferred() {}
-  /// Called after each read from the socket, before the requests in it. See `transport_socket::arrival_time`.
-  /// Also called with 0 when reading resumes after backpressure.
-  virtual void on_input(duration /*arrival_time*/) {}
-  /// Called after each event of the connection.
-  virtual void on_memory(connection_memory /*used*/) {}
-};
-
-/// Must be created, used and destroyed on the event loop.
-class server {
+/// Owns the connections, runs them in batches, and multiplexes their deadlines onto one timer. Must be
+/// created, used and destroyed on the event loop.
+class server final : private connection::owner {
  public:
   server(net::event_loop& loop, const limits& config);
   /// Closes all connections, and destroys their handlers.
@@ -63,8 +42,23 @@ class server {
   bool has_unsent_output() const;
 
  private:
-  class connection_set;
-  std::shared_ptr<connection_set> connections_;  // Jobs on the loop hold weak references.
+  void run_soon(connection& conn) override;
+  void move_timer(connection_id id, time_point previous, time_point deadline) override;
+  bool admit_handshake_step() override;
+  void on_closed(connection& conn) override;
+  void post_batch();
+  void run_batch();
+  void on_timer();
+
+  shared_state shared_;
+  std::map<connection_id, std::unique_ptr<connection>> open_;
+  std::vector<connection*> scheduled_;  // null for a connection that has closed
+  std::set<std::pair<time_point, connection_id>> deadlines_;
+  std::unique_ptr<net::timer> timer_;
+  int handshake_steps_ = 0;  // since the last batch
+  bool is_batch_posted_ = false;
+  /// Jobs on the event loop hold a weak reference, because they can outlive the server.
+  const std::shared_ptr<server*> self_ = std::make_shared<server*>(this);
 };
 
 }  // namespace troupe::http

@@ -79,10 +79,11 @@ struct guarded_gateway {
       }
     }
   }
-  /// Opens a stream as the client "eve", and waits for its headers.
-  static http2_client::stream& subscribe(http2_client& client, const std::string& params) {
-    auto& opened = client.start("/shop.Portal/news",
-                                {{"content-type", "application/json"}, {"authorization", eve_token}});
+  /// Opens a stream as the client with `token`, and waits for its headers.
+  static http2_client::stream& subscribe(http2_client& client, const std::string& params,
+                                         const std::string& token = eve_token) {
+    auto& opened =
+        client.start("/shop.Portal/news", {{"content-type", "application/json"}, {"authorization", token}});
     client.send(opened, params, true);
     client.run_until([&] { return opened.headers.contains(":status") || opened.is_closed; });
     return opened;
@@ -240,6 +241,26 @@ TEST_CASE_FIXTURE(guarded_gateway,
   CHECK(raw_http::get(address, "/ready").status == 200);
   proxy.emplace(address);
   CHECK(lab::eventually([&] { return subscribe(*proxy, params).headers[":status"] == "200"; }));
+}
+
+TEST_CASE_FIXTURE(guarded_gateway,
+                  "one client's streams leave room for others at a replica on another node") {
+  auto replica_config = lab::options_of("small");
+  replica_config.max_memory_bytes = 16u << 20;
+  node replica(replica_config);
+  replica.host<portal_service>();
+  replica.mark_ready();
+  config.join = {lab::address_of(replica)};
+  config.max_memory_bytes = 512u << 20;
+  http2_client proxy(*server.emplace(config).gateway_address());
+  const auto is_admitted = [&](const std::string& token) {
+    return subscribe(proxy, R"({"millis": 3600000})", token).headers[":status"] == "200";
+  };
+  REQUIRE(lab::eventually([&] { return is_admitted(eve_token); }));
+  int streams = 0;
+  while (streams < 5000 && is_admitted(eve_token)) ++streams;
+  CHECK((streams > 1000 && streams < 5000));
+  for (int i = 0; i < 50; ++i) REQUIRE(is_admitted(ann_token));
 }
 
 TEST_CASE_FIXTURE(guarded_gateway, "a principal at its limit does not affect others at the same address") {

@@ -45,7 +45,7 @@ class orders final : public OrdersService {
     if (item.empty())
       co_return ctx.fail(troupe::code::invalid_argument, "choose an item");  // shown to the client
     const auto reply = co_await stock_.reserve(ctx, item).result();
-    if (!reply) co_return ctx.fail(reply.error());  // shown only if the Stock handler wrote the message
+    if (!reply) co_return ctx.fail(reply.error());  // the client gets only the code
   }
 
   troupe::task<> track(troupe::context& ctx, std::string item, troupe::sink<std::string> steps) override {
@@ -189,11 +189,18 @@ TEST_CASE_FIXTURE(shop, "only operators may use the admin API and the metrics on
 TEST_CASE_FIXTURE(shop, "a client sees the messages that handlers wrote for their callers") {
   CHECK(mentions(post("/shop.Orders/place").body, R"("message":"choose an item")"));
   for (const auto* item : {"tea", "thrown"})
-    for (const auto& response :
-         {post("/shop.Orders/place", item), post("/shop.Orders/track", item), upload(item)}) {
+    for (const auto& response : {post("/shop.Orders/track", item), upload(item)}) {
       CHECK_MESSAGE(mentions(response.body, R"({"code":"not_found","message":"sold out)"), response.body);
       CHECK(!mentions(response.head + response.body, "secret"));
     }
+}
+
+TEST_CASE_FIXTURE(shop, "only an operator sees a message that a handler passes on from another service") {
+  for (const auto* item : {"tea", "thrown"}) {
+    CHECK(post("/shop.Orders/place", item)
+              .body.starts_with(R"({"code":"not_found","message":"the call failed")"));
+    CHECK(mentions(post("/shop.Orders/place", item, operator_token).body, "sold out"));
+  }
 }
 
 TEST_CASE_FIXTURE(shop, "a client sees only the code and the call ID of any other error") {

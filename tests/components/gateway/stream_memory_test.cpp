@@ -14,7 +14,7 @@ TEST_CASE("stream items of any size are counted, and a small one fits even in a 
   const auto pool = std::make_shared<http::eviction_pool>(memory, SIZE_MAX, 1, [] {});
   http::eviction_pool::member request(*pool, {}, [] {});
   auto stream = std::make_shared<stream_memory>(request);
-  const auto admit = stream->admission();
+  const auto admit = stream->admission(stream_memory::part::item);
   CHECK(!admit(8 * mebibyte));
   CHECK(admit(4 * mebibyte));
   CHECK(memory->used() > 4 * mebibyte);

@@ -27,8 +27,8 @@ TEST_CASE("a request names its host, and gets the default port of its scheme") {
   CHECK(post.bytes ==
         "POST /keys?a=b HTTP/1.1\r\nHost: idp.example\r\nConnection: close\r\nX-Key: 1\r\nContent-Length: "
         "2\r\n\r\n{}");
-  CHECK(encode_request({"http://[::1]"})->host_and_port == "[::1]:80");
-  CHECK(encode_request({"http://[::1]:8"})->bytes.starts_with("GET / HTTP/1.1\r\nHost: [::1]:8\r\n"));
+  CHECK(encode_request({"http://[::1]"}).value().host_and_port == "[::1]:80");
+  CHECK(encode_request({"http://[::1]:8"}).value().bytes.starts_with("GET / HTTP/1.1\r\nHost: [::1]:8\r\n"));
   for (const std::string url :
        {"ftp://a", "http://", "http://u:p@a", "http://a/#b", "http://a:b", "http://a/\r\n"})
     CHECK_FALSE_MESSAGE(encode_request({url}), url);
@@ -52,8 +52,8 @@ TEST_CASE("a response is parsed in any framing and in pieces of any size") {
       REQUIRE_MESSAGE(response, bytes);
       CHECK((response->status == 200 && response->body == "0123456789"));
     }
-    CHECK(parse_in_pieces(chunked + "0\r\n\r\n", piece_size)->body.empty());
-    CHECK(parse_in_pieces("HTTP/1.1 204 No Content\r\n\r\n", piece_size)->status == 204);
+    CHECK(parse_in_pieces(chunked + "0\r\n\r\n", piece_size).value().body.empty());
+    CHECK(parse_in_pieces("HTTP/1.1 204 No Content\r\n\r\n", piece_size).value().status == 204);
   }
 }
 

@@ -257,7 +257,7 @@ TEST_CASE_FIXTURE(server_fixture,
   const auto origin = "http://" + to_string(listening.bound);
   const http::client patient(trust, 20s, 1 << 20), impatient(trust, 300ms, 1 << 20);
   const std::string large(1 << 20, 'x');
-  CHECK((exchange_with(patient, {origin + "/echo", {}, large})->body == large));
+  CHECK((exchange_with(patient, {origin + "/echo", {}, large}).value().body == large));
   CHECK(exchange_with(patient, {origin + "/endless"}).error().code == code::resource_exhausted);
   CHECK(exchange_with(impatient, {origin + "/hold"}).error().code == code::deadline_exceeded);
   std::stop_source stopped;

@@ -294,6 +294,12 @@ class Lifecycle(unittest.TestCase):
     def setUp(self):
         self.fleet = Fleet(self.addCleanup)
 
+    def test_a_watch_that_its_server_rejects_goes_to_another_replica(self):
+        self.fleet.start_replicas(2, "--watches", "List")
+        note = Note(text="rejected", code=grpc.StatusCode.UNAVAILABLE.value[0])
+        error_of(lambda: list(self.fleet.notes.List(note, **CALL)))
+        self.assertEqual(len(set(self.fleet.events("started rejected"))), 2)
+
     def test_a_shutdown_ends_watches_first_and_the_outbound_port_last(self):
         [server] = self.fleet.start_replicas(1, "--outbound", "127.0.0.1:0", "--drain-timeout", "10m",
                                              "--watches", "Chat")
@@ -361,6 +367,12 @@ class Schemas(unittest.TestCase):
         tag = self.fleet.channel.unary_unary("/notes.Notes/Tag", Note.SerializeToString, Note.FromString)
         wait_until(lambda: tag.future(Note(), **CALL).code() == grpc.StatusCode.OK, "the gateway knows the new method")
         wait_until(lambda: tag(Note(), **CALL).server == replacement.name, "the upgraded server serves the new method")
+        for version in ("v1", "v2"):  # a rollback, and then a schema that the node has had before
+            replacement.process.kill()
+            replacement.process.wait()
+            replacement = self.fleet.start_server(version, upgraded.address)
+            wait_until(lambda: self.fleet.notes.Echo(Note(), **CALL).server == replacement.name, f"{version} serves")
+        wait_until(lambda: tag(Note(), **CALL).server == replacement.name, "the new method is back")
 
     def test_replicas_without_a_common_history_share_the_calls_and_lose_no_field(self):
         subprocess.run(["troupe", "idl", "import", PROTOS / "v2/notes.proto", "-I", PROTOS / "v2", "--out",

@@ -1,11 +1,11 @@
 #include "grpc_protocol.hpp"
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/escape.hpp"
 #include "base/rpc/metadata.hpp"
+#include "base/strings.hpp"
 #include "gateway/http/base64.hpp"
-#include "http/codec/syntax.hpp"
 
 namespace troupe::attach {
 
@@ -28,8 +28,7 @@ code code_of_reset(std::uint32_t reset_code) {
 
 /// Leaves a malformed message as it is, as the specification demands.
 std::string decode_status_message(std::string_view text) {
-  const auto decoded = kj::decodeUriComponent(kj::arrayPtr(text.data(), text.size()));
-  return decoded.hadErrors ? std::string(text) : std::string(decoded.begin(), decoded.end());
+  return percent_decode(text).value_or(std::string(text));
 }
 
 }  // namespace
@@ -66,7 +65,7 @@ metadata_list metadata_of(const http::header_list& fields) {
     // Commas may join several values, and each makes another copy of the key.
     std::string_view rest = value;
     do {
-      const std::string text(http::trim_blanks(http::take_until(rest, ',')));
+      const std::string text(strings::trim(strings::take_until(rest, ',')));
       entries.emplace_back(name, gateway::decode_base64(text).value_or(text));
     } while (!rest.empty() && entries.size() * key.size() <= rpc::max_response_metadata_bytes);
   }
@@ -91,11 +90,9 @@ call_result result_of(const http::client_stream& stream) {
                                                                : code::unavailable,
              "the call to the gRPC server was interrupted: " + stream.reason},
             outcome::lost};
-  std::uint16_t number = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (failure != std::errc() || end != text.data() + text.size())
-    return {{code::unknown, "the gRPC server has ended the call without a valid grpc-status"}};
-  const auto status = code_from_wire(number);
+  const auto number = strings::parse_number<std::uint16_t>(text);
+  if (!number) return {{code::unknown, "the gRPC server has ended the call without a valid grpc-status"}};
+  const auto status = code_from_wire(*number);
   if (status == code::ok) return {.is_from_server = true};
   // gRPC's C core cancels the calls that no handler has taken yet when it shuts down.
   if (status == code::cancelled && stream.followed_goaway && &trailers == &stream.headers)

@@ -1,16 +1,13 @@
 #include "request_metadata.hpp"
 
-#include <cctype>
-
 #include "base/escape.hpp"
 #include "base/rpc/metadata.hpp"
+#include "base/strings.hpp"
 
 namespace troupe::attach {
 
 result<metadata_list> metadata_for_server(metadata_list metadata, const call_origin& origin) {
-  for (auto& entry : metadata)
-    for (auto& letter : entry.first)
-      letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+  for (auto& entry : metadata) entry.first = strings::to_lower(entry.first);
   std::erase_if(metadata, [](const auto& entry) {
     return entry.first.starts_with("troupe-") || rpc::is_protocol_header(entry.first);
   });

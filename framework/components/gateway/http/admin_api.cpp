@@ -17,6 +17,7 @@
 #include "base/admin_services.hpp"
 #include "base/glob.hpp"
 #include "base/json_writer.hpp"
+#include "base/strings.hpp"
 #include "gateway/cancellable_call.hpp"
 #include "gateway/http/json_protocol.hpp"
 #include "http/codec/uri.hpp"
@@ -43,30 +44,37 @@ interface_ptr load_interface(std::string_view service) {
       reflection::interface_view::load(std::string(service), capnp::Schema::from<Interface>()).value());
 }
 
-error unknown_endpoint_error(const std::string& name, std::span<const std::string_view> allowed_methods) {
-  std::string names;
-  for (const auto method : allowed_methods) names.append(names.empty() ? "" : ", ").append(method);
-  return {code::not_found,
-          "unknown endpoint /api/" + name + "; the endpoints for this HTTP method are " + names};
+/// Returns the member named `name`, or the gateway's own node if `name` is empty.
+result<membership::member> resolve_target(const std::string& name, const std::string& own_name,
+                                          const std::vector<membership::member>& members) {
+  const auto found = std::ranges::find(members, name.empty() ? own_name : name, &membership::member::name);
+  if (found != members.end()) return *found;
+  if (!name.empty()) return error{code::not_found, "no live node is named '" + name + "'; see /api/members"};
+  if (members.empty()) return error{code::unavailable, "this gateway knows of no live member of its cluster"};
+  return members.front();  // the gateway's own node is not a member, so use any member
 }
 
 /// Fails with `not_found` if `member` lacks the service of `method`. A call would wait for it until the
 /// timeout.
-result<void> check_serves(const named_node& member, const reflection::method_view& method) {
-  if (member.has_actor_admin || method.info.service != actor_admin_service_name) return {};
+result<void> check_serves(const membership::member& member, const reflection::method_view& method) {
+  if (method.info.service != actor_admin_service_name ||
+      std::ranges::count(member.registration.services, method.info.service,
+                         &membership::service_entry::name) > 0)
+    return {};
   return error{code::not_found, "node " + member.name + " hosts no virtual actors; select another node"};
 }
 
 /// Calls one node, and returns its entry in the response to a request for all nodes.
 task<std::string> query_member(http::client_request& request, const call_spec& spec,
-                               capnp::DynamicStruct::Reader params, const named_node& member) {
+                               capnp::DynamicStruct::Reader params, const membership::member& member) {
   const auto name = json_string(member.name) + ": ";
   if (const auto served = check_serves(member, spec.codec->method()); !served)
     co_return name + R"({"error": )" + error_reply(served.error()).body + "}";
-  cancellable_call sending(
-      spec.cluster_client.start(spec.codec->method(), params).to_node(member.id).timeout(fan_out_timeout));
+  cancellable_call sending(spec.cluster_client.start(spec.codec->method(), params)
+                               .to_node(member.id.node)
+                               .timeout(fan_out_timeout));
   const auto outcome = co_await sending;
-  if (!outcome) co_return name + R"({"error": )" + error_reply(outcome.error(), std::nullopt).body + "}";
+  if (!outcome) co_return name + R"({"error": )" + error_reply({outcome.error(), {}}).body + "}";
   const auto json = co_await request.convert(outcome.message_bytes(), [codec = spec.codec, outcome] {
     return codec->encode_results(*outcome, max_encoded_bytes);
   });
@@ -74,7 +82,7 @@ task<std::string> query_member(http::client_request& request, const call_spec& s
 }
 
 task<> query_all_members(http::client_request& request, const call_spec& spec,
-                         const std::vector<named_node>& members) {
+                         const std::vector<membership::member>& members) {
   capnp::MallocMessageBuilder message;
   const auto params = message.initRoot<capnp::DynamicStruct>(spec.codec->method().params);
   succeed_or_fail(spec.codec->decode_params(*spec.params, params));
@@ -82,9 +90,8 @@ task<> query_all_members(http::client_request& request, const call_spec& spec,
   for (const auto& member : members)
     queries.push_back(query_member(request, spec, params.asReader(), member));
   const auto entries = co_await when_all(std::move(queries));
-  std::string json;
-  for (const auto& entry : entries) json.append(json.empty() ? "{" : ",\n").append(entry);
-  co_await request.compress_and_send({200, json.empty() ? "{}" : json + "}"});
+  auto json = "{" + strings::join(entries, ",\n") + "}";
+  co_await request.compress_and_send({200, std::move(json)});
 }
 
 }  // namespace
@@ -102,10 +109,8 @@ result<void> check_admin_access(const options& config, const std::string& princi
                    "gateway.admin_principals, which by default are the operators"};
 }
 
-admin_api::admin_api(const options& config, const node_interface& node, dashboard_backend* dashboard,
-                     const async_event& draining)
-    : config_(config),
-      node_(node),
+admin_api::admin_api(const http::port_state& port, dashboard_backend* dashboard, const async_event& draining)
+    : port_(port),
       draining_(draining),
       dashboard_(dashboard),
       admin_interface_(load_interface<admin::Admin>(admin_service_name)),
@@ -128,7 +133,9 @@ const reflection::method_view& admin_api::find_method(const http::client_request
   const auto allowed_methods = request.is_read() ? name_list(read_only_methods) : name_list(command_methods);
   const std::string name(path.substr(std::string_view("/api/").size()));
   if (std::ranges::find(allowed_methods, name) == allowed_methods.end())
-    throw request_failure(unknown_endpoint_error(name, allowed_methods));
+    throw request_failure(error{code::not_found, "unknown endpoint /api/" + name +
+                                                     "; the endpoints for this HTTP method are " +
+                                                     strings::join(allowed_methods, ", ")});
   return *interface_with(name)->find(name);
 }
 
@@ -163,28 +170,21 @@ task<> admin_api::serve(http::client_request& request, call_protocol& protocol, 
   }
   call_spec spec{
       .codec = make_json_codec(interface_with(method.info.name), method, accepted_stream_format(request)),
-      .cluster_client = node_.cluster_client.on_behalf_of(principal),
+      .cluster_client = reflection::dynamic_client(port_.node.port).on_behalf_of(principal),
       .errors = error_filter::none(),
       .params = std::make_shared<const std::string>(std::move(message))};
-  const auto members = co_await http::await_callback<std::vector<named_node>>(node_.list_members);
+  auto report = co_await http::inspect_membership(port_.node);
+  auto& members = report.members;
+  std::erase_if(members, [](const auto& listed) { return listed.state != member_state::alive; });
   if (target == "*" && !method.result_item_type) co_return co_await query_all_members(request, spec, members);
-  const auto member = value_or_fail(resolve_target(target, members));
+  const auto member = value_or_fail(resolve_target(target, port_.node.shared->name, members));
   succeed_or_fail(check_serves(member, method));
-  spec.node = member.id;
-  proxied_call admin_call(request, protocol, std::move(spec), config_, draining_);
+  spec.node = member.id.node;
+  proxied_call admin_call(request, protocol, std::move(spec), port_.config, draining_);
   co_await admin_call.run();
   if (dashboard_ != nullptr && method.info.name == "drain" && request.outcome().status == 200 &&
       !target.empty())
     dashboard_->record_drain(target);
-}
-
-result<named_node> admin_api::resolve_target(const std::string& name,
-                                             const std::vector<named_node>& members) const {
-  const auto found = std::ranges::find(members, name.empty() ? node_.name : name, &named_node::name);
-  if (found != members.end()) return *found;
-  if (!name.empty()) return error{code::not_found, "no live node is named '" + name + "'; see /api/members"};
-  if (members.empty()) return error{code::unavailable, "this gateway knows of no live member of its cluster"};
-  return members.front();  // the gateway's own node is not a member, so use any member
 }
 
 }  // namespace troupe::gateway

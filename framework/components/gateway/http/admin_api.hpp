@@ -14,15 +14,13 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <troupe/synchronization.hpp>
 #include <troupe/task.hpp>
 
 #include "gateway/dashboard_backend.hpp"
 #include "gateway/http/proxied_call.hpp"
-#include "gateway/node_interface.hpp"
-#include "node/config/gateway_options.hpp"
+#include "http/port/port_state.hpp"
 
 namespace troupe::gateway {
 
@@ -34,8 +32,7 @@ result<void> check_admin_access(const options& config, const std::string& princi
 class admin_api {
  public:
   /// `dashboard` is null if the dashboard is disabled. The arguments must outlive this object.
-  admin_api(const options& config, const node_interface& node, dashboard_backend* dashboard,
-            const async_event& draining);
+  admin_api(const http::port_state& port, dashboard_backend* dashboard, const async_event& draining);
 
   /// Serves a request for a `path` under /api/, or throws `request_failure`. The node that executes the admin
   /// call authorizes it with `principal` as the caller.
@@ -47,12 +44,8 @@ class admin_api {
   const reflection::method_view& find_method(const http::client_request& request, std::string_view path,
                                              const std::string& principal) const;
   const interface_ptr& interface_with(const std::string& method) const;
-  /// Returns the node named `name`, or the gateway's own node if `name` is empty. Errors:
-  /// `not_found` if no live node has that name; `unavailable` if the cluster has no live member.
-  result<named_node> resolve_target(const std::string& name, const std::vector<named_node>& members) const;
 
-  const options& config_;
-  const node_interface& node_;
+  const http::port_state& port_;
   const async_event& draining_;
   dashboard_backend* const dashboard_;
   interface_ptr admin_interface_, actor_admin_interface_;

@@ -176,7 +176,7 @@ task<std::optional<std::string>> body_reader::read_line() {
     line += part;
     consume(part.size() + (is_complete ? 1 : 0));
     if (line.size() > max_message_bytes_) throw too_large();
-    succeed_or_fail(http::reserve(*request_.memory(), line.capacity(), stream_cancelled));
+    succeed_or_fail(http::reserve(*request_.memory(), line.capacity(), http::stream_cancelled));
     if (is_complete) co_return line;
   }
 }

@@ -13,7 +13,6 @@
 
 #include "gateway/http/reply.hpp"
 #include "gateway/http/upload_window.hpp"
-#include "gateway/message_memory.hpp"
 #include "http/port/client_request.hpp"
 #include "node/config/gateway_options.hpp"
 

@@ -6,6 +6,7 @@
 #include <troupe/detail/api/exception_message.hpp>
 
 #include "base/escape.hpp"
+#include "base/strings.hpp"
 #include "gateway/error_filter.hpp"
 #include "gateway/grpc/framed_protocol.hpp"
 #include "gateway/http/base64.hpp"
@@ -17,31 +18,6 @@
 namespace troupe::gateway {
 
 namespace {
-
-/// Distinguishes a unary Connect call from a JSON API call. The name usually decides, because a name in a
-/// schema starts in lowercase and has no underscores. A method in a .proto file may have such a name too.
-bool is_connect_call(const http::client_request& request, std::string_view method,
-                     std::string_view media_type) {
-  if (method[0] < 'a' || method[0] > 'z' || method.find('_') != std::string_view::npos) return true;
-  if (!request.is_read())
-    return media_type == "application/proto" || !request.header("connect-protocol-version").empty();
-  const auto query = http::parse_query(request.head().target);
-  return query && std::ranges::any_of(*query, [](const auto& parameter) {
-           return parameter.first == "connect" ||
-                  (parameter.first == "encoding" && parameter.second == "proto");
-         });
-}
-
-/// For a request that is not a call, returns the JSON API, so that its errors are JSON.
-std::unique_ptr<call_protocol> select_protocol(http::client_request& request, std::string_view path,
-                                               const options& config) {
-  auto media_type = media_type_of(request.head().headers);
-  if (auto framed = make_framed_protocol(request, media_type, config)) return framed;
-  if (const auto target = parse_method_path(path);
-      target && is_connect_call(request, target->method, media_type))
-    return std::make_unique<connect_unary_protocol>(request, std::move(media_type), config);
-  return std::make_unique<json_protocol>(request, std::move(media_type), config);
-}
 
 /// Returns nothing if the reason follows from the error code.
 std::optional<http::end_reason> reason_of(const request_failure& failure) {
@@ -82,7 +58,7 @@ void add_metadata(http::header_list& headers, const metadata_list& entries, cons
 }
 
 bool call_protocol::is_gzip_declared(std::string_view name) const {
-  const auto compression = http::to_lower(request_.header(name));
+  const auto compression = strings::to_lower(request_.header(name));
   if (compression.empty() || compression == "identity") return false;
   if (compression == "gzip") return true;
   throw request_failure(415, {code::unimplemented, "unsupported " + std::string(name) + " '" + compression +
@@ -95,7 +71,9 @@ task<> serve_in_protocol(http::client_request& request, const http::port_state& 
   const auto normalized = http::normalize_path(request.head().target);
   std::string_view path;
   if (normalized) path = remove_path_prefix(*normalized, config.path_prefix);
-  const auto protocol = select_protocol(request, path, config);
+  auto media_type = media_type_of(request.head().headers);
+  auto protocol = make_framed_protocol(request, media_type, config);
+  if (!protocol) protocol = make_json_protocol(request, path, std::move(media_type), config);
   if (!normalized) co_return protocol->fail(error{code::not_found, normalized.error().message});
   try {
     co_await serve(*protocol, path);

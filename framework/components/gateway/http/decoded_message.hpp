@@ -9,7 +9,7 @@
 #include <capnp/dynamic.h>
 #include <capnp/message.h>
 
-#include "base/os/free_memory.hpp"
+#include "base/os/resource_limits.hpp"
 #include "gateway/http/body_reader.hpp"
 
 namespace troupe::gateway {

@@ -4,8 +4,12 @@
 //   2. a JWT, in the Authorization header or in the configured cookie, which identifies an end user
 //   3. the application's authenticator, if it returns an end user or an error
 //   4. the client's certificate, or else the principal "anonymous" if that is allowed
+//
+// The gateway does not authorize calls. It forwards the principal with each call, and the node that executes
+// the call applies its own authorization rules. See framework/docs/guides/security.md.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <optional>
 #include <string>
@@ -13,13 +17,11 @@
 
 #include <troupe/authenticator.hpp>
 
-#include "gateway/client_authenticator.hpp"
-#include "gateway/custom_authenticator.hpp"
 #include "gateway/jwt/jwt_authenticator.hpp"
-#include "gateway/node_interface.hpp"
+#include "gateway/tokens.hpp"
 #include "http/port/client_request.hpp"
 #include "http/port/executor.hpp"
-#include "node/config/gateway_options.hpp"
+#include "http/port/port_state.hpp"
 
 namespace troupe::gateway {
 
@@ -37,8 +39,8 @@ struct http_caller {
 /// Thread-safe. Its tasks may run on any `executor`.
 class http_authenticator {
  public:
-  /// The references must outlive this object. Throws `std::runtime_error` if a configured file is invalid.
-  http_authenticator(const options& config, const node_interface& node);
+  /// `port` must outlive this object. Throws `std::runtime_error` if a configured file is invalid.
+  explicit http_authenticator(const http::port_state& port);
 
   /// Starts keeping the tokens and the JWT keys up to date. Call it once, on the event loop of `tasks`.
   void start(http::executor& tasks);
@@ -48,22 +50,27 @@ class http_authenticator {
   /// `path` is the request's normalized path. The arguments must outlive the task.
   /// Errors: `unauthenticated`; `unavailable`; `resource_exhausted`; any error of the application's
   /// authenticator.
-  task<result<http_caller>> authenticate(http::client_request& source, std::string_view path,
-                                         const credentials& presented);
+  task<result<http_caller>> authenticate(http::client_request& source, std::string_view path);
 
  private:
   /// Returns the request's JWT, or an empty string if the request should be authenticated in another way.
   std::string_view find_jwt(const authentication_request& request) const;
   /// Returns the issuer that `token` names, or else the first one, which will reject it.
   jwt_authenticator& find_issuer(std::string_view token);
-  result<http_caller> to_caller(result<verified_jwt> outcome, const jwt_authenticator& issuer);
-  /// Falls back to the client's other credentials if `outcome` has no user.
-  result<http_caller> to_caller(result<authentication> outcome, const credentials& presented);
+  /// Runs the application's authenticator on the node's task runner. If it throws, hangs or returns an
+  /// invalid user, logs the cause and returns an error that does not reveal it.
+  task<result<authentication>> run_authenticator(http::client_request& source,
+                                                 authentication_request request);
+  /// Returns the principal of a request that has neither a known token nor an end user.
+  result<std::string> fallback_principal(const http::client_request& source);
+  result<http_caller> to_caller(result<authentication> outcome, const http::client_request& source);
 
+  managed_node& node_;
   const options& config_;
-  client_authenticator clients_;
+  const http::log_function log_fault_;
+  std::optional<token_file> tokens_;
   std::deque<jwt_authenticator> issuers_;
-  custom_authenticator custom_;
+  std::atomic<time_point> next_token_warning_{};
 };
 
 }  // namespace troupe::gateway

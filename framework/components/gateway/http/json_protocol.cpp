@@ -1,8 +1,10 @@
 #include "gateway/http/json_protocol.hpp"
 
-#include <algorithm>
+#include <optional>
+#include <utility>
 
 #include "gateway/http/base64.hpp"
+#include "gateway/http/request_headers.hpp"
 #include "http/codec/gzip.hpp"
 #include "http/codec/uri.hpp"
 
@@ -27,197 +29,213 @@ request_failure unsupported_media_type(std::string message) {
   return {415, {code::invalid_argument, std::move(message)}};
 }
 
+/// Returns the encoding of a unary Connect call, or nullopt for the JSON API. The name usually decides,
+/// because a name in a schema starts in lowercase and has no underscores. A method in a .proto file may have
+/// such a name too.
+std::optional<protobuf::encoding> connect_encoding(const http::client_request& request,
+                                                   std::string_view method, std::string_view media_type) {
+  bool is_connect = method[0] < 'a' || method[0] > 'z' || method.find('_') != std::string_view::npos;
+  if (!request.is_read()) {
+    if (media_type == proto_type) return protobuf::encoding::binary;
+    is_connect |= !request.header("connect-protocol-version").empty();
+  } else if (const auto query = http::parse_query(request.head().target)) {
+    for (const auto& [name, value] : *query) {
+      if (name == "encoding" && value == "proto") return protobuf::encoding::binary;
+      is_connect |= name == "connect";
+    }
+  }
+  return is_connect ? std::optional(protobuf::encoding::json) : std::nullopt;
+}
+
+/// Connect prescribes these HTTP statuses, and the codes that its clients derive from them.
+request_failure to_connect_failure(request_failure failure) {
+  const auto status = failure.http_status;
+  if (status == 405 || (status == 415 && failure.cause.code != code::unimplemented))
+    failure.cause.code = code::unknown;
+  if (status == 501 && failure.cause.call_id.empty())
+    failure.http_status = 404;  // the gateway has no such method
+  return failure;
+}
+
+class json_protocol final : public call_protocol {
+ public:
+  json_protocol(http::client_request& request, std::string media_type,
+                std::optional<protobuf::encoding> encoding, const options& config)
+      : call_protocol(request, config), media_type_(std::move(media_type)), encoding_(encoding) {}
+
+  std::optional<protobuf::encoding> protobuf_encoding() const override { return encoding_; }
+  bool supports_streams() const override { return !encoding_; }
+
+  codec_ptr select_codec(const service_ptr& service, const reflection::method_view& method) override {
+    if (encoding_ && (method.param_item_type || method.result_item_type))
+      throw unsupported_media_type(
+          full_name_of(method) +
+          " is a streaming method; POST to it with Content-Type: application/connect+json, or call /" +
+          method.info.service + "/" + method.info.name + " for plain JSON");
+    if (request_.is_read() && method.info.traits.idempotency != rpc::idempotency::read_only)
+      throw request_failure(
+          405, {code::failed_precondition,
+                full_name_of(method) + " is not read-only, so it cannot be called with GET; use POST"});
+    if (encoding_) return value_or_fail(make_protobuf_codec(service, method, *encoding_));
+    if (method.param_item_type && method.result_item_type)
+      throw request_failure(error{
+          code::unimplemented, full_name_of(method) + " is a bidirectional streaming method, which the JSON "
+                                                      "API does not support; call it with gRPC or Connect"});
+    if (method.param_item_type) {
+      const auto* const expected = method.param_item_type->isData() ? bytes_type : ndjson_type;
+      if (request_.is_read() || media_type_ != expected)
+        throw unsupported_media_type(full_name_of(method) +
+                                     " takes a stream: POST it with the header Content-Type: " + expected +
+                                     ", and pass the other parameters as ?message=JSON");
+      if (is_gzip_declared("content-encoding"))
+        throw request_failure(
+            415, {code::unimplemented, "an upload cannot be compressed; remove Content-Encoding"});
+    }
+    return make_json_codec(service, method, accepted_stream_format(request_));
+  }
+
+  task<message_ptr> read_request() override {
+    if (request_.is_read()) co_return co_await read_query_message();
+    if (media_type_ != json_type && (media_type_ != proto_type || !encoding_))
+      throw unsupported_media_type(
+          "missing or unsupported Content-Type; send the parameters as JSON with Content-Type: "
+          "application/json");
+    if (request_.head().target.find('?') != std::string::npos) {
+      const auto in_query = co_await read_query_message();
+      if (!in_query->empty())
+        throw bad_request(
+            "unexpected ?message= in the URL; a POST to this method takes its parameters in the body");
+    }
+    const bool is_compressed = is_gzip_declared("content-encoding");
+    body_.expect_one_message();
+    auto message = co_await body_.read_all();
+    if (is_compressed && !message.empty()) {
+      message = co_await body_.decompress(std::move(message));
+    }
+    co_return std::make_shared<const std::string>(std::move(message));
+  }
+
+  task<message_ptr> read_stream_params(const reflection::method_view&) override {
+    return read_query_message();
+  }
+
+  task<message_ptr> read_item() override {
+    request_.release_input();
+    if (media_type_ == bytes_type) {
+      auto chunk = co_await body_.read_some();
+      if (chunk.empty()) co_return nullptr;
+      co_return std::make_shared<const std::string>(std::move(chunk));
+    }
+    auto line = co_await body_.read_line();
+    if (!line) co_return nullptr;
+    co_return std::make_shared<const std::string>(*std::move(line));
+  }
+
+  message_framing framing() const override {
+    // A stream is not compressed, because Content-Encoding applies to the whole body rather than to each
+    // message.
+    return {.uses_gzip =
+                !request_.has_response_started() && http::accepts_gzip(request_.header("accept-encoding"))};
+  }
+
+  void respond(response_message message) override {
+    auto headers = unary_headers();
+    if (message.is_compressed) headers.add("content-encoding", "gzip");
+    request_.send(
+        {200, std::move(message.bytes), encoding_ == protobuf::encoding::binary ? proto_type : json_type},
+        std::move(headers));
+  }
+
+  void start_stream() override {
+    http::header_list headers;
+    add_metadata(headers, metadata.headers);
+    headers.add("content-type", sends_events() ? "text/event-stream" : ndjson_type);
+    headers.add_default("cache-control", "no-store");
+    headers.add("x-accel-buffering", "no");  // nginx would otherwise hold items back until its buffer is full
+    request_.start_stream(std::move(headers));
+  }
+
+  void write_keepalive() override { request_.write(sends_events() ? ":\n\n" : "\n"); }
+
+  void finish() override {
+    if (sends_events()) request_.write("event: end\ndata: {}\n\n");
+    request_.finish();
+  }
+
+ private:
+  bool sends_events() const { return accepted_stream_format(request_) == stream_format::sse; }
+
+  // An unknown query parameter is an error, because ignoring it could call the method without an argument
+  // that the client meant to pass.
+  task<message_ptr> read_query_message() {
+    std::string message;
+    bool is_base64 = false, is_compressed = false;
+    auto parameters = value_or_fail(http::parse_query(request_.head().target));
+    for (auto& parameter : parameters) {
+      const auto& name = parameter.first;
+      auto& value = parameter.second;
+      if (name == "message")
+        message = std::move(value);
+      else if (name == "base64")
+        is_base64 = value == "1";
+      else if (name == "compression" && (value == "gzip" || value == "identity"))
+        is_compressed = value == "gzip";
+      else if (name == "encoding" && (value == "json" || (value == "proto" && encoding_)))
+        continue;
+      else if (name == "compression" || name == "encoding")
+        throw bad_request("unsupported value '" + value + "' of the query parameter '" + name + "'; use " +
+                          (name == "encoding" ? "json" : "gzip or identity"));
+      else if (name != "connect")
+        throw bad_request("unknown query parameter '" + name +
+                          "'; pass the method's parameters as ?message=JSON");
+    }
+    if (is_base64) {
+      auto bytes = decode_base64(std::move(message));
+      if (!bytes) throw bad_request("the query parameter 'message' is not valid base64");
+      message = *std::move(bytes);
+    }
+    if (is_compressed && !message.empty()) {
+      message = co_await body_.decompress(std::move(message));
+    }
+    co_return std::make_shared<const std::string>(std::move(message));
+  }
+
+  /// Returns the HTTP headers that carry the headers and the trailers of a unary response.
+  http::header_list unary_headers() const {
+    http::header_list headers;
+    add_metadata(headers, metadata.headers);
+    add_metadata(headers, metadata.trailers, "trailer-");
+    return headers;
+  }
+
+  void send_failure(const request_failure& failure) override {
+    auto content = make_json_error(encoding_ ? to_connect_failure(failure) : failure);
+    if (request_.has_response_started()) {
+      request_.write(sends_events() ? "event: error\ndata: " + content.body + "\n\n"
+                                    : "{\"error\":" + content.body + "}\n");
+      return request_.abort();
+    }
+    auto headers = unary_headers();
+    if (!failure.cause.call_id.empty()) headers.add("troupe-call-id", failure.cause.call_id);
+    request_.send(std::move(content), std::move(headers));
+  }
+
+  const std::string media_type_;
+  const std::optional<protobuf::encoding> encoding_;  // set for Connect
+};
+
 }  // namespace
+
+std::unique_ptr<call_protocol> make_json_protocol(http::client_request& request, std::string_view path,
+                                                  std::string media_type, const options& config) {
+  const auto target = parse_method_path(path);
+  const auto encoding = target ? connect_encoding(request, target->method, media_type) : std::nullopt;
+  return std::make_unique<json_protocol>(request, std::move(media_type), encoding, config);
+}
 
 stream_format accepted_stream_format(const http::client_request& request) {
   return request.header("accept").find("text/event-stream") != std::string_view::npos ? stream_format::sse
                                                                                       : stream_format::ndjson;
-}
-
-void json_protocol::check_http_method(const reflection::method_view& method) const {
-  if (request_.is_read() && method.info.traits.idempotency != rpc::idempotency::read_only)
-    throw request_failure(
-        405, {code::failed_precondition,
-              full_name_of(method) + " is not read-only, so it cannot be called with GET; use POST"});
-}
-
-codec_ptr json_protocol::select_codec(const service_ptr& service, const reflection::method_view& method) {
-  check_http_method(method);
-  if (method.param_item_type && method.result_item_type)
-    throw request_failure(error{code::unimplemented,
-                                full_name_of(method) + " is a bidirectional streaming method, which the JSON "
-                                                       "API does not support; call it with gRPC or Connect"});
-  if (method.param_item_type) {
-    const auto* const expected = method.param_item_type->isData() ? bytes_type : ndjson_type;
-    if (request_.is_read() || media_type_ != expected)
-      throw unsupported_media_type(full_name_of(method) +
-                                   " takes a stream: POST it with the header Content-Type: " + expected +
-                                   ", and pass the other parameters as ?message=JSON");
-    if (is_gzip_declared("content-encoding"))
-      throw request_failure(415,
-                            {code::unimplemented, "an upload cannot be compressed; remove Content-Encoding"});
-  }
-  return make_json_codec(service, method, accepted_stream_format(request_));
-}
-
-// An unknown query parameter is an error, because ignoring it could call the method without an argument that
-// the client meant to pass.
-task<message_ptr> json_protocol::read_query_message() {
-  std::string message;
-  bool is_base64 = false, is_compressed = false;
-  auto parameters = value_or_fail(http::parse_query(request_.head().target));
-  for (auto& parameter : parameters) {
-    const auto& name = parameter.first;
-    auto& value = parameter.second;
-    if (name == "message")
-      message = std::move(value);
-    else if (name == "base64")
-      is_base64 = value == "1";
-    else if (name == "compression" && (value == "gzip" || value == "identity"))
-      is_compressed = value == "gzip";
-    else if (name == "encoding" && (value == "json" || (value == "proto" && protobuf_encoding())))
-      continue;
-    else if (name == "compression" || name == "encoding")
-      throw bad_request("unsupported value '" + value + "' of the query parameter '" + name + "'; use " +
-                        (name == "encoding" ? "json" : "gzip or identity"));
-    else if (name != "connect")
-      throw bad_request("unknown query parameter '" + name +
-                        "'; pass the method's parameters as ?message=JSON");
-  }
-  if (is_base64) {
-    auto bytes = decode_base64(std::move(message));
-    if (!bytes) throw bad_request("the query parameter 'message' is not valid base64");
-    message = *std::move(bytes);
-  }
-  if (is_compressed && !message.empty()) {
-    message = co_await body_.decompress(std::move(message));
-  }
-  co_return std::make_shared<const std::string>(std::move(message));
-}
-
-task<message_ptr> json_protocol::read_request() {
-  if (request_.is_read()) co_return co_await read_query_message();
-  if (media_type_ != json_type && (media_type_ != proto_type || !protobuf_encoding()))
-    throw unsupported_media_type(
-        "missing or unsupported Content-Type; send the parameters as JSON with Content-Type: "
-        "application/json");
-  if (request_.head().target.find('?') != std::string::npos) {
-    const auto in_query = co_await read_query_message();
-    if (!in_query->empty())
-      throw bad_request(
-          "unexpected ?message= in the URL; a POST to this method takes its parameters in the body");
-  }
-  const bool is_compressed = is_gzip_declared("content-encoding");
-  body_.expect_one_message();
-  auto message = co_await body_.read_all();
-  if (is_compressed && !message.empty()) {
-    message = co_await body_.decompress(std::move(message));
-  }
-  co_return std::make_shared<const std::string>(std::move(message));
-}
-
-task<message_ptr> json_protocol::read_stream_params(const reflection::method_view&) {
-  return read_query_message();
-}
-
-task<message_ptr> json_protocol::read_item() {
-  request_.release_input();
-  if (media_type_ == bytes_type) {
-    auto chunk = co_await body_.read_some();
-    if (chunk.empty()) co_return nullptr;
-    co_return std::make_shared<const std::string>(std::move(chunk));
-  }
-  auto line = co_await body_.read_line();
-  if (!line) co_return nullptr;
-  co_return std::make_shared<const std::string>(*std::move(line));
-}
-
-message_framing json_protocol::framing() const {
-  // A stream is not compressed, because Content-Encoding applies to the whole body rather than to each
-  // message.
-  return {.uses_gzip =
-              !request_.has_response_started() && http::accepts_gzip(request_.header("accept-encoding"))};
-}
-
-http::header_list json_protocol::unary_headers() const {
-  http::header_list headers;
-  add_metadata(headers, metadata.headers);
-  add_metadata(headers, metadata.trailers, "trailer-");
-  return headers;
-}
-
-void json_protocol::respond(response_message message) {
-  auto headers = unary_headers();
-  if (message.is_compressed) headers.add("content-encoding", "gzip");
-  request_.send({200, std::move(message.bytes),
-                 protobuf_encoding() == protobuf::encoding::binary ? proto_type : json_type},
-                std::move(headers));
-}
-
-void json_protocol::start_stream() {
-  http::header_list headers;
-  add_metadata(headers, metadata.headers);
-  headers.add("content-type",
-              accepted_stream_format(request_) == stream_format::sse ? "text/event-stream" : ndjson_type);
-  headers.add_default("cache-control", "no-store");
-  headers.add("x-accel-buffering", "no");  // nginx would otherwise hold items back until its buffer is full
-  request_.start_stream(std::move(headers));
-}
-
-void json_protocol::write_keepalive() {
-  request_.write(accepted_stream_format(request_) == stream_format::sse ? ":\n\n" : "\n");
-}
-
-void json_protocol::finish() {
-  if (accepted_stream_format(request_) == stream_format::sse) request_.write("event: end\ndata: {}\n\n");
-  request_.finish();
-}
-
-void json_protocol::send_failure(const request_failure& failure) {
-  auto content = make_json_error(failure);
-  if (request_.has_response_started()) {
-    request_.write(accepted_stream_format(request_) == stream_format::sse
-                       ? "event: error\ndata: " + content.body + "\n\n"
-                       : "{\"error\":" + content.body + "}\n");
-    return request_.abort();
-  }
-  auto headers = unary_headers();
-  if (!failure.cause.call_id.empty()) headers.add("troupe-call-id", failure.cause.call_id);
-  request_.send(std::move(content), std::move(headers));
-}
-
-connect_unary_protocol::connect_unary_protocol(http::client_request& request, std::string media_type,
-                                               const options& config)
-    : json_protocol(request, std::move(media_type), config) {
-  bool is_binary = media_type_ == proto_type;
-  if (request.is_read()) {
-    const auto query = http::parse_query(request.head().target);
-    is_binary =
-        query && std::ranges::count(*query, http::query_parameters::value_type("encoding", "proto")) > 0;
-  }
-  if (is_binary) encoding_ = protobuf::encoding::binary;
-}
-
-void connect_unary_protocol::send_failure(const request_failure& failure) {
-  // Connect prescribes these HTTP statuses, and the codes that its clients derive from them.
-  auto adapted = failure;
-  const auto status = failure.http_status;
-  if (status == 405 || (status == 415 && failure.cause.code != code::unimplemented))
-    adapted.cause.code = code::unknown;
-  if (status == 501 && failure.cause.call_id.empty())
-    adapted.http_status = 404;  // the gateway has no such method
-  json_protocol::send_failure(adapted);
-}
-
-codec_ptr connect_unary_protocol::select_codec(const service_ptr& service,
-                                               const reflection::method_view& method) {
-  if (method.param_item_type || method.result_item_type)
-    throw unsupported_media_type(
-        full_name_of(method) +
-        " is a streaming method; POST to it with Content-Type: application/connect+json, or call /" +
-        method.info.service + "/" + method.info.name + " for plain JSON");
-  check_http_method(method);
-  return value_or_fail(make_protobuf_codec(service, method, encoding_));
 }
 
 }  // namespace troupe::gateway

@@ -4,6 +4,7 @@
 
 #include <troupe/method_traits.hpp>
 
+#include "base/error_body.hpp"
 #include "gateway/http/openapi_schemas.hpp"
 #include "reflection/schema_text.hpp"
 
@@ -16,8 +17,23 @@ class openapi_writer {
  public:
   using json = openapi_schemas::json;
 
+  json write(const std::vector<const reflection::method_view*>& methods, const openapi_options& options) && {
+    for (const auto* method : methods) {
+      schemas_.add_request_type(method->params);
+      if (method->param_item_type) schemas_.add_request_type(*method->param_item_type);
+    }
+    for (const auto* method : methods) add_method(*method);
+    json document = {{"openapi", "3.1.0"},
+                     {"info", {{"title", "Services of this cluster"}, {"version", "1"}}}};
+    if (!options.path_prefix.empty()) document["servers"] = json::array({json{{"url", options.path_prefix}}});
+    document["paths"] = std::move(paths_);
+    document["components"]["schemas"] = std::move(schemas_).build_components();
+    add_security(options, document);
+    return document;
+  }
+
+ private:
   void add_method(const reflection::method_view& method) {
-    if (method.param_item_type && method.result_item_type) return;
     const auto id = method.info.service + "." + method.info.name;
     const auto tags = json::array({method.info.service});
     const auto params = content_of("application/json", schemas_.schema_of(method.params));
@@ -41,17 +57,6 @@ class openapi_writer {
       for (auto& operation : operations) operation["security"] = json::array();
   }
 
-  json finish(const openapi_options& options) && {
-    json document = {{"openapi", "3.1.0"},
-                     {"info", {{"title", "Services of this cluster"}, {"version", "1"}}}};
-    if (!options.path_prefix.empty()) document["servers"] = json::array({json{{"url", options.path_prefix}}});
-    document["paths"] = std::move(paths_);
-    document["components"]["schemas"] = std::move(schemas_).build_components();
-    add_security(options, document);
-    return document;
-  }
-
- private:
   static json content_of(const char* media_type, json schema) {
     json content;
     content[media_type]["schema"] = std::move(schema);
@@ -124,11 +129,9 @@ class openapi_writer {
 
   /// Returns the schema of an error whose `details` match `detail`.
   json error_with_details(json detail) {
-    static constexpr const char* codes[] = {
-        "canceled",       "unknown",           "invalid_argument",   "deadline_exceeded",   "not_found",
-        "already_exists", "permission_denied", "resource_exhausted", "failed_precondition", "aborted",
-        "out_of_range",   "unimplemented",     "internal",           "unavailable",         "data_loss",
-        "unauthenticated"};
+    auto codes = json::array();
+    for (auto number = 1; number <= static_cast<int>(code::unauthenticated); ++number)
+      codes.push_back(connect_code_name(static_cast<code>(number)));
     json schema = {{"type", "object"}, {"required", json::array({"code", "message"})}};
     schema["properties"]["code"] = schemas_.add_builtin("ErrorCode", {{"type", "string"}, {"enum", codes}});
     schema["properties"]["message"] = {{"type", "string"}};
@@ -189,13 +192,16 @@ class openapi_writer {
 }  // namespace
 
 std::string generate_openapi(const std::vector<service_ptr>& services, const openapi_options& options) {
-  openapi_writer writer;
+  std::vector<const reflection::method_view*> methods;
   for (const auto& service : services)
     for (const auto& method : service->methods())
       // If a method has the name of an inherited one, a request reaches only one of the two.
-      if (service->find(method.info.name) == &method) writer.add_method(method);
+      if (service->find(method.info.name) == &method && !(method.param_item_type && method.result_item_type))
+        methods.push_back(&method);
   constexpr int indent = 2;
-  return std::move(writer).finish(options).dump(indent, ' ', false, nlohmann::json::error_handler_t::replace);
+  return openapi_writer()
+      .write(methods, options)
+      .dump(indent, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
 }  // namespace troupe::gateway

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <capnp/any.h>
+#include <capnp/dynamic.h>
 
 #include "base/name_validation.hpp"
 #include "reflection/json_mapping.hpp"
@@ -241,7 +242,19 @@ json_schema openapi_schemas::add_builtin(const std::string& name, json schema) {
   return component_reference(full_name);
 }
 
+void openapi_schemas::add_request_type(capnp::Type type) {
+  is_in_request_ = true;
+  schema_of(type);
+  build_pending();
+  is_in_request_ = false;
+}
+
 json_schema openapi_schemas::build_components() && {
+  build_pending();
+  return std::move(components_);
+}
+
+void openapi_schemas::build_pending() {
   for (; !pending_.empty(); pending_.pop_front()) {
     const auto type = pending_.front();
     auto schema = type.getProto().isEnum()               ? enum_schema(type.asEnum())
@@ -249,7 +262,6 @@ json_schema openapi_schemas::build_components() && {
                                                          : object_schema(type.asStruct());
     components_[names_.at(type)] = std::move(schema);
   }
-  return std::move(components_);
 }
 
 std::string openapi_schemas::find_or_add_component(capnp::Schema type) {
@@ -272,6 +284,12 @@ json_schema openapi_schemas::object_schema(capnp::StructSchema type) {
     if (!reflection::is_opaque(field.getType()) || reflection::is_union_member(field.getProto()))
       properties[std::string(reflection::json_name(field.getProto()))] = field_schema(field);
   json schema = {{"type", "object"}, {"properties", std::move(properties)}, {"additionalProperties", false}};
+  // The encoder writes every field that cannot be a null pointer.
+  const auto unset = capnp::AnyStruct::Reader().as<capnp::DynamicStruct>(type);
+  for (const auto field : wire::visible_fields(type))
+    if (!is_in_request_ && !reflection::is_union_member(field.getProto()) &&
+        (unset.has(field) || reflection::is_plain_wrapper(field)))
+      schema["required"].push_back(std::string(reflection::json_name(field.getProto())));
   if (type.getUnionFields().size() > 0) schema["oneOf"] = union_alternatives(type);
   return schema;
 }

@@ -27,6 +27,9 @@ class openapi_schemas {
  public:
   using json = nlohmann::ordered_json;
 
+  /// Adds the components of a type that requests use. They have no required fields, because a request may
+  /// omit any. REQUIRES: `schema_of` has not been called.
+  void add_request_type(capnp::Type type);
   /// Returns the JSON Schema of a type, which may refer to components.
   json schema_of(capnp::Type type);
 
@@ -44,10 +47,12 @@ class openapi_schemas {
 
   /// Returns the name of the component for a struct or an enum.
   std::string find_or_add_component(capnp::Schema type);
+  void build_pending();
   json object_schema(capnp::StructSchema type);
   json map_schema(capnp::Type key, capnp::Type value);
   json field_schema(capnp::StructSchema::Field field);
 
+  bool is_in_request_ = false;
   json components_ = json::object();
   std::unordered_map<capnp::Schema, std::string, schema_hash> names_;
   /// For each name that is derived from a type, the different types that have it. The second one is called

@@ -2,12 +2,13 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include <troupe/combinators.hpp>
 #include <troupe/timer.hpp>
 
 #include "actors/clock.hpp"
-#include "base/os/free_memory.hpp"
+#include "base/os/resource_limits.hpp"
 #include "gateway/cancellable_call.hpp"
 #include "reflection/stream_position.hpp"
 #include "wire/streaming/flow_control.hpp"
@@ -31,6 +32,14 @@ result<std::string> encode_within(const runtime::budget_ptr& memory, std::size_t
   const runtime::permit extra(
       memory, std::min((limit - std::min(limit, memory->used())) / 2, max_encoded_bytes - usual_bytes));
   return encode(usual_bytes + extra.size());
+}
+
+/// Grows `memory` for a response, and for the copy that the gateway encodes for its client. It never shrinks,
+/// because the responses of hedged attempts can arrive at the same time. `memory` is null if the request has
+/// ended.
+result<void> reserve_response(const http::memory_ptr& memory, std::size_t message_bytes) {
+  if (!memory) return http::buffers_full_error(message_bytes, http::response_dropped);
+  return http::reserve(*memory, std::max(memory->size(), 2 * message_bytes), http::response_dropped);
 }
 
 task<> fail_at(time_point time, code status, const char* message) {
@@ -108,11 +117,14 @@ time_point proxied_call::client_deadline() const {
 }
 
 template <class Call>
-Call proxied_call::apply_options(Call unsent_call) const {
+auto proxied_call::prepare(Call unsent_call, router::partial_admission admit_response) const {
   if (spec_.node) unsent_call = std::move(unsent_call).to_node(spec_.node);
   if (spec_.options.trace) unsent_call = std::move(unsent_call).parent_trace(spec_.options.trace);
   if (spec_.user) unsent_call = std::move(unsent_call).as_user(*spec_.user);
-  return std::move(unsent_call).metadata(spec_.options.metadata);
+  return cancellable_call(std::move(unsent_call)
+                              .metadata(spec_.options.metadata)
+                              .timeout(remaining_timeout())
+                              .limit_memory(std::move(admit_response)));
 }
 
 request_failure proxied_call::to_failure(const call_error& cause) const {
@@ -162,34 +174,33 @@ task<> proxied_call::run_unary() {
   if (!spec_.params)  // The admin API must work even if calls have used up their quota.
     if (const auto admitted = admit(http::request_kind::call, bytes - http::counted_bytes(bytes)); !admitted)
       co_return protocol_.fail(admitted.error());
-  succeed_or_fail(http::reserve(*request_.memory(), bytes, call_not_executed));
-  auto sending = send_within(request_.memory(),
-                             apply_options(spec_.cluster_client.start(method_, params->as(method_.params)))
-                                 .timeout(remaining_timeout()));
+  succeed_or_fail(http::reserve(*request_.memory(), bytes, "the call was not executed"));
+  // The router reserves a large response on its own event loop, and only before it completes the call.
+  const auto reserved = std::make_shared<result<void>>();
+  auto sending = prepare(spec_.cluster_client.start(method_, params->as(method_.params)),
+                         [reserved, memory = std::weak_ptr(request_.memory())](std::size_t size) {
+                           return *reserved = reserve_response(memory.lock(), size);
+                         });
   params = nullptr;
-  auto outcome = co_await std::move(sending);
-  if (!outcome) co_return protocol_.fail(outcome.error());
-  co_await respond(*std::move(outcome));
+  auto outcome = co_await sending;
+  if (outcome) *reserved = reserve_response(request_.memory(), outcome.message_bytes());
+  if (!*reserved) co_return protocol_.fail(reserved->error());
+  co_await respond(std::move(outcome));
 }
 
 // --- Streams -------------------------------------------------------------------------------------------
 
 task<> proxied_call::run_stream() {
-  auto tasks = watch_stream();
-  tasks.push_back(open_and_forward_streams());
-  (void)co_await when_any(std::move(tasks));
-}
-
-std::vector<task<>> proxied_call::watch_stream() {
-  std::vector<task<>> watchers;
+  std::vector<task<>> tasks;
   if (method_.result_item_type) {
-    watchers.push_back(fail_when_draining(request_, draining_));
-    watchers.push_back(send_keepalives());
+    tasks.push_back(fail_when_draining(request_, draining_));
+    tasks.push_back(send_keepalives());
   }
   // The router's timeout applies only until the stream opens.
   if (client_deadline() != never)
-    watchers.push_back(fail_at(client_deadline(), code::deadline_exceeded, "the call timed out"));
-  return watchers;
+    tasks.push_back(fail_at(client_deadline(), code::deadline_exceeded, "the call timed out"));
+  tasks.push_back(open_and_forward_streams());
+  (void)co_await when_any(std::move(tasks));
 }
 
 task<> proxied_call::send_keepalives() {
@@ -215,31 +226,25 @@ task<> proxied_call::open_and_forward_streams() {
 task<> proxied_call::run_upload(decoded_ptr params) {
   // The response has its own reservation, because it may arrive while the request is still being read.
   const auto response_memory = request_.new_memory();
-  auto reserve = [weak_memory = std::weak_ptr(response_memory)](std::size_t bytes) {
-    const auto memory = weak_memory.lock();
-    return memory ? reserve_response(*memory, bytes)
-                  : http::buffers_full_error(bytes, http::response_dropped);
-  };
-  cancellable_call opening(
-      apply_options(spec_.cluster_client.start_upload(method_, params->as(method_.params)))
-          .timeout(remaining_timeout())
-          .limit_memory(reserve));
+  auto opening = prepare(spec_.cluster_client.start_upload(method_, params->as(method_.params)),
+                         [memory = std::weak_ptr(response_memory)](std::size_t size) {
+                           return reserve_response(memory.lock(), size);
+                         });
   params = nullptr;
   auto stream = co_await opening;
   auto outcome = co_await when_any(stream.receive_response().result(), forward_early_headers(stream),
                                    forward_request_items(stream));
   response_memory->resize(0);
   request_.renew_memory();
-  succeed_or_fail(reserve_response(*request_.memory(), std::get<0>(outcome).message_bytes()));
+  succeed_or_fail(reserve_response(request_.memory(), std::get<0>(outcome).message_bytes()));
   co_await respond(std::get<0>(std::move(outcome)));
 }
 
 task<> proxied_call::run_server_stream(decoded_ptr params) {
   const auto memory = std::make_shared<stream_memory>(request_.waiting_memory());
-  cancellable_call opening(apply_options(spec_.cluster_client.start_stream(
-                                             method_, params->as(method_.params), memory->admission()))
-                               .timeout(remaining_timeout())
-                               .limit_memory(memory->partial_admission()));
+  auto opening = prepare(spec_.cluster_client.start_stream(method_, params->as(method_.params),
+                                                           memory->admission(stream_memory::part::item)),
+                         memory->admission(stream_memory::part::partial));
   params = nullptr;
   auto stream = co_await opening;
   co_await forward_response(stream, memory);
@@ -247,10 +252,9 @@ task<> proxied_call::run_server_stream(decoded_ptr params) {
 
 task<> proxied_call::run_bidi(decoded_ptr params) {
   const auto memory = std::make_shared<stream_memory>(request_.waiting_memory());
-  cancellable_call opening(
-      apply_options(spec_.cluster_client.start_bidi(method_, params->as(method_.params), memory->admission()))
-          .timeout(remaining_timeout())
-          .limit_memory(memory->partial_admission()));
+  auto opening = prepare(spec_.cluster_client.start_bidi(method_, params->as(method_.params),
+                                                         memory->admission(stream_memory::part::item)),
+                         memory->admission(stream_memory::part::partial));
   params = nullptr;
   auto stream = co_await opening;
   (void)co_await when_any(forward_response(stream, memory), forward_request_items(stream));
@@ -278,7 +282,7 @@ task<> proxied_call::forward_request_items(Stream& stream) {
     const bool keeps_all = method_.info.traits.idempotency != rpc::idempotency::none &&
                            sent_bytes < streaming::stream_window::default_initial_size;
     const auto bytes = (keeps_all ? sent_bytes : 0) + item->bytes();
-    succeed_or_fail(http::reserve(memory, bytes, stream_cancelled));
+    succeed_or_fail(http::reserve(memory, bytes, http::stream_cancelled));
     sent_bytes += item->bytes();
     request_.hold_input(bytes - http::counted_bytes(bytes));
     is_open = static_cast<bool>(co_await stream.send(item->root()).result());
@@ -318,26 +322,23 @@ task<> proxied_call::forward_response_items(item_stream& stream, std::shared_ptr
   protocol_.start_stream();
   request_.exchange().allow_stalls(true);
   if (method_.has_result_values()) {
-    co_await write_message(
+    auto message = co_await encode_message(
         head_bytes, [codec = spec_.codec, head = raw_response(static_cast<const raw_response&>(stream)),
                      memory](std::size_t max_bytes) { return codec->encode_results(*head, max_bytes); });
+    protocol_.write(std::move(message));
   }
   while (request_.head().method != "HEAD") {
     co_await request_.wait_for_output();
     auto received = co_await stream.next();
     if (!received) break;
     const auto bytes = received.message_bytes();
-    co_await write_message(
+    auto message = co_await encode_message(
         bytes, [codec = spec_.codec,
                 item = std::make_shared<const stream_item<capnp::AnyPointer>>(std::move(received)),
                 memory](std::size_t max_bytes) { return codec->encode_item(**item, max_bytes); });
+    protocol_.write(std::move(message));
     memory->release_item(bytes);
   }
-}
-
-task<> proxied_call::write_message(std::size_t message_bytes, encoder encode) {
-  auto message = co_await encode_message(message_bytes, std::move(encode));
-  protocol_.write(std::move(message));
 }
 
 }  // namespace troupe::gateway

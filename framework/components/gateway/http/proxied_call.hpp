@@ -8,7 +8,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <vector>
 
 #include <capnp/any.h>
 
@@ -22,6 +21,7 @@
 #include "gateway/http/decoded_message.hpp"
 #include "gateway/http/request_headers.hpp"
 #include "gateway/stream_memory.hpp"
+#include "router/outgoing_call.hpp"
 
 namespace troupe::gateway {
 
@@ -50,6 +50,7 @@ class proxied_call {
 
  private:
   using decoded_ptr = std::shared_ptr<decoded_message>;
+  using raw_response = response<capnp::AnyPointer>;
   using item_stream = stream_response<capnp::AnyPointer, capnp::AnyPointer>;
   /// Encodes a message in at most the given number of bytes.
   using encoder = std::function<result<std::string>(std::size_t max_bytes)>;
@@ -71,8 +72,6 @@ class proxied_call {
   /// Forwards the headers, the messages and the trailers of a response stream.
   task<> forward_response(item_stream& stream, std::shared_ptr<stream_memory> memory);
   task<> forward_response_items(item_stream& stream, std::shared_ptr<stream_memory> memory);
-  /// Encodes and writes one message of a response stream.
-  task<> write_message(std::size_t message_bytes, encoder encode);
   /// Sends a unary response, for which `client_request::memory` has been reserved.
   task<> respond(raw_response outcome);
   /// Runs `encode` and compresses its output, on the worker pool if either is large.
@@ -80,16 +79,16 @@ class proxied_call {
 
   /// Returns the time that is left for the call, or until the head of its stream.
   duration remaining_timeout() const;
+  /// Applies the client's options, and returns an awaitable that sends the call. `admit_response` reserves
+  /// its response.
   template <class Call>
-  Call apply_options(Call unsent_call) const;
+  auto prepare(Call unsent_call, router::partial_admission admit_response) const;
   request_failure to_failure(const call_error& cause) const;
   /// Returns the deadline of a gRPC or Connect client, which applies to a whole stream, or `never`.
   time_point client_deadline() const;
   void copy_metadata(const detail::finished_call& call) {
     protocol_.metadata = {call.headers(), call.trailers()};
   }
-  /// Returns tasks that each throw when the stream must end early.
-  std::vector<task<>> watch_stream();
   task<> send_keepalives();
 
   http::client_request& request_;

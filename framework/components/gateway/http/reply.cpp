@@ -18,11 +18,4 @@ http::reply error_reply(const request_failure& failure) {
           .retry_after = failure.cause.retry_after};
 }
 
-http::reply error_reply(const call_error& failure,
-                        const std::optional<reflection::json_details>& typed_error) {
-  return {.status = http::http_status_of(failure.code),
-          .body = reflection::call_error_json(failure, typed_error),
-          .retry_after = failure.retry_after};
-}
-
 }  // namespace troupe::gateway

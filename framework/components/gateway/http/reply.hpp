@@ -1,13 +1,11 @@
 // The ways in which a request to the gateway fails, and their JSON responses with error details.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <troupe/call_error.hpp>
-#include <troupe/reflection/json.hpp>
 #include <troupe/result.hpp>
 
 #include "gateway/protobuf/service_mapping.hpp"
@@ -56,8 +54,5 @@ inline void succeed_or_fail(const result<void>& outcome) {
 /// Returns an error response with a body such as {"code": "not_found", "message": "..."}. With
 /// `lists_attempts`, its first detail has the call ID and each attempt.
 http::reply error_reply(const request_failure& failure);
-/// Returns the error response for a failed call of the JSON API.
-http::reply error_reply(const call_error& failure,
-                        const std::optional<reflection::json_details>& typed_error);
 
 }  // namespace troupe::gateway

@@ -2,16 +2,15 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
 #include <troupe/method_traits.hpp>
 
 #include "base/glob.hpp"
 #include "base/rpc/metadata.hpp"
+#include "base/strings.hpp"
 #include "gateway/http/base64.hpp"
 #include "gateway/jwt/jwt_verifier.hpp"
-#include "http/codec/syntax.hpp"
 
 namespace troupe::gateway {
 
@@ -34,11 +33,9 @@ constexpr std::array<std::string_view, 3> standard_metadata = {"baggage", "idemp
 
 /// Returns `digits` times `unit`, or nullopt unless `digits` consists of 1 to `max_digits` digits.
 std::optional<duration> parse_timeout_value(std::string_view digits, std::size_t max_digits, duration unit) {
-  std::uint64_t count = 0;
-  const auto [digits_end, parse_error] = std::from_chars(digits.data(), digits.data() + digits.size(), count);
-  if (parse_error != std::errc{} || digits_end != digits.data() + digits.size() || digits.size() > max_digits)
-    return std::nullopt;
-  return unit * std::min(static_cast<duration::rep>(count), max_client_timeout / unit);
+  const auto count = strings::parse_number<std::uint64_t>(digits);
+  if (!count || digits.size() > max_digits) return std::nullopt;
+  return unit * std::min(static_cast<duration::rep>(*count), max_client_timeout / unit);
 }
 
 result<std::optional<duration>> parse_timeout(const http::header_list& headers) {
@@ -65,7 +62,7 @@ bool is_reserved(std::string_view key) {
 bool is_allowed_metadata(std::string_view key, const options& config) {
   if (config.is_outbound) return !rpc::is_protocol_header(key);
   return std::ranges::any_of(config.allowed_metadata, [key](const std::string& listed) {
-    const auto pattern = http::to_lower(listed);
+    const auto pattern = strings::to_lower(listed);
     return pattern == key || (glob_matches(pattern, key) && !is_reserved(key));
   });
 }
@@ -78,7 +75,7 @@ bool is_plain_metadata(std::string_view name, const options& config, plain_metad
 /// gRPC sends binary values in base64, and a proxy may join several of them with commas.
 result<void> add_binary_values(const std::string& key, std::string_view values, metadata_list& metadata) {
   do {
-    auto value = decode_base64(std::string(http::trim_blanks(http::take_until(values, ','))));
+    auto value = decode_base64(std::string(strings::trim(strings::take_until(values, ','))));
     if (!value) return {code::invalid_argument, "the binary metadata '" + key + "' is not valid base64"};
     metadata.emplace_back(key, *std::move(value));
   } while (!values.empty());
@@ -134,7 +131,7 @@ std::string_view remove_path_prefix(std::string_view path, std::string_view pref
 
 std::string media_type_of(const http::header_list& headers) {
   const auto content_type = headers.get("content-type");
-  return http::to_lower(http::trim_blanks(content_type.substr(0, content_type.find(';'))));
+  return strings::to_lower(strings::trim(content_type.substr(0, content_type.find(';'))));
 }
 
 result<call_options> parse_call_options(const http::header_list& headers, const options& config,
@@ -169,14 +166,14 @@ bool is_metadata_header(std::string_view name, const options& config) {
 
 bool is_allowed_host(std::string_view host, const std::vector<std::string>& allowed_hosts) {
   const auto name_end = host.starts_with('[') ? host.find(']') + 1 : host.find(':');
-  const auto name = http::to_lower(host.substr(0, name_end));
+  const auto name = strings::to_lower(host.substr(0, name_end));
   // An attacker can rebind only a name that is in the public DNS.
   constexpr std::array private_suffixes = {".localhost", ".internal", ".svc", ".svc.cluster.local"};
   if (name.find_first_of(".[") == std::string::npos ||
       std::ranges::any_of(private_suffixes, [&](const char* suffix) { return name.ends_with(suffix); }))
     return !name.empty();
   if (std::ranges::any_of(allowed_hosts,
-                          [&](const auto& allowed) { return http::to_lower(allowed) == name; }))
+                          [&](const auto& allowed) { return strings::to_lower(allowed) == name; }))
     return true;
   return static_cast<bool>(parse_endpoint(name + ":1"));
 }

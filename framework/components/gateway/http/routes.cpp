@@ -14,12 +14,10 @@
 #include "base/did_you_mean.hpp"
 #include "base/method_names.hpp"
 #include "base/rpc/metadata.hpp"
-#include "gateway/grpc/health_service.hpp"
-#include "gateway/grpc/server_reflection.hpp"
+#include "base/strings.hpp"
+#include "gateway/grpc/standard_services.hpp"
 #include "gateway/http/openapi.hpp"
 #include "gateway/http/proxied_call.hpp"
-#include "http/port/forwarded_for.hpp"
-#include "monitoring/monitoring_port.hpp"
 
 namespace troupe::gateway {
 
@@ -66,21 +64,20 @@ task<> send_redirect(http::client_request& request, std::string location) {
 
 }  // namespace
 
-call_routes::call_routes(const http::port_state& port, http::request_server& server,
-                         const node_interface& node, schema_cache& schemas, http_authenticator& authenticator,
-                         dashboard_backend* dashboard, const async_event& draining)
+call_routes::call_routes(const http::port_state& port, http::request_server& server, schema_cache& schemas,
+                         http_authenticator& authenticator, dashboard_backend* dashboard,
+                         const async_event& draining)
     : port_(port),
       server_(server),
       config_(port.config),
-      node_(node),
+      cluster_client_(port.node.port),
       schemas_(schemas),
       authenticator_(authenticator),
       draining_(draining),
-      log_error_(port.log_call_error),
       dashboard_(dashboard),
       health_(port.node, draining, config_.error_detail,
               std::bind_front(&schema_cache::is_exposed, &schemas)),
-      admin_(config_, node, dashboard, draining) {}
+      admin_(port, dashboard, draining) {}
 
 task<> call_routes::serve(http::client_request& request) {
   return serve_in_protocol(request, port_, [this, &request](call_protocol& protocol, std::string_view path) {
@@ -163,9 +160,10 @@ void call_routes::check_origin(const http::client_request& request) const {
 
 task<> call_routes::send_preflight(http::client_request& request) const {
   std::string allowed = cors_request_headers;
-  const auto requested = http::to_lower(request.header("access-control-request-headers"));
+  const auto requested = strings::to_lower(request.header("access-control-request-headers"));
   for (std::string_view remaining = requested; !remaining.empty();)
-    if (const auto name = http::pop_last_element(remaining); is_metadata_header(name, config_))
+    if (const auto name = strings::trim(strings::take_until(remaining, ','));
+        is_metadata_header(name, config_))
       allowed.append(", ").append(name);
   http::header_list headers;
   headers.add("access-control-allow-methods", "GET, POST");
@@ -181,15 +179,13 @@ task<> call_routes::serve_protected(http::client_request& request, call_protocol
   if (request.head().headers.count("authorization") > 1)
     throw request_failure(
         error{code::invalid_argument, "the request has several Authorization headers; send only one"});
-  const credentials presented{std::string(request.header("authorization")),
-                              request.connection().certificate_principal};
   // An authenticator sees one path for each method, so that a rule for that path applies in all protocols.
   std::string schema_path(path);
   if (const auto target = parse_method_path(path);
       target && protocol.protobuf_encoding() && !is_server_reflection(path))
     schema_path.replace(path.size() - target->method.size(), target->method.size(),
                         schema_method_name(target->method));
-  auto caller = co_await authenticator_.authenticate(request, schema_path, presented);
+  auto caller = co_await authenticator_.authenticate(request, schema_path);
   if (!caller && caller.error().code == code::unauthenticated)
     co_return co_await serve_unauthenticated(request, protocol, path, caller.error());
   if (!caller && caller.error().code != code::permission_denied)
@@ -241,7 +237,7 @@ task<> call_routes::serve_unauthenticated(http::client_request& request, call_pr
   if (!target) co_return protocol.fail(denial);
   const http_caller caller{std::string(principal_kind::anonymous)};
   auto service = value_or_fail(co_await schemas_.find_anonymous(
-      std::string(target->service), error_filter(config_, caller.principal, log_error_)));
+      std::string(target->service), error_filter(config_, caller.principal, port_.log_call_error)));
   const auto* const method =
       service ? find_exposed(*service, target->method, protocol.protobuf_encoding().has_value()) : nullptr;
   if (method != nullptr) label(request, path, service->service(), method->info.name);
@@ -315,7 +311,7 @@ task<> call_routes::serve_call(http::client_request& request, call_protocol& pro
     co_return protocol.fail(in_time.error());
   request.delay_shutdown();
 
-  const error_filter errors(config_, caller.principal, log_error_);
+  const error_filter errors(config_, caller.principal, port_.log_call_error);
   const std::string service_name(target->service);
   if (!service) service = schemas_.find_fresh(service_name);
   if (!service) {
@@ -328,10 +324,9 @@ task<> call_routes::serve_call(http::client_request& request, call_protocol& pro
   }
   const auto& method = find_method(*service, target->method, is_protobuf);
   label(request, path, service_name, method.info.name);
-  call_spec spec{
-      protocol.select_codec(service, method),
-      config_.is_outbound ? node_.cluster_client : node_.cluster_client.on_behalf_of(caller.principal),
-      errors, std::move(settings), caller.user};
+  call_spec spec{protocol.select_codec(service, method),
+                 config_.is_outbound ? cluster_client_ : cluster_client_.on_behalf_of(caller.principal),
+                 errors, std::move(settings), caller.user};
   proxied_call forwarded(request, protocol, std::move(spec), config_, draining_);
   co_await forwarded.run();
 }

@@ -23,9 +23,8 @@ namespace troupe::gateway {
 class call_routes {
  public:
   /// `dashboard` is null if the dashboard is disabled. The arguments must outlive this object.
-  call_routes(const http::port_state& port, http::request_server& server, const node_interface& node,
-              schema_cache& schemas, http_authenticator& authenticator, dashboard_backend* dashboard,
-              const async_event& draining);
+  call_routes(const http::port_state& port, http::request_server& server, schema_cache& schemas,
+              http_authenticator& authenticator, dashboard_backend* dashboard, const async_event& draining);
 
   /// Responds to `request`, which must outlive the task.
   task<> serve(http::client_request& request);
@@ -72,11 +71,10 @@ class call_routes {
   const http::port_state& port_;
   http::request_server& server_;
   const options& config_;
-  const node_interface& node_;
+  const reflection::dynamic_client cluster_client_;
   schema_cache& schemas_;
   http_authenticator& authenticator_;
   const async_event& draining_;
-  const http::log_function log_error_;
   dashboard_backend* const dashboard_;
   monitoring::health_endpoints health_;
   admin_api admin_;

@@ -36,17 +36,13 @@ result<std::string> download_keys(const http::client& client, const std::string&
   return std::move(response->body);
 }
 
-bool has_unknown_key(const result<verified_jwt>& outcome) {
-  return !outcome && outcome.error().code == code::not_found;
-}
-
 error keys_unavailable() {
   return {code::unavailable, "the gateway cannot load the keys that verify JWTs; see its log"};
 }
 
 }  // namespace
 
-jwt_authenticator::jwt_authenticator(const jwt_issuer& config, const node_interface& node)
+jwt_authenticator::jwt_authenticator(const jwt_issuer& config, managed_node& node)
     : config_(config), node_(node) {
   if (parse_http_url(config.jwks))
     client_.emplace(net::tls_client_config::read("").value(), key_download_timeout, max_key_set_bytes);
@@ -113,25 +109,24 @@ result<void> jwt_authenticator::install_keys(const result<std::string>& text) {
   trusted_keys_.assign(parsed->fingerprints());
   const std::lock_guard lock(mutex_);
   keys_ = std::make_shared<const key_set>(*std::move(parsed));
-  node_.report_jwt_keys();
+  node_.has_jwt_keys = true;
   return {};
 }
 
 void jwt_authenticator::record_load(const result<void>& outcome) {
   if (is_failing_.exchange(!outcome) == !outcome) return;
-  if (outcome) return node_.warn("loaded the JWT keys of " + config_.issuer + " after an earlier failure");
-  node_.warn(outcome.error().message + (keys()->empty() ? "; that issuer's tokens get status 503 until it can"
-                                                        : "; the previous keys stay in use"));
+  if (outcome)
+    return node_.shared->log->warn("loaded the JWT keys of " + config_.issuer + " after an earlier failure");
+  node_.shared->log->warn(outcome.error().message +
+                          (keys()->empty() ? "; that issuer's tokens get status 503 until it can"
+                                           : "; the previous keys stay in use"));
 }
 
-std::optional<result<verified_jwt>> jwt_authenticator::authenticate_with_known_keys(
-    const std::string& token) const {
-  auto outcome = verify_jwt(token, *keys(), config_, runtime::wall_time());
-  if (has_unknown_key(outcome)) return std::nullopt;
-  return outcome;
+result<verified_jwt> jwt_authenticator::verify(std::string_view token) const {
+  return verify_jwt(token, *keys(), config_, runtime::wall_time());
 }
 
-task<result<verified_jwt>> jwt_authenticator::authenticate_after_key_load(std::string token) {
+task<result<verified_jwt>> jwt_authenticator::verify_after_key_load(std::string token) {
   // The users of an issuer that is down must not fill the slots in which other issuers' users wait.
   if (is_failing_ && waiting_requests_ > 0) co_return keys_unavailable();
   ++waiting_requests_;
@@ -139,7 +134,7 @@ task<result<verified_jwt>> jwt_authenticator::authenticate_after_key_load(std::s
   const auto load = next_load();
   load.requested.set();
   co_await load.finished.wait();
-  auto outcome = verify_jwt(token, *keys(), config_, runtime::wall_time());
+  auto outcome = verify(token);
   if (!has_unknown_key(outcome)) co_return outcome;
   co_return is_failing_ ? keys_unavailable() : error{code::unauthenticated, outcome.error().message};
 }

@@ -13,10 +13,10 @@
 #include <string>
 
 #include "gateway/jwt/jwt_verifier.hpp"
-#include "gateway/node_interface.hpp"
 #include "http/client.hpp"
 #include "http/port/credential_set.hpp"
 #include "http/port/shared_event.hpp"
+#include "node/admin/managed_node.hpp"
 
 namespace troupe::gateway {
 
@@ -25,7 +25,7 @@ class jwt_authenticator {
  public:
   /// `node` must outlive this object. Throws `std::runtime_error` if the keys are in a file that is
   /// unreadable or invalid.
-  jwt_authenticator(const jwt_issuer& config, const node_interface& node);
+  jwt_authenticator(const jwt_issuer& config, managed_node& node);
 
   const std::string& issuer() const { return config_.issuer; }
   /// Holds the valid values of `verified_jwt::signing_key`.
@@ -33,10 +33,10 @@ class jwt_authenticator {
 
   /// Reloads the keys until the task is destroyed. Call it once.
   task<> run();
-  /// Returns nullopt if the token's key is unknown. Errors: `unauthenticated`.
-  std::optional<result<verified_jwt>> authenticate_with_known_keys(const std::string& token) const;
+  /// Calls `verify_jwt` with the current keys.
+  result<verified_jwt> verify(std::string_view token) const;
   /// Errors: `unauthenticated`; `unavailable` if the token's key is unknown and the keys cannot be loaded.
-  task<result<verified_jwt>> authenticate_after_key_load(std::string token);
+  task<result<verified_jwt>> verify_after_key_load(std::string token);
 
  private:
   struct key_load {
@@ -55,7 +55,7 @@ class jwt_authenticator {
   duration reload_delay() const;
 
   const jwt_issuer config_;
-  const node_interface& node_;
+  managed_node& node_;
   std::optional<http::client> client_;  // empty if the keys are in a file
   std::string keys_text_;               // the JWKS from which `keys_` was parsed; requests do not use it
   std::atomic<bool> is_failing_{false};

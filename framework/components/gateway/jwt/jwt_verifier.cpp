@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/glob.hpp"
+#include "base/strings.hpp"
 #include "gateway/http/base64.hpp"
 #include "gateway/jwt/json_member.hpp"
 
@@ -69,11 +70,7 @@ void flatten_claim(const std::string& name, const nlohmann::json& value, int dep
     for (const auto& element : value) flatten_claim(name, element, depth + 1, visit);
   } else if (value.is_string() && (name == "scope" || name == "scp")) {
     // OAuth scopes are a list that is separated by spaces (RFC 8693, section 4.2).
-    for (std::string_view rest = value.get_ref<const std::string&>(); !rest.empty();) {
-      const auto scope = rest.substr(0, rest.find(' '));
-      rest.remove_prefix(std::min(scope.size() + 1, rest.size()));
-      if (!scope.empty()) visit(name, std::string(scope));
-    }
+    for (const auto& scope : strings::split(value.get_ref<const std::string&>(), " ")) visit(name, scope);
   } else if (!value.is_null()) {
     visit(name, value.is_string() ? value.get<std::string>() : value.dump());
   }

@@ -30,6 +30,10 @@ struct verified_jwt : authentication {
 result<verified_jwt> verify_jwt(std::string_view token, const key_set& keys, const jwt_issuer& config,
                                 duration now);
 
+inline bool has_unknown_key(const result<verified_jwt>& outcome) {
+  return !outcome && outcome.error().code == code::not_found;
+}
+
 /// Returns true if `config.metadata` sets the metadata `key` from a claim.
 bool is_set_from_claim(std::string_view key, const jwt_options& config);
 

@@ -24,23 +24,22 @@ bool starts_with_ascii_word(std::string_view text) {
 
 }  // namespace
 
-wire_format::WireType wire_type_of(const value_type& type) {
+wire_type wire_type_of(const value_type& type) {
   if (type.integers == integer_encoding::fixed)
-    return type.source.isInt32() || type.source.isUInt32() ? wire_format::WIRETYPE_FIXED32
-                                                           : wire_format::WIRETYPE_FIXED64;
+    return type.source.isInt32() || type.source.isUInt32() ? wire_type::fixed32 : wire_type::fixed64;
   switch (type.source.which()) {
     case capnp::schema::Type::FLOAT32:
-      return wire_format::WIRETYPE_FIXED32;
+      return wire_type::fixed32;
     case capnp::schema::Type::FLOAT64:
-      return wire_format::WIRETYPE_FIXED64;
+      return wire_type::fixed64;
     case capnp::schema::Type::VOID:
     case capnp::schema::Type::TEXT:
     case capnp::schema::Type::DATA:
     case capnp::schema::Type::LIST:
     case capnp::schema::Type::STRUCT:
-      return wire_format::WIRETYPE_LENGTH_DELIMITED;
+      return wire_type::delimited;
     default:
-      return wire_format::WIRETYPE_VARINT;
+      return wire_type::varint;
   }
 }
 

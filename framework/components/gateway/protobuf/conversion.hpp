@@ -13,22 +13,23 @@
 
 #include "gateway/protobuf/proto_file.hpp"
 #include "wire/kj_errors.hpp"
+#include "wire/protobuf_record.hpp"
 
 namespace troupe::protobuf {
 
+using wire::wire_type;
 using wire_format = google::protobuf::internal::WireFormatLite;
 
-/// The limit on nested messages. It equals the default of libprotobuf's parser.
-inline constexpr std::size_t max_message_depth = 100;
+/// Returns the wire type of one value. Values of all wire types but `delimited` can be packed.
+wire_type wire_type_of(const value_type& type);
 
-/// Returns the wire type of one value. Values of all wire types but `WIRETYPE_LENGTH_DELIMITED` can be
-/// packed.
-wire_format::WireType wire_type_of(const value_type& type);
+/// REQUIRES: `type` is `fixed32` or `fixed64`.
+inline std::size_t fixed_size(wire_type type) { return type == wire_type::fixed32 ? 4 : 8; }
 
 /// Returns true if a record of this wire type sets `field`. Protobuf treats any other as an unknown field.
-inline bool has_wire_type(const proto_field& field, wire_format::WireType type) {
+inline bool has_wire_type(const proto_field& field, wire_type type) {
   return type == wire_type_of(field.type) ||
-         (type == wire_format::WIRETYPE_LENGTH_DELIMITED && field.label == field_label::repeated);
+         (type == wire_type::delimited && field.label == field_label::repeated);
 }
 
 /// Thrown for a value that cannot be converted.
@@ -52,10 +53,10 @@ struct value_path {
 /// Counts one level of nested messages for as long as it exists.
 class nesting_guard {
  public:
-  /// Throws `conversion_failure` if `depth` is already `max_message_depth`.
+  /// Throws `conversion_failure` if `depth` is already `wire::max_message_levels`.
   explicit nesting_guard(std::size_t& depth) : depth_(depth) {
-    if (depth_ == max_message_depth)
-      throw conversion_failure{"messages are nested more than " + std::to_string(max_message_depth) +
+    if (depth_ == wire::max_message_levels)
+      throw conversion_failure{"messages are nested more than " + std::to_string(wire::max_message_levels) +
                                " levels deep"};
     ++depth_;
   }

@@ -13,8 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include <google/protobuf/io/coded_stream.h>
-
 #include <troupe/detail/pool_allocator.hpp>
 
 #include "gateway/protobuf/conversion.hpp"
@@ -24,8 +22,6 @@
 namespace troupe::protobuf {
 
 namespace {
-
-using coded_input = google::protobuf::io::CodedInputStream;
 
 /// One occurrence of a field in a message. The payload is the encoded value without its tag and length, or
 /// several values if they are packed. A record takes at least 2 bytes of input, and 12 bytes here.
@@ -85,27 +81,29 @@ field_target init_only_field(Target target) {
 
 // --- Scalars -------------------------------------------------------------------------------------------
 
-[[noreturn]] void fail_malformed(const value_path& path) {
-  path.fail("is truncated or is not in protobuf's wire format");
+/// Returns the result of `parse`, which reads the wire format of the value at `path`.
+auto parse_at(const value_path& path, const auto& parse) {
+  try {
+    return parse();
+  } catch (const kj::Exception&) {
+    path.fail("is truncated or is not in protobuf's wire format");
+  }
 }
 
-[[noreturn]] void fail_wrong_wire_type(const proto_field& field, wire_format::WireType received,
+[[noreturn]] void fail_wrong_wire_type(const proto_field& field, wire_type received,
                                        const value_path& message) {
   constexpr std::array names = {"varint", "fixed64", "length-delimited", "group", "group", "fixed32"};
   value_path{&message, field.name}.fail(
-      std::string("has the wire type ") + names.at(received) + ", but the service expects " +
-      type_text(field.type) + " for field " + std::to_string(field.number) +
+      std::string("has the wire type ") + names.at(static_cast<std::size_t>(received)) +
+      ", but the service expects " + type_text(field.type) + " for field " + std::to_string(field.number) +
       "; if the client has its own .proto file, generate the schema from it with `troupe idl import`");
 }
 
-std::uint64_t read_bits(coded_input& input, wire_format::WireType wire_type, const value_path& path) {
+std::uint64_t take_bits(std::string_view& input, wire_type type) {
+  if (type == wire_type::varint) return wire::take_varint(input);
   std::uint64_t bits = 0;
-  std::uint32_t low_bits = 0;
-  const bool is_complete = wire_type == wire_format::WIRETYPE_VARINT    ? input.ReadVarint64(&bits)
-                           : wire_type == wire_format::WIRETYPE_FIXED64 ? input.ReadLittleEndian64(&bits)
-                                                                        : input.ReadLittleEndian32(&low_bits);
-  if (!is_complete) fail_malformed(path);
-  return bits | low_bits;
+  wire::take_bytes(input, fixed_size(type)).copy(reinterpret_cast<char*>(&bits), sizeof bits);
+  return bits;
 }
 
 template <class Narrow>
@@ -151,8 +149,8 @@ capnp::DynamicValue::Reader to_scalar(std::uint64_t bits, capnp::Type type, cons
 
 /// Reads one number, Bool or enum.
 template <class Target>
-void read_scalar(const value_type& type, coded_input& input, Target target, const value_path& path) {
-  auto bits = read_bits(input, wire_type_of(type), path);
+void read_scalar(const value_type& type, std::string_view& input, Target target, const value_path& path) {
+  auto bits = parse_at(path, [&] { return take_bits(input, wire_type_of(type)); });
   if (type.integers == integer_encoding::zigzag)
     bits = static_cast<std::uint64_t>(
         wire_format::ZigZagDecode64(type.source.isInt32() ? static_cast<std::uint32_t>(bits) : bits));
@@ -198,15 +196,6 @@ class message_decoder {
     return input_.substr(record.offset, record.size);
   }
 
-  coded_input open(const field_record& record) const {
-    return coded_input(reinterpret_cast<const std::uint8_t*>(input_.data()) + record.offset,
-                       static_cast<int>(record.size));
-  }
-
-  static bool is_at_end(const coded_input& input, const field_record& record) {
-    return input.CurrentPosition() == static_cast<int>(record.size);
-  }
-
   /// Returns the records of a message, sorted by field and then by position. The message is the concatenation
   /// of `parts`, because protobuf merges the occurrences of a singular message field.
   record_list index_records(const proto_type& type, record_span parts, const value_path& path) {
@@ -220,32 +209,19 @@ class message_decoder {
 
   void index_part(const proto_type& type, const field_record& part, record_list& records,
                   const value_path& path) const {
-    auto input = open(part);
-    const auto position = [&] { return static_cast<std::uint32_t>(input.CurrentPosition()); };
-    while (!is_at_end(input, part)) {
-      const auto tag_start = position();
-      const auto tag = input.ReadTagNoLastTag();
-      const auto number = static_cast<std::uint32_t>(wire_format::GetTagFieldNumber(tag));
-      const auto wire_type = wire_format::GetTagWireType(tag);
-      // libprotobuf cuts a longer tag to 32 bits, but the encoder would reject it among the unknown fields.
-      const bool is_tag_too_long =
-          position() - tag_start > 4 && static_cast<std::uint8_t>(payload_of(part)[tag_start + 4]) > 0x0f;
-      if (number == 0 || is_tag_too_long) fail_malformed(path);
-      const bool is_delimited = wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED;
-      const auto length = is_delimited ? read_bits(input, wire_format::WIRETYPE_VARINT, path) : 0;
-      const auto start = position();
-      const bool is_complete = is_delimited
-                                   ? length <= part.size - start && input.Skip(static_cast<int>(length))
-                                   : wire_format::SkipField(&input, tag);
-      if (!is_complete) fail_malformed(path);
-      const auto* field = type.find_field(number);
-      if (field != nullptr && has_wire_type(*field, wire_type))
-        records.push_back({static_cast<std::uint32_t>(field - type.fields.data()), part.offset + start,
-                           position() - start});
+    const auto add = [&](std::uint32_t index, std::string_view bytes) {
+      records.push_back({index, static_cast<std::uint32_t>(bytes.data() - input_.data()),
+                         static_cast<std::uint32_t>(bytes.size())});
+    };
+    for (auto input = payload_of(part); !input.empty();) {
+      const auto record = parse_at(path, [&] { return wire::take_record(input, 1); });
+      const auto* field = type.find_field(record.number);
+      if (field != nullptr && has_wire_type(*field, record.type))
+        add(static_cast<std::uint32_t>(field - type.fields.data()), record.payload);
       else if (field != nullptr && !type.is_imported)
-        fail_wrong_wire_type(*field, wire_type, path);
+        fail_wrong_wire_type(*field, record.type, path);
       else if (type.unknown_fields)
-        records.push_back({unknown_field, part.offset + tag_start, position() - tag_start});
+        add(unknown_field, record.whole);
     }
   }
 
@@ -317,8 +293,8 @@ class message_decoder {
   /// Reads a singular field, or one element of a repeated field that cannot be packed.
   template <class Target>
   void read_value(const value_type& type, record_span records, Target target, const value_path& path) {
-    if (wire_type_of(type) != wire_format::WIRETYPE_LENGTH_DELIMITED) {
-      auto input = open(records.back());
+    if (wire_type_of(type) != wire_type::delimited) {
+      auto input = payload_of(records.back());
       return read_scalar(type, input, target, path);
     }
     if (type.named != nullptr && type.named->has_struct_fields()) {
@@ -350,27 +326,26 @@ class message_decoder {
 
   template <class Target>
   void read_list(const value_type& element, record_span records, Target target, const value_path& path) {
-    const auto wire_type = wire_type_of(element);
+    const auto format = wire_type_of(element);
     std::size_t count = 0;
-    for (const auto& record : records) count += count_values(record, wire_type);
+    for (const auto& record : records) count += count_values(record, format);
     if (element.source.isStruct()) reserve_structs(*element.named, count, path);
     element_target next{target.init(static_cast<capnp::uint>(count)).template as<capnp::DynamicList>(), 0};
     for (const auto& record : records) {
-      if (wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED) {
+      if (format == wire_type::delimited) {
         read_value(element, {&record, 1}, next, {&path, {}, next.index});
         ++next.index;
         continue;
       }
-      for (auto input = open(record); !is_at_end(input, record); ++next.index)
+      for (auto input = payload_of(record); !input.empty(); ++next.index)
         read_scalar(element, input, next, {&path, {}, next.index});
     }
   }
 
   /// Returns the number of complete values in a record of a repeated field.
-  std::size_t count_values(const field_record& record, wire_format::WireType wire_type) const {
-    if (wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED) return 1;
-    if (wire_type == wire_format::WIRETYPE_FIXED32) return record.size / sizeof(std::uint32_t);
-    if (wire_type == wire_format::WIRETYPE_FIXED64) return record.size / sizeof(std::uint64_t);
+  std::size_t count_values(const field_record& record, wire_type format) const {
+    if (format == wire_type::delimited) return 1;
+    if (format != wire_type::varint) return record.size / fixed_size(format);
     const auto ends_varint = [](char byte) { return static_cast<unsigned char>(byte) < 0x80; };
     return static_cast<std::size_t>(std::ranges::count_if(payload_of(record), ends_varint));
   }

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include <google/protobuf/descriptor.pb.h>
-#include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver_util.h>
@@ -157,33 +156,25 @@ constexpr std::string_view any_type_name = "google.protobuf.Any";
 /// Returns false if `message` is malformed, or has more than `levels` levels of messages. The content of an
 /// Any counts as 8 levels, because libprotobuf's JSON printer copies it. The printer has no limit across an
 /// Any.
-bool is_shallow_enough(const pb::Descriptor& type, std::string_view message, int levels) {
+bool is_shallow_enough(const pb::Descriptor& type, std::string_view message, int levels) try {
   constexpr int levels_of_any = 8;
-  pb::io::CodedInputStream input(reinterpret_cast<const std::uint8_t*>(message.data()),
-                                 static_cast<int>(message.size()));
   std::array<std::string_view, 2> url_and_value;
-  while (const auto tag = input.ReadTag()) {
-    const auto number = wire_format::GetTagFieldNumber(tag);
-    if (wire_format::GetTagWireType(tag) != wire_format::WIRETYPE_LENGTH_DELIMITED) {
-      if (!wire_format::SkipField(&input, tag)) return false;
-      continue;
-    }
-    int size = 0;
-    if (!input.ReadVarintSizeAsInt(&size) || !input.Skip(size)) return false;
-    const auto payload = message.substr(static_cast<std::size_t>(input.CurrentPosition() - size),
-                                        static_cast<std::size_t>(size));
-    if (number == 1 || number == 2) url_and_value[static_cast<std::size_t>(number - 1)] = payload;
-    const auto* field = type.FindFieldByNumber(number);
+  while (!message.empty()) {
+    const auto [number, format, payload, whole] = wire::take_record(message, 1);
+    if (format != wire_type::delimited) continue;
+    if (number <= 2) url_and_value[number - 1] = payload;
+    const auto* field = type.FindFieldByNumber(static_cast<int>(number));
     if (field != nullptr && field->message_type() != nullptr &&
         (levels <= 0 || !is_shallow_enough(*field->message_type(), payload, levels - 1)))
       return false;
   }
-  if (!input.ConsumedEntireMessage()) return false;
   if (type.full_name() != any_type_name) return true;
   const auto [url, value] = url_and_value;
   const auto* content =
       type.file()->pool()->FindMessageTypeByName(std::string(url.substr(url.rfind('/') + 1)));
   return content == nullptr || (levels > 0 && is_shallow_enough(*content, value, levels - levels_of_any));
+} catch (const kj::Exception&) {
+  return false;
 }
 
 /// Collects output in a string, and discards all of it that follows the first `max_bytes`.
@@ -259,8 +250,8 @@ result<std::string> descriptor_set::json_to_binary(const proto_type& type, std::
 
 result<std::string> descriptor_set::binary_to_json(const proto_type& type, const std::string& binary,
                                                    std::size_t max_bytes) const {
-  constexpr int max_levels = 100;
-  if (has_any_ && !is_shallow_enough(*pool_.FindMessageTypeByName(type.name), binary, max_levels))
+  if (has_any_ &&
+      !is_shallow_enough(*pool_.FindMessageTypeByName(type.name), binary, wire::max_message_levels))
     return error{code::data_loss,
                  "the content of an Any is malformed or nested too deeply; use the binary encoding"};
   const pb::LogSilencer silencer;  // libprotobuf would warn about each invalid value of a well-known type

@@ -1,7 +1,6 @@
 #include "gateway/protobuf/encoder.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <limits>
 #include <string_view>
@@ -9,19 +8,16 @@
 #include <vector>
 
 #include <capnp/dynamic.h>
-#include <google/protobuf/io/coded_stream.h>
 
 #include "gateway/protobuf/conversion.hpp"
 #include "reflection/standard_forms.hpp"
 #include "wire/annotations.hpp"
-#include "wire/protobuf_record.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::protobuf {
 
 namespace {
 
-using coded_output = google::protobuf::io::CodedOutputStream;
 using dynamic_value = capnp::DynamicValue::Reader;
 
 /// Returns the bits that represent a number, a Bool or an enum on the wire.
@@ -88,7 +84,6 @@ class message_encoder {
   // The number of fields visited therefore needs a limit of its own.
   static constexpr std::size_t base_visits = 8u << 20;
   static constexpr std::size_t visits_per_byte = 4;
-  static constexpr std::size_t max_varint_bytes = 10;
 
   void count_visits(std::size_t count) {
     if (count > remaining_visits_)
@@ -100,7 +95,7 @@ class message_encoder {
     append(bytes);
     wire::require_unknown_fields(bytes, [&](const wire::protobuf_record& record) {
       const auto* const field = type.find_field(record.number);
-      return field != nullptr && has_wire_type(*field, static_cast<wire_format::WireType>(record.type));
+      return field != nullptr && has_wire_type(*field, record.type);
     });
   }
 
@@ -133,17 +128,16 @@ class message_encoder {
     } else if (field.label == field_label::oneof_member &&
                field.source.getProto().getDiscriminantValue() != 0) {
       const nesting_guard guard(depth_);
-      write_tag(field, wire_format::WIRETYPE_LENGTH_DELIMITED);
+      write_tag(field, wire_type::delimited);
       write_bytes({});
     }
   }
 
   /// Writes a singular field, or one element of a repeated field that is not packed.
   void write_value(const proto_field& field, const dynamic_value& value, const value_path& path) {
-    const auto wire_type = wire_type_of(field.type);
-    write_tag(field, wire_type);
-    if (wire_type != wire_format::WIRETYPE_LENGTH_DELIMITED)
-      return write_scalar(wire_type, scalar_bits(field.type, value));
+    const auto format = wire_type_of(field.type);
+    write_tag(field, format);
+    if (format != wire_type::delimited) return write_scalar(format, scalar_bits(field.type, value));
     if (field.type.source.isData()) return write_bytes(wire::bytes_of(value.as<capnp::Data>()));
     if (field.type.source.isText()) {
       const auto text = wire::view_of(value.as<capnp::Text>());
@@ -165,7 +159,7 @@ class message_encoder {
     for (const auto& [key, position] : map.positions) {
       const auto entry = map.entry(position);
       const value_path entry_path{&path, {}, position};
-      write_tag(field, wire_format::WIRETYPE_LENGTH_DELIMITED);
+      write_tag(field, wire_type::delimited);
       write_delimited([&] {
         const nesting_guard guard(depth_);
         for (const auto& part : field.map_entry->fields)
@@ -181,14 +175,14 @@ class message_encoder {
     const auto list = value.as<capnp::DynamicList>();
     if (list.size() == 0) return;
     require_space(list.size());  // Each element takes at least one byte.
-    const auto wire_type = wire_type_of(field.type);
-    if (wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED || !field.is_packed) {
+    const auto format = wire_type_of(field.type);
+    if (format == wire_type::delimited || !field.is_packed) {
       for (capnp::uint i = 0; i < list.size(); ++i) write_value(field, list[i], {&path, {}, i});
       return;
     }
-    write_tag(field, wire_format::WIRETYPE_LENGTH_DELIMITED);
+    write_tag(field, wire_type::delimited);
     write_delimited([&] {
-      for (const auto element : list) write_scalar(wire_type, scalar_bits(field.type, element));
+      for (const auto element : list) write_scalar(format, scalar_bits(field.type, element));
     });
   }
 
@@ -197,38 +191,29 @@ class message_encoder {
     write_varint(0);  // Most lengths fit into this one byte, and then the content does not have to move.
     const auto start = output_.size();
     write_content();
-    std::array<std::uint8_t, max_varint_bytes> buffer{};
-    const auto length =
-        view_until(buffer, coded_output::WriteVarint64ToArray(output_.size() - start, buffer.data()));
+    std::string length;
+    wire::append_varint(length, output_.size() - start);
     require_space(length.size() - 1);
     output_.replace(start - 1, 1, length);
   }
 
-  void write_tag(const proto_field& field, wire_format::WireType wire_type) {
-    write_varint(wire_format::MakeTag(static_cast<int>(field.number), wire_type));
+  void write_tag(const proto_field& field, wire_type format) {
+    write_varint(field.number << 3 | static_cast<std::uint32_t>(format));
   }
 
-  void write_varint(std::uint64_t number) { write_scalar(wire_format::WIRETYPE_VARINT, number); }
+  void write_varint(std::uint64_t number) {
+    wire::append_varint(output_, number);
+    require_space(0);
+  }
 
-  void write_scalar(wire_format::WireType wire_type, std::uint64_t bits) {
-    std::array<std::uint8_t, max_varint_bytes> buffer{};
-    if (wire_type == wire_format::WIRETYPE_VARINT)
-      append(view_until(buffer, coded_output::WriteVarint64ToArray(bits, buffer.data())));
-    else if (wire_type == wire_format::WIRETYPE_FIXED64)
-      append(view_until(buffer, coded_output::WriteLittleEndian64ToArray(bits, buffer.data())));
-    else
-      append(view_until(
-          buffer, coded_output::WriteLittleEndian32ToArray(static_cast<std::uint32_t>(bits), buffer.data())));
+  void write_scalar(wire_type type, std::uint64_t bits) {
+    if (type == wire_type::varint) return write_varint(bits);
+    append({reinterpret_cast<const char*>(&bits), fixed_size(type)});
   }
 
   void write_bytes(std::string_view bytes) {
     write_varint(bytes.size());
     append(bytes);
-  }
-
-  static std::string_view view_until(const std::array<std::uint8_t, max_varint_bytes>& buffer,
-                                     const std::uint8_t* end) {
-    return {reinterpret_cast<const char*>(buffer.data()), static_cast<std::size_t>(end - buffer.data())};
   }
 
   void append(std::string_view bytes) {
@@ -237,7 +222,7 @@ class message_encoder {
   }
 
   void require_space(std::size_t bytes) const {
-    if (bytes > max_bytes_ - output_.size()) throw conversion_failure{too_large_reason(max_bytes_)};
+    if (output_.size() + bytes > max_bytes_) throw conversion_failure{too_large_reason(max_bytes_)};
   }
 
   std::size_t max_bytes_;

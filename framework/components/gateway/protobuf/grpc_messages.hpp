@@ -28,34 +28,16 @@ error_message make_retry_info(duration delay);
 inline constexpr std::string_view health_service_name = "grpc.health.v1.Health";
 enum class serving_status : std::uint8_t { serving = 1, not_serving = 2, service_unknown = 3 };
 
-/// Returns the service that a `HealthCheckRequest` names, or `invalid_argument`.
-result<std::string> decode_health_request(const std::string& message, encoding format);
-std::string encode_health_response(serving_status status, encoding format);
-
 /// Returns the files of the health service and of `RetryInfo`, each as a serialized `FileDescriptorProto`.
 std::span<const std::string> standard_files();
 
-/// A `ServerReflectionRequest`.
-struct reflection_request {
-  /// The values are the field numbers.
-  enum class query : std::uint8_t {
-    file_by_name = 3,
-    file_by_symbol,
-    file_by_extension,
-    extension_numbers,
-    services
-  };
-  query kind = query::services;
-  std::string argument;
-  std::string serialized;  // the whole request, which each response repeats
+/// The field numbers of the queries in a `ServerReflectionRequest`.
+enum class reflection_query : std::uint8_t {
+  file_by_name = 3,
+  file_by_symbol,
+  file_by_extension,
+  extension_numbers,
+  services
 };
-/// Returns `invalid_argument` if `message` is malformed or has no query.
-result<reflection_request> decode_reflection_request(const std::string& message);
-// Each of these returns the serialized response.
-std::string encode_file_response(const reflection_request& request, std::span<const std::string> descriptors);
-std::string encode_services_response(const reflection_request& request,
-                                     std::span<const std::string> services);
-std::string encode_no_extensions_response(const reflection_request& request);
-std::string encode_reflection_error(const reflection_request& request, const error& failure);
 
 }  // namespace troupe::protobuf

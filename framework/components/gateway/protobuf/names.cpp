@@ -9,6 +9,7 @@
 
 #include <troupe/ids.hpp>
 
+#include "base/strings.hpp"
 #include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
 #include "wire/text.hpp"
@@ -34,9 +35,8 @@ std::string sanitize(std::string_view name) {
 
 /// Returns `name` in the form in which protobuf compares the names of fields and of enum values.
 std::string fold(std::string_view name) {
-  std::string folded;
-  for (const char letter : name)
-    if (letter != '_') folded += to_lower(letter);
+  auto folded = strings::to_lower(name);
+  std::erase(folded, '_');
   return folded;
 }
 
@@ -93,9 +93,7 @@ class type_speller {
         components[components.size() - 2] += spell_arguments(type, node.getScopeId());
       components.back() += spell_arguments(type, node.getId());
     }
-    std::string name;
-    for (const auto& component : components) name.append(name.empty() ? "" : separator).append(component);
-    return name;
+    return strings::join(components, separator);
   }
 
   std::string spell_arguments(capnp::Schema type, std::uint64_t scope_id) {

@@ -1,6 +1,7 @@
 #include "gateway/protobuf/proto_file.hpp"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <optional>
 #include <set>
@@ -442,30 +443,10 @@ std::string type_text(const value_type& type) {
     return std::string(is_signed ? "s" : "") + (type.integers == integer_encoding::fixed ? "fixed" : "int") +
            (type.source.isInt64() || type.source.isUInt64() ? "64" : "32");
   }
-  switch (type.source.which()) {
-    case capnp::schema::Type::BOOL:
-      return "bool";
-    case capnp::schema::Type::INT8:
-    case capnp::schema::Type::INT16:
-    case capnp::schema::Type::INT32:
-      return "int32";
-    case capnp::schema::Type::INT64:
-      return "int64";
-    case capnp::schema::Type::UINT8:
-    case capnp::schema::Type::UINT16:
-    case capnp::schema::Type::UINT32:
-      return "uint32";
-    case capnp::schema::Type::UINT64:
-      return "uint64";
-    case capnp::schema::Type::FLOAT32:
-      return "float";
-    case capnp::schema::Type::FLOAT64:
-      return "double";
-    case capnp::schema::Type::TEXT:
-      return "string";
-    default:
-      return "bytes";
-  }
+  // Indexed by `which()`, from Void to Data. Void is always a named message.
+  constexpr std::array names = {"",       "bool",   "int32",  "int32", "int32",  "int64",  "uint32",
+                                "uint32", "uint32", "uint64", "float", "double", "string", "bytes"};
+  return names.at(type.source.which());
 }
 
 std::string field_location(capnp::Schema parent, const std::string& list_name, const std::string& field) {

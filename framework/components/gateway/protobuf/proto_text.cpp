@@ -1,6 +1,4 @@
-#include "gateway/protobuf/proto_text.hpp"
-
-#include <algorithm>
+// Prints a .proto file, for `service_mapping::proto_text`.
 #include <cstddef>
 #include <optional>
 #include <set>
@@ -12,6 +10,7 @@
 
 #include <troupe/method_traits.hpp>
 
+#include "base/strings.hpp"
 #include "base/utf8.hpp"
 #include "gateway/protobuf/names.hpp"
 #include "reflection/schema_text.hpp"
@@ -83,9 +82,8 @@ class file_printer {
 
   void print_comment(std::string_view comment) {
     while (!comment.empty()) {
-      const auto line = comment.substr(0, comment.find('\n'));
+      const auto line = strings::take_until(comment, '\n');
       print_line(line.empty() ? "//" : "// " + to_printable_utf8(line, std::string::npos));
-      comment.remove_prefix(std::min(line.size() + 1, comment.size()));
     }
   }
 
@@ -201,8 +199,8 @@ class file_printer {
 
 }  // namespace
 
-std::string print_file(const proto_file& file, const comment_source& comments) {
-  return file_printer(file, comments).print();
+std::string service_mapping::proto_text(const comment_source& comments) const {
+  return is_imported() ? "" : file_printer(*file_, comments).print();
 }
 
 }  // namespace troupe::protobuf

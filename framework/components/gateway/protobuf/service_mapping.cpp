@@ -8,7 +8,6 @@
 #include "gateway/protobuf/encoder.hpp"
 #include "gateway/protobuf/names.hpp"
 #include "gateway/protobuf/proto_file.hpp"
-#include "gateway/protobuf/proto_text.hpp"
 
 namespace troupe::protobuf {
 
@@ -97,7 +96,6 @@ message_converter responses_of(const proto_method& method, const descriptor_set&
 }  // namespace
 
 const reflection::method_view& method_mapping::method() const { return *method_->source; }
-const std::string& method_mapping::name() const { return method_->name; }
 
 bool method_mapping::has_params_message() const {
   return !method().param_item_type || method().params.getFields().size() > 1;
@@ -187,10 +185,6 @@ const std::vector<unmapped_element>& service_mapping::unmapped() const { return 
 const std::string& service_mapping::file_name() const { return file_->name; }
 bool service_mapping::is_imported() const { return file_->imported_descriptors != nullptr; }
 const std::vector<std::string>& service_mapping::file_descriptors() const { return descriptors_->files(); }
-
-std::string service_mapping::proto_text(const comment_source& comments) const {
-  return is_imported() ? "" : print_file(*file_, comments);
-}
 
 std::string grpc_method_name(const reflection::method_view& method) {
   return method.proto_name.empty() ? capitalize(method.info.name) : std::string(method.proto_name);

@@ -45,8 +45,6 @@ struct error_message {
 class method_mapping {
  public:
   const reflection::method_view& method() const;
-  /// Returns the method's name in gRPC, such as "GetOrder".
-  const std::string& name() const;
   /// Returns true if a request message holds parameters. That is the only message, or the first of a stream.
   /// It is false if the stream is the only parameter, as in every imported method that takes one. For
   /// responses, see `method_view::has_result_values`.

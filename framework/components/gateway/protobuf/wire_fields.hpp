@@ -4,72 +4,71 @@
 // that has a second copy of one, such as an application's own or that of gRPC's reflection library.
 #pragma once
 
-#include <bit>
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
-#include <google/protobuf/unknown_field_set.h>
+#include "wire/protobuf_record.hpp"
 
 namespace troupe::protobuf {
 
-/// The fields of a message, which may be untrusted. A malformed message has none.
+/// The fields of a message, which may be untrusted, and must outlive this object. A malformed message has
+/// none.
 class wire_fields {
  public:
   explicit wire_fields(std::string_view message) {
-    is_valid_ = fields_.ParseFromArray(message.data(), static_cast<int>(message.size()));
-    if (!is_valid_) fields_.Clear();
+    try {
+      while (!message.empty()) records_.push_back(wire::take_record(message, 1));
+    } catch (const kj::Exception&) {
+      records_.clear();
+    }
   }
 
-  bool is_valid() const { return is_valid_; }
-
+  const std::vector<wire::protobuf_record>& records() const { return records_; }
   /// Returns the values of a field that holds strings, bytes or messages.
-  std::vector<std::string> strings(int number) const {
-    std::vector<std::string> values;
-    for (int i = 0; i < fields_.field_count(); ++i)
-      if (has(i, number, field::TYPE_LENGTH_DELIMITED))
-        values.emplace_back(fields_.field(i).length_delimited());
-    return values;
-  }
+  std::vector<std::string> strings(int number) const { return payloads(number, wire::wire_type::delimited); }
+
   // These return the last value of a field, or else protobuf's default.
-  std::string string(int number) const {
-    auto values = strings(number);
-    return values.empty() ? std::string() : std::move(values.back());
-  }
+  std::string string(int number) const { return last(number, wire::wire_type::delimited); }
   std::uint64_t integer(int number) const {
-    const auto* const found = find_last(number, field::TYPE_VARINT);
-    return found != nullptr ? found->varint() : 0;
+    const auto payload = last(number, wire::wire_type::varint);
+    std::string_view input = payload;
+    return input.empty() ? 0 : wire::take_varint(input);
   }
   double real(int number) const {
-    const auto* const found = find_last(number, field::TYPE_FIXED64);
-    return found != nullptr ? std::bit_cast<double>(found->fixed64()) : 0;
+    double value = 0;
+    last(number, wire::wire_type::fixed64).copy(reinterpret_cast<char*>(&value), sizeof value);
+    return value;
   }
 
  private:
-  using field = google::protobuf::UnknownField;
-
-  bool has(int index, int number, field::Type type) const {
-    return fields_.field(index).number() == number && fields_.field(index).type() == type;
+  std::vector<std::string> payloads(int number, wire::wire_type type) const {
+    std::vector<std::string> values;
+    for (const auto& record : records_)
+      if (static_cast<int>(record.number) == number && record.type == type)
+        values.emplace_back(record.payload);
+    return values;
   }
-  const field* find_last(int number, field::Type type) const {
-    for (int i = fields_.field_count() - 1; i >= 0; --i)
-      if (has(i, number, type)) return &fields_.field(i);
-    return nullptr;
+  std::string last(int number, wire::wire_type type) const {
+    const auto values = payloads(number, type);
+    return values.empty() ? "" : values.back();
   }
 
-  google::protobuf::UnknownFieldSet fields_;
-  bool is_valid_ = false;
+  std::vector<wire::protobuf_record> records_;
 };
 
-/// Returns a message in which only the string field `number` is set.
-inline std::string message_with_string(int number, const std::string& value) {
-  google::protobuf::UnknownFieldSet fields;
-  fields.AddLengthDelimited(number, value);
-  std::string message;
-  fields.SerializeToString(&message);
+// These return a message with one field. To set several fields, concatenate their messages. REQUIRES:
+// `number` is below 16.
+inline std::string message_with_integer(int number, std::uint64_t value) {
+  std::string message{static_cast<char>(number << 3)};
+  wire::append_varint(message, value);
   return message;
+}
+inline std::string message_with_string(int number, const std::string& value) {
+  std::string message{static_cast<char>(number << 3 | static_cast<int>(wire::wire_type::delimited))};
+  wire::append_varint(message, value.size());
+  return message + value;
 }
 
 }  // namespace troupe::protobuf

@@ -4,7 +4,7 @@
 
 #include <troupe/result.hpp>
 
-#include "http/codec/syntax.hpp"
+#include "base/strings.hpp"
 
 namespace troupe::http {
 
@@ -12,7 +12,7 @@ namespace {
 
 bool has_valid_value(const header& entry) {
   return std::none_of(entry.value.begin(), entry.value.end(), is_forbidden_in_value) &&
-         trim_blanks(entry.value).size() == entry.value.size();
+         strings::trim(entry.value).size() == entry.value.size();
 }
 
 /// Replaces control characters in the values with spaces, so that a value cannot inject a header. Also trims
@@ -22,7 +22,7 @@ header_list sanitize(header_list headers) {
   header_list sanitized;
   for (auto [name, value] : headers) {
     std::replace_if(value.begin(), value.end(), is_forbidden_in_value, ' ');
-    sanitized.add(std::move(name), std::string(trim_blanks(value)));
+    sanitized.add(std::move(name), std::string(strings::trim(value)));
   }
   return sanitized;
 }
@@ -91,8 +91,8 @@ void buffered_exchange::abort() {
 
 void buffered_exchange::accept_request() {
   is_start_due_ = true;
-  awaits_continue_ =
-      request_.version != version::http_1_0 && to_lower(request_.headers.get("expect")) == "100-continue";
+  awaits_continue_ = request_.version != version::http_1_0 &&
+                     strings::to_lower(request_.headers.get("expect")) == "100-continue";
 }
 
 void buffered_exchange::reject_request(const rejection& cause) {

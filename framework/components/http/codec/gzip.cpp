@@ -8,8 +8,7 @@
 #include <zlib.h>
 
 #include "base/format_bytes.hpp"
-#include "http/codec/message.hpp"
-#include "http/codec/syntax.hpp"
+#include "base/strings.hpp"
 
 namespace troupe::http {
 
@@ -21,7 +20,7 @@ constexpr int default_memory_level = 8;
 
 /// Returns true if the parameters of a content coding are "q=0", which means "not acceptable".
 bool has_zero_weight(std::string_view parameters) {
-  parameters = trim_blanks(parameters);
+  parameters = strings::trim(parameters);
   return parameters.starts_with("q=0") && parameters.find_first_not_of("0.", 2) == std::string_view::npos;
 }
 
@@ -47,11 +46,11 @@ int run_zlib(int (*function)(z_stream*, int), z_stream& stream, int flush_mode, 
 }  // namespace
 
 bool accepts_gzip(std::string_view accept_encoding) {
-  const auto lowered = to_lower(accept_encoding);
+  const auto lowered = strings::to_lower(accept_encoding);
   bool accepts_any = false;
   for (std::string_view remaining = lowered; !remaining.empty();) {
-    auto entry = take_until(remaining, ',');
-    const auto coding = trim_blanks(take_until(entry, ';'));
+    auto entry = strings::take_until(remaining, ',');
+    const auto coding = strings::trim(strings::take_until(entry, ';'));
     if (coding == "gzip") return !has_zero_weight(entry);
     if (coding == "*") accepts_any = !has_zero_weight(entry);
   }

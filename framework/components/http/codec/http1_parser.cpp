@@ -5,7 +5,7 @@
 #include <limits>
 #include <utility>
 
-#include "http/codec/syntax.hpp"
+#include "base/strings.hpp"
 
 namespace troupe::http {
 
@@ -52,7 +52,7 @@ std::optional<rejection> check_framing(const request_head& request) {
       headers.get("content-length").find(',') != std::string_view::npos ||
       (encodings > 0 && request.version == version::http_1_0))
     return ambiguous_length();
-  if (encodings > 0 && to_lower(headers.get("transfer-encoding")) != "chunked")
+  if (encodings > 0 && strings::to_lower(headers.get("transfer-encoding")) != "chunked")
     return rejection{501, "the request has an unsupported Transfer-Encoding; use only 'chunked'"};
   return std::nullopt;
 }
@@ -122,7 +122,6 @@ void http1_parser::on_request_impl(boost::beast::http::verb, beast_text method, 
   request.version = version_number == 10 ? version::http_1_0 : version::http_1_1;
   request.method.assign(method.data(), method.size());
   request.target.assign(target.data(), target.size());
-  request.headers.reserve(8);
   count_header_bytes(method.size() + target.size(), outcome);
 }
 
@@ -130,12 +129,12 @@ void http1_parser::on_field_impl(boost::beast::http::field, beast_text name, bea
                                  beast_error& outcome) {
   // `name` points into the input. Beast has already seen the end of the line and the byte after it.
   auto remaining = input_.substr(static_cast<std::size_t>(name.data() - input_.data()));
-  const auto line = take_until(remaining, '\r');
-  if (is_blank(remaining.at(1)))
+  const auto line = strings::take_until(remaining, '\r');
+  if (remaining.at(1) == ' ' || remaining.at(1) == '\t')
     return fail({400, "a header is folded over several lines; send each header on one line"}, outcome);
   count_header_bytes(line.size() + header_overhead_bytes, outcome);
   if (is_header_done()) return;  // Trailers are dropped.
-  destination_.mutable_request().headers.add(to_lower({name.data(), name.size()}),
+  destination_.mutable_request().headers.add(strings::to_lower({name.data(), name.size()}),
                                              std::string(value.data(), value.size()));
 }
 

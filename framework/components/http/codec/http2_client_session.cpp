@@ -54,12 +54,8 @@ void client_stream::cancel(std::string_view cause) {
 
 // --- The session ---------------------------------------------------------------------------------------
 
-http2_client_session::http2_client_session(std::function<void()> wake)
-    : wake_(std::move(wake)), protocol_(nullptr, nghttp2_session_del) {
+void http2_client_session::configure(nghttp2_session_callbacks* callbacks, nghttp2_option*) {
   using self = http2_client_session;
-  nghttp2_session_callbacks* callbacks = nullptr;
-  nghttp2_option* options = nullptr;
-  TROUPE_INVARIANT(nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&options) == 0);
   nghttp2_session_callbacks_set_on_header_callback(callbacks, callback<&self::on_header>);
   // The reader validates the headers that it uses. gRPC's status message may end with a space, for example.
   nghttp2_session_callbacks_set_on_invalid_header_callback(callbacks, callback<&self::on_header>);
@@ -67,20 +63,17 @@ http2_client_session::http2_client_session(std::function<void()> wake)
   nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, callback<&self::on_frame_received>);
   nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, callback<&self::on_frame_sent>);
   nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, callback<&self::on_stream_closed>);
-  nghttp2_option_set_no_auto_window_update(options, 1);
-  nghttp2_session* protocol = nullptr;
-  TROUPE_INVARIANT(nghttp2_session_client_new2(&protocol, callbacks, this, options) == 0);
-  protocol_.reset(protocol);
-  nghttp2_option_del(options);
-  nghttp2_session_callbacks_del(callbacks);
+}
 
+http2_client_session::http2_client_session(std::function<void()> wake)
+    : wake_(std::move(wake)), protocol_(make_protocol(nghttp2_session_client_new2, this, configure)) {
   const std::array<nghttp2_settings_entry, 3> settings{{
       {NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
       {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, client_stream::initial_window_bytes},
       {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, max_client_header_bytes},
   }};
-  check_queued(nghttp2_submit_settings(protocol, NGHTTP2_FLAG_NONE, settings.data(), settings.size()));
-  check_queued(nghttp2_session_set_local_window_size(protocol, NGHTTP2_FLAG_NONE, 0, 1 << 30));
+  check_queued(nghttp2_submit_settings(protocol_.get(), NGHTTP2_FLAG_NONE, settings.data(), settings.size()));
+  check_queued(nghttp2_session_set_local_window_size(protocol_.get(), NGHTTP2_FLAG_NONE, 0, 1 << 30));
 }
 
 bool http2_client_session::is_usable() const {
@@ -176,7 +169,6 @@ int http2_client_session::on_header(const nghttp2_frame* frame, const std::uint8
   auto* const stream = find(frame->hd.stream_id);
   if (stream == nullptr || frame->hd.type != NGHTTP2_HEADERS) return 0;
   auto& fields = stream->status == 0 ? stream->headers : stream->trailers;
-  fields.reserve(4);
   fields.add(std::string(to_text(name, name_size)), std::string(to_text(value, value_size)));
   stream->header_bytes_ += name_size + value_size + header_overhead_bytes;
   if (stream->header_bytes_ > max_client_header_bytes)

@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -116,6 +115,7 @@ class http2_client_session {
  private:
   friend class client_stream;
 
+  static void configure(nghttp2_session_callbacks* callbacks, nghttp2_option*);
   static ssize_t read_output(nghttp2_session*, std::int32_t stream_id, std::uint8_t* buffer,
                              std::size_t max_bytes, std::uint32_t* flags, nghttp2_data_source*, void* self);
   int on_header(const nghttp2_frame* frame, const std::uint8_t* name, std::size_t name_size,
@@ -130,7 +130,7 @@ class http2_client_session {
   void end(client_stream& stream, client_stream::state outcome, std::string_view reason);
 
   std::function<void()> wake_;
-  std::unique_ptr<nghttp2_session, void (*)(nghttp2_session*)> protocol_;
+  protocol_ptr protocol_;
   std::unordered_map<std::int32_t, client_stream*> streams_;  // those that are open
   std::string close_reason_;
   bool is_established_ = false, has_received_goaway_ = false;

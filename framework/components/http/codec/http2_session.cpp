@@ -100,8 +100,7 @@ class http2_session final : public session {
   /// last.
   enum class drain_stage : std::uint8_t { none, announced, awaiting_ping, complete };
 
-  static nghttp2_session* create_protocol(http2_session* self);
-  static void set_callbacks(nghttp2_session_callbacks* callbacks);
+  static void configure(nghttp2_session_callbacks* callbacks, nghttp2_option* options);
 
   int on_begin_frame(const nghttp2_frame_hd* frame);
   int on_invalid_frame(const nghttp2_frame* frame, int cause);
@@ -137,7 +136,7 @@ class http2_session final : public session {
   frame_monitor monitor_;
   std::list<stream> streams_;
   std::vector<stream*> changed_, dispatching_;
-  std::unique_ptr<nghttp2_session, void (*)(nghttp2_session*)> protocol_;
+  protocol_ptr protocol_;
   deadline_set<timeout> deadlines_;
   std::size_t header_block_bytes_ = 0;    // the decoded size of the current header block
   std::size_t pending_streams_ = 0;       // opened since the last `dispatch`
@@ -160,7 +159,7 @@ class http2_session final : public session {
 http2_session::http2_session(session_context context)
     : context_(std::move(context)),
       monitor_(context_.config.max_concurrent_streams),
-      protocol_(create_protocol(this), nghttp2_session_del) {
+      protocol_(make_protocol(nghttp2_session_server_new2, this, configure)) {
   const auto max_header_bytes =
       std::min<std::size_t>(context_.config.max_header_bytes, std::numeric_limits<std::int32_t>::max());
   const std::array<nghttp2_settings_entry, 3> settings{{
@@ -174,37 +173,20 @@ http2_session::http2_session(session_context context)
   deadlines_.set(timeout::first_request, context_.first_request_deadline);
 }
 
-nghttp2_session* http2_session::create_protocol(http2_session* self) {
-  nghttp2_session_callbacks* callbacks = nullptr;
-  nghttp2_option* options = nullptr;
-  TROUPE_INVARIANT(nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&options) == 0);
-  set_callbacks(callbacks);
-  nghttp2_option_set_no_auto_window_update(options, 1);
+void http2_session::configure(nghttp2_session_callbacks* callbacks, nghttp2_option* options) {
+  using self = http2_session;
   nghttp2_option_set_no_closed_streams(options, 1);
   disable_reset_rate_limit(options);
-  nghttp2_session* protocol = nullptr;
-  TROUPE_INVARIANT(nghttp2_session_server_new2(&protocol, callbacks, self, options) == 0);
-  nghttp2_option_del(options);
-  nghttp2_session_callbacks_del(callbacks);
-  return protocol;
-}
-
-void http2_session::set_callbacks(nghttp2_session_callbacks* callbacks) {
-  nghttp2_session_callbacks_set_on_begin_frame_callback(callbacks, callback<&http2_session::on_begin_frame>);
-  nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(callbacks,
-                                                               callback<&http2_session::on_invalid_frame>);
-  nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks,
-                                                          callback<&http2_session::on_begin_headers>);
-  nghttp2_session_callbacks_set_on_header_callback(callbacks, callback<&http2_session::on_header>);
-  nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, callback<&http2_session::on_data>);
-  nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks,
-                                                       callback<&http2_session::on_frame_received>);
-  nghttp2_session_callbacks_set_send_data_callback(callbacks, callback<&http2_session::on_send_data>);
-  nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, callback<&http2_session::on_frame_sent>);
-  nghttp2_session_callbacks_set_on_frame_not_send_callback(callbacks,
-                                                           callback<&http2_session::on_frame_not_sent>);
-  nghttp2_session_callbacks_set_on_stream_close_callback(callbacks,
-                                                         callback<&http2_session::on_stream_closed>);
+  nghttp2_session_callbacks_set_on_begin_frame_callback(callbacks, callback<&self::on_begin_frame>);
+  nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(callbacks, callback<&self::on_invalid_frame>);
+  nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, callback<&self::on_begin_headers>);
+  nghttp2_session_callbacks_set_on_header_callback(callbacks, callback<&self::on_header>);
+  nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, callback<&self::on_data>);
+  nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, callback<&self::on_frame_received>);
+  nghttp2_session_callbacks_set_send_data_callback(callbacks, callback<&self::on_send_data>);
+  nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, callback<&self::on_frame_sent>);
+  nghttp2_session_callbacks_set_on_frame_not_send_callback(callbacks, callback<&self::on_frame_not_sent>);
+  nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, callback<&self::on_stream_closed>);
 }
 
 // --- Input ---------------------------------------------------------------------------------------------

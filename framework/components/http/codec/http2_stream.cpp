@@ -18,7 +18,6 @@ http2_stream::http2_stream(session_handler& application, nghttp2_session& protoc
                            duration write_timeout)
     : buffered_exchange(application), protocol_(protocol), id_(stream_id), write_timeout_(write_timeout) {
   mutable_request().version = version::http_2;
-  mutable_request().headers.reserve(8);
   // Send the responses round-robin, whatever priority the client asks for, so that none can starve.
   const nghttp2_extpri round_robin{.urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1};
   check_queued(nghttp2_session_change_extpri_stream_priority(&protocol_, id_, &round_robin, 1));

@@ -34,11 +34,4 @@ std::size_t request_head::memory() const {
   return bytes;
 }
 
-std::string to_lower(std::string_view text) {
-  std::string lowered(text);
-  for (char& character : lowered)
-    if (character >= 'A' && character <= 'Z') character = static_cast<char>(character - 'A' + 'a');
-  return lowered;
-}
-
 }  // namespace troupe::http

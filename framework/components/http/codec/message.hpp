@@ -39,7 +39,6 @@ class header_list {
   std::string get_combined(std::string_view name) const;
   std::size_t count(std::string_view name) const;
 
-  void reserve(std::size_t size) { entries_.reserve(size); }
   std::size_t size() const { return entries_.size(); }
   bool empty() const { return entries_.empty(); }
   auto begin() const { return entries_.begin(); }
@@ -65,7 +64,12 @@ struct request_head {
   std::size_t memory() const;
 };
 
-/// Returns `text` with its ASCII letters in lowercase.
-std::string to_lower(std::string_view text);
+/// Returns true for the ASCII control characters, which include the tab.
+constexpr bool is_control(char character) {
+  return static_cast<unsigned char>(character) < 0x20 || character == 0x7f;
+}
+
+/// Returns true if a header value or a chunk extension may not contain `character`.
+constexpr bool is_forbidden_in_value(char character) { return is_control(character) && character != '\t'; }
 
 }  // namespace troupe::http

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 
 #include <nghttp2/nghttp2.h>
@@ -37,6 +38,23 @@ constexpr auto callback = &callback_adapter<Member>::call;
 
 inline std::string_view to_text(const std::uint8_t* data, std::size_t size) {
   return {reinterpret_cast<const char*>(data), size};
+}
+
+using protocol_ptr = std::unique_ptr<nghttp2_session, void (*)(nghttp2_session*)>;
+/// Creates a session with manual flow control. `create` is nghttp2's constructor for a client or a server,
+/// and `configure` sets the callbacks, which get `self`, and further options.
+inline protocol_ptr make_protocol(decltype(nghttp2_session_server_new2)* create, void* self,
+                                  void (*configure)(nghttp2_session_callbacks*, nghttp2_option*)) {
+  nghttp2_session_callbacks* callbacks = nullptr;
+  nghttp2_option* options = nullptr;
+  TROUPE_INVARIANT(nghttp2_session_callbacks_new(&callbacks) == 0 && nghttp2_option_new(&options) == 0);
+  nghttp2_option_set_no_auto_window_update(options, 1);
+  configure(callbacks, options);
+  nghttp2_session* protocol = nullptr;
+  TROUPE_INVARIANT(create(&protocol, callbacks, self, options) == 0);
+  nghttp2_option_del(options);
+  nghttp2_session_callbacks_del(callbacks);
+  return {protocol, nghttp2_session_del};
 }
 
 }  // namespace troupe::http

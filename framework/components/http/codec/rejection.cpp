@@ -1,6 +1,7 @@
 #include "http/codec/rejection.hpp"
 
 #include "base/format_bytes.hpp"
+#include "base/strings.hpp"
 
 namespace troupe::http {
 
@@ -15,7 +16,8 @@ std::optional<rejection> check_request(const request_head& request) {
   if (!request.target.starts_with('/') && !(request.target == "*" && request.method == "OPTIONS"))
     return rejection{400, "the request target does not start with '/'; send only the path and the query"};
   const auto hosts = request.headers.count("host");
-  if (hosts > 1 || (hosts == 1 && to_lower(request.headers.get("host")) != to_lower(request.authority)))
+  if (hosts > 1 ||
+      (hosts == 1 && strings::to_lower(request.headers.get("host")) != strings::to_lower(request.authority)))
     return rejection{400, "the request names more than one host; send a single Host header"};
   if (request.authority.empty() && request.version != version::http_1_0)
     return rejection{400, "the request names no host; send a Host header"};

@@ -1,11 +1,12 @@
 #include "http/codec/uri.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
+#include "base/escape.hpp"
+#include "base/strings.hpp"
 #include "base/url.hpp"
-#include "http/codec/syntax.hpp"
+#include "http/codec/message.hpp"
 
 namespace troupe::http {
 
@@ -16,10 +17,8 @@ constexpr std::size_t escape_bytes = 3;
 /// Decodes the escape at the start of `text`, such as "%2F". Returns nullopt if it is malformed.
 std::optional<char> decode_escape(std::string_view text) {
   if (text.size() < escape_bytes) return std::nullopt;
-  unsigned char value = 0;
-  const char* const end = text.data() + escape_bytes;
-  if (std::from_chars(text.data() + 1, end, value, 16).ptr != end) return std::nullopt;
-  return static_cast<char>(value);
+  const auto value = strings::parse_number<unsigned char>(text.substr(1, 2), 16);
+  return value ? std::optional(static_cast<char>(*value)) : std::nullopt;
 }
 
 void append_escape(std::string& text, char character) {
@@ -70,20 +69,9 @@ result<void> append_segment(std::string& path, std::string_view segment) {
 
 /// Decodes a name or a value of a query. As in HTML forms, '+' stands for a space.
 std::optional<std::string> decode_query_part(std::string_view text) {
-  std::string decoded;
-  decoded.reserve(text.size());
-  while (!text.empty()) {
-    if (text.front() == '%') {
-      const auto character = decode_escape(text);
-      if (!character) return std::nullopt;
-      decoded += *character;
-      text.remove_prefix(escape_bytes);
-    } else {
-      decoded += text.front() == '+' ? ' ' : text.front();
-      text.remove_prefix(1);
-    }
-  }
-  return decoded;
+  std::string spaced(text);
+  std::ranges::replace(spaced, '+', ' ');
+  return percent_decode(spaced);
 }
 
 }  // namespace
@@ -96,7 +84,7 @@ result<std::string> normalize_path(std::string_view target) {
   path.reserve(remaining.size());
   while (!remaining.empty()) {
     const bool has_slash = remaining.find('/') != std::string_view::npos;
-    if (const auto appended = append_segment(path, take_until(remaining, '/')); !appended)
+    if (const auto appended = append_segment(path, strings::take_until(remaining, '/')); !appended)
       return appended.error();
     if (has_slash) path += '/';
   }
@@ -104,12 +92,12 @@ result<std::string> normalize_path(std::string_view target) {
 }
 
 result<query_parameters> parse_query(std::string_view target) {
-  take_until(target, '?');
+  strings::take_until(target, '?');
   query_parameters parameters;
   while (!target.empty()) {
-    auto parameter = take_until(target, '&');
+    auto parameter = strings::take_until(target, '&');
     if (parameter.empty()) continue;
-    auto name = decode_query_part(take_until(parameter, '='));
+    auto name = decode_query_part(strings::take_until(parameter, '='));
     auto value = decode_query_part(parameter);
     if (!name || !value) return malformed_escape("query");
     parameters.emplace_back(std::move(*name), std::move(*value));

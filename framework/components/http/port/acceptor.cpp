@@ -26,9 +26,7 @@ acceptor::acceptor(net::event_loop& loop, port_state& port, net::owned_fd socket
                    std::function<void(accepted_connection)> serve,
                    std::function<void(connection_id)> close_connection)
     : loop_(loop),
-      table_(port.connections),
       port_(port),
-      write_timeout_(port.config.write_timeout),
       log_error_(port.make_log()),
       serve_(std::move(serve)),
       close_connection_(std::move(close_connection)),
@@ -64,12 +62,12 @@ void acceptor::admit(net::owned_fd socket, const endpoint& peer) {
       (port_.do_handshakes_wait.exchange(false) || ++handshakes_ % max_handshakes_per_batch == 0))
     listener_->end_batch();
   // Setting an option fails only if the client has already reset the connection.
-  if (!net::set_no_delay(socket.get()) || !net::set_write_timeout(socket.get(), write_timeout_) ||
+  if (!net::set_no_delay(socket.get()) || !net::set_write_timeout(socket.get(), port_.config.write_timeout) ||
       !net::set_tcp_keepalive(socket.get(), tcp_keepalive_interval))
     return port_.metrics.count_closed(end_reason::client_left);
-  const auto [accepted, evicted] = table_.add(client_address_of(peer), net::now());
+  const auto [accepted, evicted] = port_.connections.add(client_address_of(peer), net::now());
   if (evicted || !accepted)
-    log_error_("reached the limit of " + std::to_string(table_.capacity()) +
+    log_error_("reached the limit of " + std::to_string(port_.connections.capacity()) +
                " connections (gateway.max_connections, or a share of ulimit -n): " +
                (accepted ? "evicted a connection to admit " : "rejected ") + to_string(peer));
   if (evicted) close_connection_(*evicted);
@@ -83,8 +81,8 @@ void acceptor::on_accept_failed() {
   log_error_(
       "cannot accept connections: too many open files, or too little memory; raise the limit on file "
       "descriptors (ulimit -n)");
-  for (const auto id : table_.unused_connections(net::now())) {
-    table_.remove(id);
+  for (const auto id : port_.connections.unused_connections(net::now())) {
+    port_.connections.remove(id);
     close_connection_(id);
   }
 }

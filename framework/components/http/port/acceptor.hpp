@@ -41,9 +41,7 @@ class acceptor {
   void on_accept_failed();
 
   net::event_loop& loop_;
-  connection_table& table_;
   port_state& port_;
-  const duration write_timeout_;
   const log_function log_error_;
   const std::function<void(accepted_connection)> serve_;
   const std::function<void(connection_id)> close_connection_;

@@ -30,17 +30,22 @@ runtime::budget_ptr capped(const runtime::budget_ptr& share, std::size_t max_byt
 client_account make_clients(const gateway::options& config, const runtime::budget_ptr& memory,
                             std::size_t max_connections) {
   const auto connections = fixed_limit(max_connections);
-  return {.calls = {fixed_limit(config.max_calls), share_of(memory, 50, runtime::memory_batch_bytes),
-                    connections},
-          .streams = {fixed_limit(config.max_streams), share_of(memory, 92),
-                      fixed_limit(std::max<std::size_t>(max_connections * 7 / 8, 1), connections)},
-          .memory = share_of(memory, 50),
-          .pool_jobs = async_semaphore(1)};
+  return {
+      .calls = {fixed_limit(config.max_calls),
+                share_of(memory, runtime::memory_percent::gateway_calls, runtime::memory_batch_bytes),
+                connections},
+      .streams = {fixed_limit(config.max_streams), share_of(memory, runtime::memory_percent::gateway_streams),
+                  fixed_limit(std::max<std::size_t>(max_connections * 7 / 8, 1), connections)},
+      .memory = share_of(memory, runtime::memory_percent::gateway_messages),
+      .pool_jobs = async_semaphore(1)};
 }
 
 // The uses have no common budget, because its limit could shrink below what the streams already hold.
 client_account make_unauthenticated(const gateway::options& config, const runtime::budget_ptr& memory) {
-  const auto small_share = [&] { return capped(share_of(memory, 12), max_unauthenticated_bytes); };
+  const auto small_share = [&] {
+    return capped(share_of(memory, runtime::memory_percent::gateway_unauthenticated),
+                  max_unauthenticated_bytes);
+  };
   return {.calls = {fixed_limit((config.max_calls + 7) / 8), small_share(), nullptr},
           .streams = {fixed_limit((config.max_streams + 7) / 8), small_share(), nullptr},
           .memory = small_share(),
@@ -105,11 +110,6 @@ std::size_t client_limits::max_streams() const {
   const auto& streams = clients_.streams;
   const auto average = streams.memory->used() / std::max<std::size_t>(open_streams(), 1);
   return std::min(streams.requests->limit(), streams.memory->limit() / std::max(average, stream_overhead));
-}
-
-std::size_t client_limits::account_count() const {
-  const std::lock_guard lock(mutex_);
-  return accounts_.size();
 }
 
 }  // namespace troupe::http

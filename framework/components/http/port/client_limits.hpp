@@ -76,8 +76,6 @@ class client_limits {
   std::size_t open_streams() const { return clients_.streams.requests->used(); }
   /// Returns how many streams of the current average size would fit.
   std::size_t max_streams() const;
-  /// Returns the number of accounts, including those that are no longer used but have not been removed yet.
-  std::size_t account_count() const;
 
  private:
   account_ptr find_or_add(std::string key, const client_account& group);
@@ -88,7 +86,7 @@ class client_limits {
   const client_account clients_, anonymous_, unauthenticated_;
   async_semaphore pool_jobs_;
   const runtime::budget_ptr tracked_calls_ = std::make_shared<runtime::budget>(SIZE_MAX);
-  mutable std::mutex mutex_;  // guards the following members
+  std::mutex mutex_;  // guards the following members
   std::unordered_map<std::string, account_ptr> accounts_;
   std::size_t prune_at_size_ = 0;
 };

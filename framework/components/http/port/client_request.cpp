@@ -71,7 +71,8 @@ result<void> client_request::admit(request_kind kind, std::size_t bytes) {
 }
 
 result<void> client_request::claim_connection(request_kind kind) {
-  if (const auto exhausted = connection_.charge.claim(*account_, kind)) return reject(*exhausted);
+  if (const auto exhausted = connection_.charge.claim(*account_, kind, connection_.waiting_since))
+    return reject(*exhausted);
   if (std::exchange(has_claim_, true)) connection_.charge.release(connection_.waiting_since);
   if (!is_unauthenticated()) waiting_.move_to(*connection_.charge.pools().clients);
   return {};
@@ -136,7 +137,6 @@ void client_request::send(reply content, header_list headers) {
     headers = {};
     memory_->resize(0);
   }
-  headers.reserve(8);
   add_cors_headers(headers);
   headers.add("content-type", content.content_type);
   // Browsers may load only the gateway's own scripts and styles, and must not embed its pages in a frame.

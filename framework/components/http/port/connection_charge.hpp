@@ -41,7 +41,7 @@ class connection_charge {
   /// Charges the connection to `account`, unless it has a claim of at least the same rank. Clients outrank
   /// unauthenticated peers, and streams outrank calls. Returns the exhausted limit, or else needs a call of
   /// `release`.
-  std::optional<end_reason> claim(const client_account& account, request_kind kind);
+  std::optional<end_reason> claim(const client_account& account, request_kind kind, time_point now);
   void release(time_point now);
 
  private:

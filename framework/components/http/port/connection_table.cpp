@@ -30,18 +30,18 @@ connection_table::admission connection_table::add(const client_address& source, 
 std::optional<connection_id> connection_table::choose_victim(std::size_t source_count, time_point now) const {
   const auto rank = [now](const connection& candidate) {
     const bool is_unused = candidate.is_unused(now);
-    return std::tuple(is_unused, is_unused ? 0 : candidate.owner->second, candidate.requests_in_flight == 0,
+    return std::tuple(is_unused, is_unused ? 0 : candidate.owner->second, !candidate.is_busy,
                       now - candidate.last_used);
   };
   // The oldest connections are the likeliest victims, so the search need not cover a large table.
   auto best = connections_.begin();
   std::size_t idle = 0;
   for (auto next = best; next != connections_.end() && idle < 1000; ++next) {
-    idle += next->second.requests_in_flight == 0;
+    idle += !next->second.is_busy;
     if (rank(best->second) < rank(next->second)) best = next;
   }
   const auto& [id, victim] = *best;
-  if (victim.requests_in_flight > 0 && victim.owner->second <= source_count) return std::nullopt;
+  if (victim.is_busy && victim.owner->second <= source_count) return std::nullopt;
   return id;
 }
 
@@ -58,26 +58,11 @@ void connection_table::release(client_counts::iterator owner) {
   if (--owner->second == 0) counts_.erase(owner);
 }
 
-void connection_table::begin_request(connection_id id) {
+void connection_table::record_use(connection_id id, bool is_busy, time_point now) {
   const std::lock_guard lock(mutex_);
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
-  ++found->second.requests_in_flight;
-  found->second.was_used = true;
-}
-
-void connection_table::end_request(connection_id id, time_point now) {
-  const std::lock_guard lock(mutex_);
-  const auto found = connections_.find(id);
-  if (found == connections_.end()) return;
-  --found->second.requests_in_flight;
-  found->second.last_used = now;
-}
-
-void connection_table::touch(connection_id id, time_point now) {
-  const std::lock_guard lock(mutex_);
-  const auto found = connections_.find(id);
-  if (found == connections_.end()) return;
+  found->second.is_busy = is_busy;
   found->second.was_used = true;
   found->second.last_used = now;
 }

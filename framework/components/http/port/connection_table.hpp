@@ -40,12 +40,9 @@ class connection_table {
   /// Admits or rejects a new connection. Takes logarithmic time, or linear time if the table is full.
   admission add(const client_address& source, time_point now);
   void remove(connection_id id);
-  /// These two functions record the start and the end of a request. A connection with a request in flight
-  /// counts as busy, and is evicted only after the same client's idle connections.
-  void begin_request(connection_id id);
-  void end_request(connection_id id, time_point now);
-  /// Records a request that does not make the connection busy, because its sender may have no credentials.
-  void touch(connection_id id, time_point now);
+  /// Records that a request has arrived or ended. A connection `is_busy` while it carries a request of a
+  /// known client, and is then evicted only after the same client's idle connections.
+  void record_use(connection_id id, bool is_busy, time_point now);
   /// Returns the connections that have been open for at least a second without sending a request.
   std::vector<connection_id> unused_connections(time_point now) const;
 
@@ -54,7 +51,7 @@ class connection_table {
   struct connection {
     client_counts::iterator owner;
     time_point last_used;
-    std::size_t requests_in_flight = 0;
+    bool is_busy = false;
     bool was_used = false;
 
     bool is_unused(time_point now) const;

@@ -2,16 +2,9 @@
 
 #include <algorithm>
 
-#include "http/codec/syntax.hpp"
+#include "base/strings.hpp"
 
 namespace troupe::http {
-
-std::string_view pop_last_element(std::string_view& list) {
-  const auto comma = list.rfind(',');
-  const auto element = list.substr(comma + 1);
-  list = list.substr(0, comma == std::string_view::npos ? 0 : comma);
-  return trim_blanks(element);
-}
 
 endpoint find_client(const endpoint& peer, const header_list& headers,
                      std::span<const ip_range> trusted_proxies) {
@@ -23,7 +16,9 @@ endpoint find_client(const endpoint& peer, const header_list& headers,
   const auto forwarded_for = headers.get_combined("x-forwarded-for");
   auto client = peer;
   for (std::string_view remaining = forwarded_for; !remaining.empty() && is_trusted(client);) {
-    const auto element = pop_last_element(remaining);
+    const auto comma = remaining.rfind(',');
+    const auto element = strings::trim(remaining.substr(comma + 1));
+    remaining = remaining.substr(0, comma == std::string_view::npos ? 0 : comma);
     if (const auto address = parse_ip_address(element))
       client = *address;
     else if (const auto with_port = parse_endpoint(element))  // some cloud load balancers add the port

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <span>
-#include <string_view>
 
 #include <troupe/endpoint.hpp>
 
@@ -16,8 +15,5 @@ namespace troupe::http {
 /// client cannot forge.
 endpoint find_client(const endpoint& peer, const header_list& headers,
                      std::span<const ip_range> trusted_proxies);
-
-/// Removes and returns the last element of a comma-separated header value, without surrounding whitespace.
-std::string_view pop_last_element(std::string_view& list);
 
 }  // namespace troupe::http

@@ -10,6 +10,7 @@
 
 #include "http/port/client_limits.hpp"
 #include "http/port/connection_table.hpp"
+#include "http/port/executor.hpp"
 #include "http/port/port_metrics.hpp"
 #include "http/port/server_certificate.hpp"
 #include "http/port/throttled_log.hpp"
@@ -39,9 +40,10 @@ struct port_state {
   connection_table connections;
   client_limits limits;
   /// The memory of the event loops' eviction pools; see `waiting_pools`.
-  const runtime::budget_ptr waiting_for_unauthenticated =
-                                std::make_shared<runtime::budget>(node.shared->memory, 33u),
-                            waiting_for_clients = std::make_shared<runtime::budget>(node.shared->memory, 33u);
+  const runtime::budget_ptr waiting_for_unauthenticated = make_memory_share(
+                                node.shared->memory, runtime::memory_percent::gateway_waiting),
+                            waiting_for_clients = make_memory_share(node.shared->memory,
+                                                                    runtime::memory_percent::gateway_waiting);
   std::optional<server_certificate> certificate;
   /// An overloaded event loop sets this, and the acceptor passes it to `net::listener::throttle` and clears
   /// it.
@@ -51,5 +53,11 @@ struct port_state {
   port_metrics metrics;
   const log_function log_internal_error = make_log(), log_call_error = make_log();
 };
+
+/// Yields the member list of `node`. Must be awaited on an `executor`.
+inline auto inspect_membership(managed_node& node) {
+  return await_callback<membership::gossip_actor::report>(
+      [&node](auto on_done) { node.gossip().inspect(on_done); });
+}
 
 }  // namespace troupe::http

@@ -1,40 +1,20 @@
 #include "http/port/reply.hpp"
 
+#include <utility>
+
 #include "base/error_body.hpp"
 
 namespace troupe::http {
 
 unsigned http_status_of(code error_code) {
-  switch (error_code) {
-    case code::cancelled:
-      return 499;
-    case code::invalid_argument:
-    case code::failed_precondition:
-    case code::out_of_range:
-      return 400;
-    case code::unauthenticated:
-      return 401;
-    case code::permission_denied:
-      return 403;
-    case code::not_found:
-      return 404;
-    case code::already_exists:
-    case code::aborted:
-      return 409;
-    case code::resource_exhausted:
-      return 429;
-    case code::unimplemented:
-      return 501;
-    case code::unavailable:
-      return 503;
-    case code::deadline_exceeded:
-      return 504;
-    case code::ok:
-    case code::unknown:
-    case code::internal:
-    case code::data_loss:
-      break;
-  }
+  using enum code;
+  constexpr std::pair<code, unsigned> statuses[] = {
+      {invalid_argument, 400},   {failed_precondition, 400}, {out_of_range, 400},   {unauthenticated, 401},
+      {permission_denied, 403},  {not_found, 404},           {already_exists, 409}, {aborted, 409},
+      {resource_exhausted, 429}, {cancelled, 499},           {unimplemented, 501},  {unavailable, 503},
+      {deadline_exceeded, 504}};
+  for (const auto& [listed, status] : statuses)
+    if (listed == error_code) return status;
   return 500;
 }
 

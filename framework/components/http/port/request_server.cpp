@@ -44,7 +44,6 @@ class request_server::connection final : public connection_handler {
  public:
   connection(request_server& owner, connection_id id, const endpoint& peer)
       : owner_(owner),
-        id_(id),
         charge_(owner.port_.connections, id, peer, owner.pools_,
                 [&owner, id] { owner.close_connection(id); }),
         info_{charge_, id, peer, ""} {
@@ -55,9 +54,9 @@ class request_server::connection final : public connection_handler {
     if (!has_sent_request_ && setup_wait_ > 0s)
       owner_.on_timeout(unknown_sender, setup_wait_, first_input_at_, {});
     owner_.port_.metrics.count_closed(close_reason_.value_or(end_reason::internal));
-    owner_.connections_.erase(id_);
+    owner_.connections_.erase(info_.id);
     --owner_.connection_count_;
-    owner_.port_.connections.remove(id_);
+    owner_.port_.connections.remove(info_.id);
   }
 
   connection_info& info() { return info_; }
@@ -131,18 +130,17 @@ class request_server::connection final : public connection_handler {
                                 authorities.wait_until_revoked(certificate.trust_anchor))
         .result();
     on_closing(end_reason::unauthenticated);
-    owner_.tasks_.queue()->post([weak_server = std::weak_ptr(owner_.server_), id = id_] {
+    owner_.tasks_.queue()->post([weak_server = std::weak_ptr(owner_.server_), id = info_.id] {
       if (const auto server = weak_server.lock()) server->drain_connection(id);
     });
     co_await sleep(2 * client_grace_period);
     // Closing the connection destroys this task, so it must happen afterwards.
-    owner_.tasks_.queue()->post([weak_server = std::weak_ptr(owner_.server_), id = id_] {
+    owner_.tasks_.queue()->post([weak_server = std::weak_ptr(owner_.server_), id = info_.id] {
       if (const auto server = weak_server.lock()) server->close_connection(id, end_reason::unauthenticated);
     });
   }
 
   request_server& owner_;
-  const connection_id id_;
   connection_charge charge_;
   connection_info info_;
   std::optional<end_reason> close_reason_;
@@ -268,8 +266,6 @@ std::shared_ptr<eviction_pool> request_server::make_pool(runtime::budget_ptr mem
                                          [queue = tasks_.queue(), evict] { queue->post(evict); });
 }
 
-request_server::~request_server() = default;
-
 void request_server::serve(accepted_connection accepted) {
   ++connection_count_;
   tasks_.dispatch([this, client = std::make_shared<accepted_connection>(std::move(accepted))] {
@@ -333,7 +329,7 @@ void request_server::log_overload(time_point now) {
 }
 
 void request_server::drain(std::function<void()> on_drained) {
-  if (!std::exchange(is_draining_, true)) server_->drain();
+  server_->drain();
   // An HTTP/2 connection closes once its client has seen the GOAWAY. Until then, more requests may be on
   // their way.
   const auto has_http2_connections = [this] {
@@ -343,7 +339,7 @@ void request_server::drain(std::function<void()> on_drained) {
 }
 
 void request_server::close(std::function<void()> on_closed) {
-  if (!std::exchange(is_draining_, true)) server_->drain();
+  server_->drain();
   for (const auto& entry : connections_) entry.second->rejects_calls = true;
   tasks_.spawn(wait_for_clients([this] { return server_->has_unsent_output(); }, std::move(on_closed)));
 }

@@ -31,7 +31,6 @@ class request_server {
 
   /// The references must outlive this object.
   request_server(port_state& port, executor& tasks, routes serve_request);
-  ~request_server();
 
   request_counters& counters() { return counters_; }
   /// Takes over a connection. Thread-safe; see `executor::dispatch`.
@@ -74,7 +73,6 @@ class request_server {
   waiting_pools pools_;
   const log_function log_eviction_ = port_.make_log();
   time_point next_overload_log_{};
-  bool is_draining_ = false;
   std::atomic<std::size_t> connection_count_{0};
   std::map<connection_id, connection_info*> connections_;
   /// Shared because a posted function may find that it is gone. It is destroyed first, with all requests.

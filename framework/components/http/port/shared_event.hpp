@@ -6,6 +6,8 @@
 #include <mutex>
 #include <utility>
 
+#include <kj/common.h>
+
 #include <troupe/offload.hpp>
 #include <troupe/task.hpp>
 
@@ -31,29 +33,17 @@ class shared_event {
     std::list<oneshot<bool>> waiters;
   };
 
-  /// Lists a waiter for as long as it waits, so that cancelled requests leave nothing behind.
-  class registration {
-   public:
-    registration(state& event, const oneshot<bool>& waiter) : event_(event) {
-      const std::lock_guard lock(event_.mutex);
-      if (event_.is_set) waiter.set(true);
-      position_ = event_.waiters.insert(event_.waiters.end(), waiter);
-    }
-    registration(const registration&) = delete;
-    registration& operator=(const registration&) = delete;
-    ~registration() {
-      const std::lock_guard lock(event_.mutex);
-      event_.waiters.erase(position_);
-    }
-
-   private:
-    state& event_;
-    std::list<oneshot<bool>>::iterator position_;
-  };
-
   static task<> wait_for(std::shared_ptr<state> event) {
     const oneshot<bool> was_set;
-    const registration listed(*event, was_set);
+    std::unique_lock lock(event->mutex);
+    if (event->is_set) was_set.set(true);
+    const auto position = event->waiters.insert(event->waiters.end(), was_set);
+    lock.unlock();
+    // A cancelled request must leave nothing behind.
+    const auto removal = kj::defer([&] {
+      const std::lock_guard relocked(event->mutex);
+      event->waiters.erase(position);
+    });
     (void)co_await was_set;
   }
 

@@ -160,7 +160,7 @@ class raw_link {
   raw_link(const cluster& target, const std::string& name)
       : identity_(principal_from_short_name("lab", name)),
         peer_(target.server.address(),
-              security::read_credentials_file(target.pki.issue(target.root, identity_)).value()) {
+              security::read_credentials({target.pki.issue(target.root, identity_)}).value()) {
     const auto id = identity_.kind == "node" ? node_id_of("lab", identity_.name)
                                              : wire::observer_id_of("lab", identity_.name, &identity_);
     peer_.handshake({.cluster = "lab", .from = {id, {1}}, .name = identity_.name});
@@ -181,7 +181,7 @@ class raw_link {
       auto message = peer_.receive_message();
       REQUIRE(message);
       if (message->kind() == wire::frame_kind::reply)
-        replies_.emplace(wire::read_reply(*message)->attempt.value, std::move(message));
+        replies_.emplace(wire::read_reply(*message).value().attempt.value, std::move(message));
     }
     return wire::read_reply(*replies_.at(attempt)).value();
   }

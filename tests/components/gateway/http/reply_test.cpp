@@ -38,7 +38,7 @@ TEST_CASE("a call error is valid JSON whatever bytes its message contains") {
   failure.target = "shop.Cart.get";
   failure.attempts.push_back(
       {.node = "cart-1", .elapsed = std::chrono::milliseconds(2), .outcome = "failed"});
-  const auto response = gateway::error_reply(failure, std::nullopt);
+  const auto response = gateway::error_reply({failure, {}});
   CHECK(response.status == 409);
   CHECK(response.body.find(R"("mayHaveExecuted":true)") != std::string::npos);
   CHECK(response.body.starts_with(R"({"code":"aborted","message":"the cart \"a\"\n is )"

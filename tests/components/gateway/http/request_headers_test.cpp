@@ -37,42 +37,42 @@ TEST_CASE("a call takes its timeout, trace and metadata from headers") {
 }
 
 TEST_CASE("a timeout is accepted only in the syntax of its header") {
-  CHECK(parse({{"grpc-timeout", "1500u"}})->timeout == 1500us);
-  CHECK(parse({{"grpc-timeout", "2M"}})->timeout == 2min);
-  CHECK(parse({{"grpc-timeout", "99999999H"}})->timeout == 24h * 365);
+  CHECK(parse({{"grpc-timeout", "1500u"}}).value().timeout == 1500us);
+  CHECK(parse({{"grpc-timeout", "2M"}}).value().timeout == 2min);
+  CHECK(parse({{"grpc-timeout", "99999999H"}}).value().timeout == 24h * 365);
   for (const char* timeout : {"5", "S", "-1S", "1s", "1.5S", "123456789n"})
     CHECK_FALSE(parse({{"grpc-timeout", timeout}}));
   for (const char* timeout : {"0", "-1", "5s", "1e3", "99999999999"})
     CHECK_FALSE(parse({{"connect-timeout-ms", timeout}}));
-  CHECK_FALSE(parse({{"connect-timeout-ms", ""}})->timeout);
+  CHECK_FALSE(parse({{"connect-timeout-ms", ""}}).value().timeout);
 }
 
 TEST_CASE("gRPC metadata reaches a handler only if it is listed, and never includes credentials") {
   const std::vector<std::pair<std::string, std::string>> sent = {
       {"tenant", "a"},          {"role", "b"},         {"authorization", "c"}, {"cookie", "d"},
       {"x-forwarded-for", "e"}, {"grpc-encoding", "f"}};
-  CHECK(parse(sent)->metadata.empty());
-  CHECK(parse(sent, plain_metadata::accepted)->metadata == metadata_list{{"tenant", "a"}});
-  CHECK(parse(sent, plain_metadata::accepted, "*")->metadata ==
+  CHECK(parse(sent).value().metadata.empty());
+  CHECK(parse(sent, plain_metadata::accepted).value().metadata == metadata_list{{"tenant", "a"}});
+  CHECK(parse(sent, plain_metadata::accepted, "*").value().metadata ==
         metadata_list{{"tenant", "a"}, {"role", "b"}});
-  CHECK(parse({{"id-bin", "AP8"}}, plain_metadata::accepted, "*")->metadata.at(0).second ==
+  CHECK(parse({{"id-bin", "AP8"}}, plain_metadata::accepted, "*").value().metadata.at(0).second ==
         std::string("\0\xff", 2));
   CHECK_FALSE(parse({{"troupe-meta-role", "b"}}, plain_metadata::accepted));
 }
 
 TEST_CASE("a credential becomes metadata only if it is named exactly, and then in every protocol") {
   for (const auto plain : {plain_metadata::accepted, plain_metadata::ignored}) {
-    CHECK(parse({{"authorization", "a"}}, plain, "Authorization")->metadata ==
+    CHECK(parse({{"authorization", "a"}}, plain, "Authorization").value().metadata ==
           metadata_list{{"authorization", "a"}});
-    CHECK(parse({{"authorization", "a"}}, plain, "auth*")->metadata.empty());
+    CHECK(parse({{"authorization", "a"}}, plain, "auth*").value().metadata.empty());
     CHECK_FALSE(parse({{"troupe-meta-authorization", "a"}}, plain, "*"));
   }
-  CHECK(parse({{"baggage", "a=1"}}, plain_metadata::accepted, "baggage")->metadata.size() == 1);
+  CHECK(parse({{"baggage", "a=1"}}, plain_metadata::accepted, "baggage").value().metadata.size() == 1);
 }
 
 TEST_CASE("repeated metadata keeps its order, and commas cannot multiply its size") {
   const auto parse_all = [](const metadata_list& sent) { return parse(sent, plain_metadata::accepted, "*"); };
-  CHECK(parse_all({{"a", "1,2"}, {"b-bin", "YQ==, Yg"}, {"a", "3"}, {"b-bin", ""}})->metadata ==
+  CHECK(parse_all({{"a", "1,2"}, {"b-bin", "YQ==, Yg"}, {"a", "3"}, {"b-bin", ""}}).value().metadata ==
         metadata_list{{"a", "1,2"}, {"b-bin", "a"}, {"b-bin", "b"}, {"a", "3"}, {"b-bin", ""}});
   CHECK_FALSE(parse_all({{"b-bin", "YQ,!"}}));
   CHECK_FALSE(parse_all({{std::string(10'000, 'b') + "-bin", std::string(10'000, ',')}}));

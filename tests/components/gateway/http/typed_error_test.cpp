@@ -9,7 +9,7 @@
 
 #include "core/api/booking.hpp"
 #include "core/api/lab.hpp"
-#include "gateway/http/reply.hpp"
+#include "reflection/error_json.hpp"
 #include "support/raw_http.hpp"
 
 using namespace troupe;
@@ -59,7 +59,7 @@ TEST_CASE("a JSON error omits details that are undeclared or do not match their 
     failure.details = details;
     const auto typed_error =
         reflection::details_to_json(details, capnp::Schema::from<booking::zero_copy::Desk::BookResults>());
-    const auto body = gateway::error_reply(failure, typed_error).body;
+    const auto body = reflection::call_error_json(failure, typed_error);
     return body.find("waitSeconds") != std::string::npos;
   };
   CHECK(has_typed_detail(booking::Error{}));

@@ -38,9 +38,9 @@ std::string random_error(const reflection::method_view& method, random_source& r
   failure.attempts.resize(random.below(2));
   failure.hint = "try again";
   if (!method.error_type) return gateway::error_reply(failure).body;
-  const reflection::json_details details{reflection::path_of(*method.error_type),
-                                         random_json(*method.error_type, random)};
-  return gateway::error_reply(failure, details).body;
+  const protobuf::error_message typed_error{reflection::path_of(*method.error_type), "",
+                                            random_json(*method.error_type, random)};
+  return gateway::error_reply({failure, {typed_error}}).body;
 }
 
 /// Appends one of each kind of response that the method can have.

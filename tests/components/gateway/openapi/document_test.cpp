@@ -57,6 +57,17 @@ TEST_CASE("wrappers and maps have no components, and an optional field can be nu
     CHECK_FALSE(types.contains(name));
 }
 
+TEST_CASE("the fields that every response has are required, unless requests use their struct too") {
+  const auto service = openapi::expose(random_schema::compile_service(
+      R"(@0xd5c0f3a1b2e49786; struct Shared { id @0 :UInt8; }
+         struct Page { total @0 :UInt32; title @1 :Text; first @2 :Shared; union { a @3 :Bool; b @4 :Bool; } }
+         interface Service { get @0 () -> Page; put @1 (items :List(Shared)) -> (); })",
+      "a.B"));
+  const auto types = openapi::generate({service}).at("components").at("schemas");
+  CHECK(types.at("Page").at("required").dump() == R"(["total"])");
+  CHECK_FALSE(types.at("Shared").contains("required"));
+}
+
 TEST_CASE("services share a component only if they have the same version of its type") {
   const auto document =
       openapi::generate({order_service("a.Old", "id @0 :Text;"), order_service("a.Same", "id @0 :Text;"),

@@ -1,6 +1,7 @@
 # The library and the test program both import shared/common.proto and Timestamp.
 add_library(troupe_test_legacy_proto STATIC)
 target_link_libraries(troupe_test_legacy_proto PUBLIC troupe_static_troupe)
+set(_TROUPE_IDL_USES_PRECOMPILED OFF)
 troupe_add_idl(troupe_test_legacy_proto protos/legacy.proto IMPORT_DIRS protos)
 
 troupe_add_test(protobuf

@@ -99,7 +99,8 @@ TEST_CASE("malformed input is rejected") {
       echo_service("numbers @0 :List(Int32); reals @1 :List(Float32); inner @2 :Fields; none @3 :Void;");
   for (const auto& message :
        {"\x00\x01"s, "\x08"s, "\x0a\x05\x01"s, "\x0a\x01\x80"s, "\x12\x03..."s, "\x1a\x01\x08"s,
-        "\x22\x01\x08"s, "\x7b"s, "\x7c"s, "\x0f"s, "\x7a\x80\x80\x80\x80\x10"s})
+        "\x22\x01\x08"s, "\x7b"s, "\x7c"s, "\x0f"s, "\x7a\x80\x80\x80\x80\x10"s,
+        "\xf8\x80\x80\x80\x80\x00\x01"s, "\x7a\x80\x80\x80\x80\x80\x00"s})
     CHECK(contains(service.decode(message), "is truncated or is not in protobuf's wire format"));
 }
 

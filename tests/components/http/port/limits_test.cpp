@@ -34,7 +34,7 @@ struct connection_table_fixture {
   }
   connection_id connect_busy(int host) {
     const auto id = connect(host).accepted.value_or(0);
-    table.begin_request(id);
+    table.record_use(id, true, now);
     return id;
   }
 
@@ -108,7 +108,7 @@ TEST_CASE_FIXTURE(
     "connections that never sent a request are evicted first and then idle ones before busy ones") {
   connect_busy(1);
   const auto idle = connect_busy(1);
-  table.end_request(idle, now);
+  table.record_use(idle, false, now);
   connect_busy(1);
   const auto unused = connect(2).accepted.value_or(0);
   CHECK(table.unused_connections(now).empty());
@@ -159,8 +159,10 @@ TEST_CASE_FIXTURE(accounts_fixture, "unauthenticated requests share small limits
 
 TEST_CASE_FIXTURE(accounts_fixture, "unused accounts are removed, and those in use are kept") {
   const auto busy = user("ann");
-  for (int i = 0; i < 10'000; ++i) user(std::to_string(i));
-  CHECK(limits.account_count() < 2000);
+  std::vector<std::weak_ptr<client_account>> unused;
+  for (int i = 0; i < 10'000; ++i) unused.emplace_back(user(std::to_string(i)));
+  std::erase_if(unused, [](const auto& account) { return account.expired(); });
+  CHECK(unused.size() < 2000);
   CHECK(user("ann") == busy);
 }
 
