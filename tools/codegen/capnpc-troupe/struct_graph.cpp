@@ -42,4 +42,25 @@ bool struct_graph::reaches(capnp::Type from, std::uint64_t to, edges kind) {
   return std::ranges::any_of(named_by(from, kind), [&](std::uint64_t id) { return reaches(id, to, kind); });
 }
 
+bool struct_graph::expands_forever(std::uint64_t id) const {
+  constexpr std::size_t max_type_parts = 100;  // For example, "Box(Box(Text))" has three.
+  std::vector<capnp::StructSchema> seen, pending{loader_->get(id).asStruct()};
+  while (!pending.empty()) {
+    const auto type = pending.back();
+    pending.pop_back();
+    if (!type.getProto().getIsGeneric() || std::find(seen.begin(), seen.end(), type) != seen.end()) continue;
+    seen.push_back(type);
+    std::vector<capnp::Type> parts{type};
+    for (std::size_t i = 0; i < parts.size(); ++i) {
+      if (parts.size() > max_type_parts) return true;
+      if (const auto part = innermost_type(parts[i]); part.isStruct())
+        std::ranges::copy(names_->arguments_of(part.asStruct()), std::back_inserter(parts));
+    }
+    for (const auto field : type.getFields())
+      if (const auto used = innermost_type(field.getType()); used.isStruct())
+        pending.push_back(used.asStruct());
+  }
+  return false;
+}
+
 }  // namespace troupe::capnpc

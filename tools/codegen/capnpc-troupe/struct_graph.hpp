@@ -31,6 +31,8 @@ class struct_graph {
   /// Returns true if `from` is `to`, or uses it directly or indirectly.
   bool reaches(std::uint64_t from, std::uint64_t to, edges kind);
   bool reaches(capnp::Type from, std::uint64_t to, edges kind);
+  /// Returns true if `id` is a generic struct whose fields lead to ever larger generic arguments.
+  bool expands_forever(std::uint64_t id) const;
 
  private:
   const capnp::SchemaLoader* loader_;

@@ -141,6 +141,10 @@ void value_reader::add_enum(std::uint64_t id) {
 void value_reader::add_struct(std::uint64_t id) {
   const auto type = loader_.get(id).asStruct();
   if (names_.file_of(id) != file_id_ || wire::wrapped_value(type) || !visited_.insert(id).second) return;
+  if (graph_.expands_forever(id))
+    report_(id, "",
+            "its generic arguments grow with each level of recursion, which a C++ value type cannot "
+            "represent; recurse with the same arguments, or add $Troupe.zeroCopyOnly to the file");
   for (const auto kind : {edges::all, edges::in_place})
     for (const auto used : graph_.reachable_from(id, kind))
       if (!graph_.reaches(used, id, kind)) add_struct(used);
