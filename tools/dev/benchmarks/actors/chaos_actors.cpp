@@ -140,7 +140,7 @@ enum class fault : std::uint8_t { killed, frozen, drained, partitioned };
 std::function<void()> inject_fault(fault fault_kind, const local::node_status& victim,
                                    local::local_cluster& cluster,
                                    const load_balancing::network_namespace& network) {
-  const auto port = parse_endpoint(victim.address)->port;
+  const auto port = parse_endpoint(victim.address).value().port;
   if (fault_kind == fault::partitioned)
     return value_or_throw(network.block_port(port)),
            [&network, port] { value_or_throw(network.restore(port)); };

@@ -41,7 +41,7 @@ class connection_storm final : net::connection::owner {
       : keys_(security::read_keyring_file(target.keyring()).value()),
         credentials_(target.certificate().empty()
                          ? std::nullopt
-                         : std::optional(security::read_credentials_file(target.certificate()).value())),
+                         : std::optional(security::read_credentials({target.certificate()}).value())),
         tls_(keys_, credentials_),
         connector_(
             runtime_.loop(), {},

@@ -135,7 +135,7 @@ class fault_injector {
   }
 
   std::uint16_t port_of(const std::string& node_name) const {
-    return parse_endpoint(cluster_.find(node_name)->address)->port;
+    return parse_endpoint(cluster_.find(node_name).value().address).value().port;
   }
 
   result<void> restart(const std::string& node_name) {

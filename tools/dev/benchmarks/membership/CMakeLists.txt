@@ -1,7 +1,4 @@
-# Membership convergence and overhead of 64 Troupe nodes, compared with 64 Serf agents.
+# The node program that bench_membership.py runs.
 troupe_add_tool(bench_membership_node SOURCES bench_membership_node.cpp LINKS troupe_static_troupe)
-troupe_add_tool(bench_membership
-  SOURCES bench_membership.cpp fleet.cpp network.cpp
-  LINKS troupe_base troupe_net troupe_actors CLI11::CLI11)
-add_dependencies(bench_membership bench_membership_node)
-add_dependencies(benchmarks bench_membership)
+troupe_add_idl(bench_membership_node "${PROJECT_SOURCE_DIR}/examples/hello/hello.capnp")
+add_dependencies(benchmarks bench_membership_node)
