@@ -3,6 +3,7 @@ troupe_add_test(codegen
   SOURCES capnpc_troupe_test.cpp generated_code_test.cpp
   LINKS troupe_static_troupe
   SECONDS 120 SUITES slow)
+set(_TROUPE_IDL_USES_PRECOMPILED OFF)
 troupe_add_idl(troupe_test_codegen data/everything.capnp data/lib/base.capnp data/streams.capnp)
 add_dependencies(troupe_test_codegen capnpc-troupe)
 target_compile_definitions(troupe_test_codegen PRIVATE

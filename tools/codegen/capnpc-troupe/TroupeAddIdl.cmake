@@ -113,7 +113,11 @@ function(_troupe_idl_add_unit target file content)
   file(GENERATE OUTPUT "${file}" CONTENT "${content}")
   # Do not apply the user's warning flags, precompiled headers or unity builds to generated code.
   set_source_files_properties("${file}" TARGET_DIRECTORY ${target} PROPERTIES
-    GENERATED ON COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
+    GENERATED ON COMPILE_OPTIONS -w SKIP_UNITY_BUILD_INCLUSION ON)
+  # Troupe's own tests and examples set this variable if no name in their schemas is a macro.
+  if(NOT _TROUPE_IDL_USES_PRECOMPILED)
+    set_source_files_properties("${file}" TARGET_DIRECTORY ${target} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+  endif()
   target_sources(${target} PRIVATE "${file}")
 endfunction()
 
