@@ -32,7 +32,7 @@ forbid_skips() {
   local excused=none
   unshare --map-root-user --net --pid --mount --fork true ||
     excused+='|docs:.*|pods_.*|partition|.*_namespaces|node_4_loops'
-  command -v micromamba >/dev/null || excused+='|docs:guides/grpc.md|.*_grpcurl|.*_opentelemetry|monitoring_4_loops'
+  command -v micromamba >/dev/null || excused+='|docs:guides/grpc.md|helm_chart|.*_grpcurl|.*_opentelemetry|monitoring_4_loops'
   sed -nE 's/^\s+[0-9]+ - (.*) \(Skipped\)$/\1/p' "$@" | grep -vxE "$excused" || return 0
   echo "These tests were skipped, although CI installs what they need. For the reason, run: tools/test -V -R NAME"
   return 1

@@ -2,6 +2,8 @@
 # `tools/test -R router`.
 find_package(doctest REQUIRED)
 include(support/TroupeTests.cmake)
+# Generated code compiles faster with a precompiled header. The tests of the generators compile it as users do.
+set(_TROUPE_IDL_USES_PRECOMPILED ON)
 
 # add_tests(<name> DIRECTORIES <directory>... NEEDS <component>...)
 #
@@ -42,5 +44,5 @@ add_tests(end_to_end
   DIRECTORIES
     tools tools/attach tools/dev/checks tools/dev/checks/layering tools/dev/setup guides examples compatibility
     end_to_end/cluster end_to_end/partition end_to_end/pods end_to_end/package end_to_end/documentation end_to_end/page
-    end_to_end/interop reported
+    end_to_end/interop end_to_end/kubernetes reported
   NEEDS dashboard sqlite postgres testing caf)

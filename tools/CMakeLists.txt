@@ -38,5 +38,5 @@ if(CMAKE_UNITY_BUILD AND TARGET local_cluster)
     LINKS troupe_static_troupe CLI11::CLI11 nlohmann_json::nlohmann_json)
   troupe_optimize_lightly(troupe_tool_headers)
   troupe_use_precompiled(troupe_tool_headers local_cluster troupe_load troupe_traffic idl_check troupe_cli
-    troupe_command troupe-gateway troupe-idl troupe-store troupe-demo)
+    troupe_command troupe-gateway troupe-idl troupe-store troupe-demo troupe_attach)
 endif()

@@ -23,7 +23,8 @@ jobs:
     container:
       image: debian:12
       # The tests create namespaces, mounts and chroots. They also leave orphans for an init process to reap.
-      options: --privileged --init
+      # A kubelet needs cgroup controllers, which the container's own cgroup cannot pass on.
+      options: --privileged --init --cgroupns=${{ inputs.name == 'kubernetes' && 'host' || 'private' }}
     env:
       CCACHE_DIR: /var/cache/ccache
       CCACHE_MAXSIZE: 1G
@@ -58,6 +59,7 @@ jobs:
           path: |
             build/ci/*.log
             build/fuzz/findings
+            build/kubernetes/logs
             build/packages/*.deb
             build/release/soak-*
           retention-days: 14

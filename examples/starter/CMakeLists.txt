@@ -11,6 +11,8 @@ troupe_add_idl(api greeter.capnp)
 add_executable(greeter greeter.cpp)
 # troupe::monitoring serves /metrics, /live and /ready.
 target_link_libraries(greeter PRIVATE api troupe::troupe troupe::monitoring)
+# The Dockerfile puts the installed programs into the image.
+install(TARGETS greeter)
 
 add_executable(greet greet.cpp)
 target_link_libraries(greet PRIVATE api troupe::troupe)

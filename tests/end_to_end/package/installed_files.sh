@@ -7,6 +7,7 @@ PATH=$1/bin:$PATH
 cd "$1/share"
 
 for program in gateway idl store; do test -x "$1/bin/troupe-$program"; done
+test -f troupe/helm/Chart.yaml
 . bash-completion/completions/troupe
 COMP_LINE='troupe dra --reason' COMP_POINT=10 _troupe
 [ "${COMPREPLY[*]}" = drain ]

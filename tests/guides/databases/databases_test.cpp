@@ -106,7 +106,7 @@ struct server_fixture {
   }
 
   scratch_directory directory;
-  int port = local::find_free_ports(1)->front();
+  int port = local::find_free_ports(1).value().front();
   std::optional<local::process_id> process;
   troupe::node node{troupe::node_options{.log = {.level = "off"}}};
 };

@@ -125,9 +125,9 @@ TEST_CASE("a cluster is secure unless its file sets insecure") {
                   "[cluster]\nname = 'c'\n" + cluster_keys + "[[node]]\nname = 'a'\nrun = '/bin/sh'\n");
     return read_cluster_file(scratch.path());
   };
-  CHECK_FALSE(read_with("")->insecure);
-  CHECK_FALSE(read_with("insecure = false\n")->insecure);
-  CHECK(read_with("insecure = true\n")->insecure);
+  CHECK_FALSE(read_with("").value().insecure);
+  CHECK_FALSE(read_with("insecure = false\n").value().insecure);
+  CHECK(read_with("insecure = true\n").value().insecure);
   CHECK(read_with("insecure = 'yes'\n")
             .error()
             .message.find("line 3, column 12: insecure must be true or false") != std::string::npos);

@@ -110,8 +110,8 @@ TEST_CASE("a cluster that is opened a second time shares its state with the firs
   REQUIRE_FALSE(second_kill);
   CHECK(second_kill.error().code == troupe::code::failed_precondition);
   REQUIRE(fixture.cluster->restart("one-1"));
-  CHECK(reopened->find("one-1")->state == process_state::running);
-  CHECK(reopened->find("one-1")->address == fixture.nodes[0].address);
+  CHECK(reopened->find("one-1").value().state == process_state::running);
+  CHECK(reopened->find("one-1").value().address == fixture.nodes[0].address);
 }
 
 TEST_CASE("a cluster cannot start in the directory of a running cluster") {
@@ -128,7 +128,7 @@ TEST_CASE("replicas can be added and removed") {
   REQUIRE(added);
   CHECK(*added == "one-4");
   CHECK(eventually([&] {
-    return contents_of(fixture.cluster->find("one-4")->log).find("--shard 4/4") != std::string::npos;
+    return contents_of(fixture.cluster->find("one-4").value().log).find("--shard 4/4") != std::string::npos;
   }));
   REQUIRE(fixture.cluster->remove("one-4"));
   CHECK_FALSE(fixture.cluster->find("one-4"));
@@ -141,7 +141,7 @@ TEST_CASE("replicas can be added and removed") {
 TEST_CASE("a paused replica is listed last and still shuts down gracefully") {
   three_replica_fixture fixture;
   REQUIRE(fixture.cluster->pause("one-1"));
-  CHECK(eventually([&] { return fixture.cluster->find("one-1")->state == process_state::paused; }));
+  CHECK(eventually([&] { return fixture.cluster->find("one-1").value().state == process_state::paused; }));
   CHECK(fixture.cluster->addresses() ==
         std::vector{fixture.nodes[1].address, fixture.nodes[2].address, fixture.nodes[0].address});
   const auto force_killed = fixture.cluster->down(10s);
@@ -283,7 +283,7 @@ TEST_CASE("the cluster state survives a save and a load") {
 
   state.cluster = "\xff";
   CHECK(save_state(scratch.path(), state).error().code == troupe::code::invalid_argument);
-  CHECK(load_state(scratch.path())->cluster == "shop");
+  CHECK(load_state(scratch.path()).value().cluster == "shop");
 }
 
 TEST_CASE("the state file is private and is rejected if another user owns it") {

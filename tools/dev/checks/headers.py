@@ -17,7 +17,7 @@ OPTIONS = ["-fsyntax-only", "-w", "-x", "c++-header"]
 ERROR = re.compile(r"^([^:\n]+):(\d+):\d+: (?:fatal )?error: (.*)$", re.MULTILINE)
 # These files need an optional package, or are built outside this project.
 OPTIONAL = re.compile(r"tools/dev/benchmarks/(echo/)?grpc_"
-                      r"|tests/end_to_end/package/(outside|embedded)/|examples/starter/")
+                      r"|tests/end_to_end/(package/(outside|embedded)|kubernetes)/|examples/starter/")
 
 
 class header_checker:

@@ -134,11 +134,12 @@ unpack_package() {
   ) || [ -d "$directory" ] || fail_to_install "Could not download and unpack $1; the messages are above."
 }
 
-# Puts the program on the PATH. Does nothing if it cannot be installed, so the caller must check for it.
+# Puts the program on the PATH. Does nothing if it cannot be installed, so the caller must check for it. If the
+# package has another name than the program, pass it as the second argument.
 use_conda_program() {
   local prefix=$troupe_root/build/$1
   command -v micromamba >/dev/null || return 0
-  [ -x "$prefix/bin/$1" ] || micromamba create -y -p "$prefix" -c conda-forge "$1" >&2 || return 0
+  [ -x "$prefix/bin/$1" ] || micromamba create -y -p "$prefix" -c conda-forge "${2:-$1}" >&2 || return 0
   PATH=$PATH:$prefix/bin
 }
 

@@ -1,4 +1,4 @@
-# Files installed with the troupe command: man pages, shell completions and a systemd unit.
+# Files installed with the troupe command: man pages, shell completions, a systemd unit and the Helm chart.
 
 if(NOT TROUPE_INSTALL)
   return()
@@ -22,6 +22,7 @@ install(FILES "${output_dir}/troupe" DESTINATION "${CMAKE_INSTALL_DATADIR}/bash-
 install(FILES "${output_dir}/_troupe" DESTINATION "${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions")
 install(FILES "${output_dir}/troupe.fish" DESTINATION "${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d")
 install(FILES troupe-node@.service DESTINATION lib/systemd/system)
+install(DIRECTORY "${PROJECT_SOURCE_DIR}/tools/helm" DESTINATION "${CMAKE_INSTALL_DATADIR}/troupe")
 # The HTML site is installed only if tools/dev/packaging/build_site has built it.
 install(DIRECTORY "${PROJECT_SOURCE_DIR}/build/site/" DESTINATION "${CMAKE_INSTALL_DOCDIR}/html"
   OPTIONAL COMPONENT documentation)

@@ -1,30 +1,28 @@
-"""Tests examples/kubernetes by emulating a kubelet."""
+"""Runs the arguments and probes of the Helm chart's pods, by emulating a kubelet.
 
-import json
+Unlike cluster_test.py, this is quick enough for every change. It also covers stale DNS records, IPv6, and a cluster
+that does not tell pods their zone.
+"""
+
 import os
 import re
 import subprocess
-import time
-from pathlib import Path
 
-import yaml
-
+import chart
 import pod_network
 from pod_network import GATEWAY_PORT, SCRATCH, TIMEOUT, Pod, dns, wait_until
 
 pod_network.enter()
-example_dir = Path(os.environ["TROUPE_SOURCE_DIR"], "examples/kubernetes")
-objects = {item["kind"]: item for item in yaml.safe_load_all((example_dir / "greeter.yaml").read_text())}
-template = objects["StatefulSet"]["spec"]["template"]
-container = template["spec"]["containers"][0]
-seeds = objects["Service"]["metadata"]["name"]
-[entry_point] = json.loads(re.search(r"^ENTRYPOINT (.*)", (example_dir / "Dockerfile").read_text(), re.M).group(1))
-key = subprocess.check_output(["troupe", "keyring", "new"], text=True).strip()
-# The Secret's volume. This test runs as the owner of the file, so it needs no group.
-[volume], [mount] = template["spec"]["volumes"], container["volumeMounts"]
-assert volume["name"] == mount["name"] and template["spec"]["securityContext"]["fsGroup"]
-(SCRATCH / "key").write_text(key + "\n")
-(SCRATCH / "key").chmod(volume["secret"]["defaultMode"] & ~0o040)
+objects = chart.render()
+template = objects["Deployment/demo-greeter"]["spec"]["template"]
+[container] = template["spec"]["containers"]
+seeds = "demo-seeds"
+# SCRATCH stands in for /etc/troupe, where the pods mount their volumes.
+for volume in "secrets", "policies":
+    (SCRATCH / volume).mkdir()
+subprocess.check_call(["troupe", "keyring", "new", SCRATCH / "secrets/keyring"])
+for name, text in objects["ConfigMap/demo-policies"]["data"].items():
+    (SCRATCH / "policies" / name).write_text(text)
 
 
 class Replica(Pod):
@@ -34,15 +32,17 @@ class Replica(Pod):
         fields = {"metadata.name": name, "status.podIP": self.address}
         for variable in container["env"]:
             if "value" in variable:
-                self.env[variable["name"]] = variable["value"].replace(mount["mountPath"], str(SCRATCH))
+                self.env[variable["name"]] = self.expand(variable["value"])
             else:
-                self.env[variable["name"]] = fields[variable["valueFrom"]["fieldRef"]["fieldPath"]]
-        args = [re.sub(r"\$\((\w+)\)", lambda name: self.env[name.group(1)], arg) for arg in container["args"]]
-        self.start(["hello_" + entry_point, *args, "--allow-faults=true"], self.env)
+                self.env[variable["name"]] = fields.get(variable["valueFrom"]["fieldRef"]["fieldPath"], "")
+        self.start(["hello_greeter", *map(self.expand, container["args"]), "--allow-faults=true"], self.env)
         self.wait_for_probe("startupProbe")
         dns.addresses.append(self.address)  # The DNS record appears only after the pod has started.
         self.wait_for_probe("readinessProbe")
         self.wait_for_probe("livenessProbe")
+
+    def expand(self, text):
+        return re.sub(r"\$\((\w+)\)", lambda name: self.env[name[1]], text).replace("/etc/troupe", str(SCRATCH))
 
     def wait_for_probe(self, probe):
         wait_until(lambda: self.request(**container[probe]["httpGet"])[0] == 200, f"{self.name} passes its {probe}")
@@ -51,20 +51,17 @@ class Replica(Pod):
         return subprocess.Popen(["troupe", "--address", f"{seeds}:7000", *args], env=self.env)
 
     def delete(self):
-        start = time.monotonic()
-        subprocess.check_call([*self.nsenter, *container["lifecycle"]["preStop"]["exec"]["command"]], env=self.env)
         self.process.terminate()
         self.process.wait(template["spec"]["terminationGracePeriodSeconds"])
-        print(f"{self.name} drained in {time.monotonic() - start:.2f} s")
         self.power_off()
 
 
-budget_selector = objects["PodDisruptionBudget"]["spec"]["selector"]["matchLabels"]
-for selector in objects["Service"]["spec"]["selector"], budget_selector:
+budget_selector = objects["PodDisruptionBudget/demo-greeter"]["spec"]["selector"]["matchLabels"]
+for selector in objects[f"Service/{seeds}"]["spec"]["selector"], budget_selector:
     assert selector.items() <= template["metadata"]["labels"].items(), f"{selector} selects no pod"
 
-pods = [Replica(f"greeter-{n}") for n in range(objects["StatefulSet"]["spec"]["replicas"])]
-# In a rolling update, each pod comes back at a new address while DNS still lists the old one.
+pods = [Replica(f"greeter-{n}") for n in range(3)]
+# Each pod comes back at a new address while DNS still lists the old one.
 for n, old in reversed(list(enumerate(pods))):
     old.delete()
     pods[n] = Replica(old.name)
