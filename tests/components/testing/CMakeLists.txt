@@ -3,7 +3,6 @@ troupe_add_idl(troupe_tested_shop "${PROJECT_SOURCE_DIR}/examples/shop/shop.capn
 target_include_directories(troupe_tested_shop PUBLIC "${PROJECT_SOURCE_DIR}/examples")
 target_link_libraries(troupe_tested_shop PUBLIC troupe_test_schemas troupe_static_testing)
 troupe_skip_optimization(troupe_tested_shop)
-troupe_use_precompiled(troupe_component_test_headers troupe_tested_shop)
 
 troupe_add_test(testing
   SOURCES

@@ -31,5 +31,4 @@ troupe_add_tool(troupe_scripted_server SOURCES scripted_server.cpp LINKS idl_che
 troupe_add_tool(troupe_greeter_with_gateway SOURCES ../../../examples/hello/greeter.cpp LINKS troupe_static_gateway)
 troupe_add_idl(troupe_greeter_with_gateway ../../../examples/hello/hello.capnp)
 troupe_skip_optimization(troupe_scripted_server troupe_greeter_with_gateway)
-troupe_use_precompiled(troupe_component_test_headers troupe_scripted_server troupe_greeter_with_gateway)
 add_dependencies(troupe_test_cluster troupe_scripted_server troupe_greeter_with_gateway)
