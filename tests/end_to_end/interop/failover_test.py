@@ -2,6 +2,7 @@
 
 import signal
 import threading
+import time
 import unittest
 
 import harness
@@ -92,6 +93,21 @@ class Failover(unittest.TestCase):
         print(f"{sum(caller.number for caller in callers)} calls, of which the gateway retried {retried}; "
               f"{sum(reader.number for reader in readers)} items")
         self.assertGreater(retried, 0)
+
+    def test_the_first_call_of_a_gateway_waits_for_the_schema_of_a_paused_replica(self):
+        cluster = harness.Cluster()
+        replica = cluster.start_replica()
+        # A check of /ready/SERVICE would fetch the schema. The long interval keeps the replica alive.
+        gateway = cluster.start_node("gateway", "troupe", "gateway", "--gateway.listen", "127.0.0.1:0",
+                                     "--gateway.tokens", cluster.directory / "tokens",
+                                     "--membership.probe_interval", "10s")
+        gateway.read_address()
+        harness.wait_until(lambda: cluster.is_ok(f"http://{gateway.address}/ready"), "the gateway has joined")
+        replica.process.send_signal(signal.SIGSTOP)
+        call = connect(gateway.address).Echo.future(rpc.EchoRequest(text="first"), **CALL)
+        time.sleep(1.5)
+        replica.process.send_signal(signal.SIGCONT)
+        self.assertEqual(call.result().text, "first")
 
     def test_draining_a_gateway_moves_its_clients_to_another_without_a_failed_call(self):
         cluster = harness.Cluster()

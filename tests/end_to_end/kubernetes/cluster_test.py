@@ -19,7 +19,8 @@ TEST_DIR = Path(__file__).parent
 CERTIFICATE = Path(tempfile.gettempdir(), "gateway.crt")
 SERVICES = ["greeter", "shop", "counter", "relay"]
 # An excuse covers the calls in flight, but no lasting outage. In one, each client would fail ten times per second.
-MAX_EXCUSED = {Excuse.NOT_IDEMPOTENT: 12, Excuse.STREAM_ENDED: 12, Excuse.CONNECTION_LOST: 100}
+# A dead gateway also gets new connections until kube-proxy removes it, and gRPC clients then back off for a second.
+MAX_EXCUSED = {Excuse.NOT_IDEMPOTENT: 12, Excuse.STREAM_ENDED: 12, Excuse.CONNECTION_LOST: 300}
 
 
 def run(command):
