@@ -21,9 +21,6 @@ namespace {
 
 constexpr duration describe_timeout = 1s;
 constexpr duration describe_retry_delay = 250ms;
-/// How long calls wait for a version if there is no earlier schema to fall back on. A replica that does not
-/// respond usually recovers or is declared dead within this time.
-constexpr duration first_fetch_timeout = 10s;
 /// A node that is joining may not know all services yet. For this long after startup, a lookup that finds no
 /// replica is retried.
 constexpr duration startup_grace_period = 2s;
@@ -153,19 +150,17 @@ task<> schema_cache::refresh(std::string service, std::shared_ptr<pending_refres
   if (replicas) {
     if (versions_.empty()) tasks_.spawn(watch_membership());
     auto& known = versions_[service].by_digest;
-    for (const auto& [digest, nodes] : *replicas) {
-      auto& target = known[digest];
-      if (target &&
-          (target->is_fetching || target->schema || target->schema.error().code != code::unavailable))
-        continue;
-      tasks_.spawn(fetch(service, digest, target = std::make_shared<version>()));
-    }
+    const auto must_fetch = [](const std::shared_ptr<version>& target) {
+      return !target ||
+             (!target->is_fetching && !target->schema && target->schema.error().code == code::unavailable);
+    };
+    for (const auto& [digest, nodes] : *replicas)
+      if (auto& target = known[digest]; must_fetch(target))
+        tasks_.spawn(fetch(service, digest, target = std::make_shared<version>()));
     for (const auto& announced : *replicas) co_await known[announced.first]->was_tried.wait();
     // A version whose last replica has gone in the meantime must not fail the calls to the other versions.
-    for (const auto& [digest, tried] : known)
-      if (replicas->size() > 1 && !tried->is_fetching && !tried->schema &&
-          tried->schema.error().code == code::unavailable)
-        replicas->erase(digest);
+    const auto has_gone = [&](const auto& announced) { return must_fetch(known[announced.first]); };
+    if (std::ranges::any_of(*replicas, has_gone)) co_return tasks_.spawn(refresh(service, pending));
     pending->outcome = merge_versions(service, *replicas);
   } else {
     pending->outcome = replicas.error();
@@ -204,7 +199,6 @@ task<result<schema_cache::replicas_by_digest>> schema_cache::find_replicas(std::
 
 task<> schema_cache::fetch(std::string service, std::uint64_t digest, std::shared_ptr<version> target) {
   constexpr std::size_t max_awaited_attempts = 3;
-  const auto deadline = runtime::now() + first_fetch_timeout;
   for (std::size_t attempt = 0;; ++attempt) {
     const auto replicas = co_await find_replicas(service);
     if (!replicas || !replicas->contains(digest)) break;
@@ -213,7 +207,8 @@ task<> schema_cache::fetch(std::string service, std::uint64_t digest, std::share
                                            nodes[attempt % nodes.size()]);
     if (target->schema || target->schema.error().code != code::unavailable) break;
     if (attempt + 1 < std::min(nodes.size(), max_awaited_attempts)) continue;
-    if (versions_[service].merged || runtime::now() >= deadline) target->was_tried.set();
+    // Without an earlier schema to fall back on, calls also wait while the same replica is asked again.
+    if (versions_[service].merged || attempt + 1 >= max_awaited_attempts) target->was_tried.set();
     co_await sleep(describe_retry_delay);
   }
   ++fetch_count_;
