@@ -366,18 +366,17 @@ class Schemas(unittest.TestCase):
         self.assert_fields_keep_their_place()
         tag = self.fleet.channel.unary_unary("/notes.Notes/Tag", Note.SerializeToString, Note.FromString)
         wait_until(lambda: tag.future(Note(), **CALL).code() == grpc.StatusCode.OK, "the gateway knows the new method")
+        wait_until(lambda: tag(Note(), **CALL).server == replacement.name, "the upgraded server serves the new method")
 
-        def replacement_serves(method):  # One call at a time would stay with the replicas that have not restarted.
-            calls = [method.future(Note(), **CALL) for _ in range(16)]
-            return replacement.name in {call.result().server for call in calls}
-
-        wait_until(lambda: replacement_serves(tag), "the upgraded server serves the new method")
-        for version in ("v1", "v2"):  # a rollback, and then a schema that the node has had before
-            replacement.process.kill()
-            replacement.process.wait()
-            replacement = self.fleet.start_server(version, upgraded.address)
-            wait_until(lambda: replacement_serves(self.fleet.notes.Echo), f"{version} serves")
-        wait_until(lambda: replacement_serves(tag), "the new method is back")
+    def test_a_node_serves_a_schema_again_after_a_rollback(self):
+        [server] = self.fleet.start_replicas(1)
+        tag = self.fleet.channel.unary_unary("/notes.Notes/Tag", Note.SerializeToString, Note.FromString)
+        for version, method in ("v2", tag), ("v1", self.fleet.notes.Echo), ("v2", tag):
+            server.process.kill()
+            server.process.wait()
+            server = self.fleet.start_server(version, server.address)
+            wait_until(lambda: method.future(Note(), **CALL).code() == grpc.StatusCode.OK, f"{version} serves")
+            self.assertEqual(method(Note(), **CALL).server, server.name)
 
     def test_replicas_without_a_common_history_share_the_calls_and_lose_no_field(self):
         subprocess.run(["troupe", "idl", "import", PROTOS / "v2/notes.proto", "-I", PROTOS / "v2", "--out",
