@@ -13,7 +13,8 @@
 
 namespace troupe::gateway::overload_test {
 
-/// While `is_slow` is set, the event loop is always busy, and polls its sockets only every 150 ms.
+/// While `is_slow` is set, the event loop is always busy, and polls its sockets only every 225 ms. A
+/// client that replies to it at once then waits well beyond the 100 ms that a strict queue allows.
 class loop_hog final : public lab::AideService {
  public:
   explicit loop_hog(const std::atomic<bool>* is_slow) : is_slow_(*is_slow) {}
@@ -28,7 +29,7 @@ class loop_hog final : public lab::AideService {
 
  private:
   static void occupy(const std::atomic<bool>& is_slow) {
-    std::this_thread::sleep_for(50ms);
+    std::this_thread::sleep_for(75ms);
     if (is_slow) net::event_loop::current()->post([&is_slow] { occupy(is_slow); });
   }
 
@@ -47,12 +48,11 @@ TEST_CASE("a gateway that makes calls time out sheds and counts them, and then r
   server.host<loop_hog>({.runs_on = placement::per_loop}, &is_slow);
   server.mark_ready();
   const auto address = *server.gateway_address();
-  raw_http::http2_client multiplexed(address);
-  const auto count_refused_streams = [&] {
+  const raw_http::http2_client::header_map headers{{"content-type", "application/json"},
+                                                   {"connect-timeout-ms", "2000"}};
+  const auto count_refused_streams = [&](raw_http::http2_client& multiplexed) {
     std::vector<raw_http::http2_client::stream*> calls;
-    for (int i = 0; i < 50; ++i)
-      calls.push_back(&multiplexed.start(
-          "/lab.Bench/echo", {{"content-type", "application/json"}, {"connect-timeout-ms", "2000"}}));
+    for (int i = 0; i < 50; ++i) calls.push_back(&multiplexed.start("/lab.Bench/echo", headers));
     for (auto* const call : calls) multiplexed.send(*call, "{}", true);
     return std::ranges::count_if(
         calls, [&](auto* call) { return !multiplexed.wait(*call).headers.contains(":status"); });
@@ -66,15 +66,25 @@ TEST_CASE("a gateway that makes calls time out sheds and counts them, and then r
     }
     return head.starts_with("HTTP/1.1 429") && head.find("connection: close") != std::string::npos;
   };
-  REQUIRE(count_refused_streams() == 0);
+  // Returns the number of HTTP versions in which calls are shed. Shedding closes connections, so each attempt
+  // opens new ones.
+  const auto count_shedding_versions = [&] {
+    raw_http::http2_client multiplexed(address);
+    multiplexed.call("/lab.Bench/echo", "{}", headers);
+    const bool is_shed = is_hasty_call_shed();
+    return int{is_shed} + int{count_refused_streams(multiplexed) > 0};
+  };
+  const auto are_both_counted = [&] {
+    const auto metrics = raw_http::get(*server.metrics_address(), "/metrics").body;
+    return metrics.find(R"(code="RESOURCE_EXHAUSTED",reason="overloaded")") != std::string::npos &&
+           metrics.find(R"(status="0",code="UNAVAILABLE",reason="overloaded")") != std::string::npos;
+  };
+  REQUIRE(count_shedding_versions() == 0);
 
   is_slow = true;
-  CHECK(lab::eventually([&] { return is_hasty_call_shed() && count_refused_streams() > 0; }));
+  CHECK(lab::eventually([&] { return count_shedding_versions() == 2 && are_both_counted(); }, 60s));
   is_slow = false;
-  const auto metrics = raw_http::get(*server.metrics_address(), "/metrics").body;
-  CHECK(metrics.find(R"(code="RESOURCE_EXHAUSTED",reason="overloaded")") != std::string::npos);
-  CHECK(metrics.find(R"(status="0",code="UNAVAILABLE",reason="overloaded")") != std::string::npos);
-  CHECK(lab::eventually([&] { return !is_hasty_call_shed() && count_refused_streams() == 0; }));
+  CHECK(lab::eventually([&] { return count_shedding_versions() == 0; }));
 }
 
 }  // namespace troupe::gateway::overload_test
