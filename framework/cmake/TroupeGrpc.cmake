@@ -1,13 +1,13 @@
 # Finds gRPC C++, and sets TROUPE_GRPC if it is installed. The framework does not use it: only the
 # interoperability tests and the benchmarks do. Not installed.
 
-find_package(PkgConfig QUIET)
-if(PkgConfig_FOUND)
-  pkg_check_modules(GRPC QUIET IMPORTED_TARGET grpc++ protobuf)
-endif()
 find_program(PROTOC_EXECUTABLE protoc)
 find_program(GRPC_CPP_PLUGIN_EXECUTABLE grpc_cpp_plugin)
-if(GRPC_FOUND AND PROTOC_EXECUTABLE AND GRPC_CPP_PLUGIN_EXECUTABLE)
+# gRPC's CMake package fails if the plugin is missing. pkg-config needs a minute for the dependencies on Abseil.
+if(PROTOC_EXECUTABLE AND GRPC_CPP_PLUGIN_EXECUTABLE AND Protobuf_FOUND)
+  find_package(gRPC CONFIG QUIET)
+endif()
+if(gRPC_FOUND)
   set(TROUPE_GRPC ON)
 else()
   message(STATUS "Skipping the tests and benchmarks that use gRPC C++: it is not installed "
@@ -33,5 +33,5 @@ function(troupe_add_grpc name schema)
   add_library(${name} STATIC ${sources})
   set_target_properties(${name} PROPERTIES UNITY_BUILD ON)
   target_include_directories(${name} SYSTEM PUBLIC "${generated}")
-  target_link_libraries(${name} PUBLIC PkgConfig::GRPC)
+  target_link_libraries(${name} PUBLIC gRPC::grpc++ protobuf::libprotobuf)
 endfunction()
