@@ -64,15 +64,17 @@ Turns a map of environment variables into list items.
 
 {{/*
 Turns a map of options into list items with flags. A list repeats its flag, and an empty one clears the default.
+A value that may be empty is a separate item, because a flag must not end with "=". Not every pod has a zone label.
 */}}
 {{- define "troupe.flags" -}}
 {{- range $name, $value := . }}
 {{- range kindIs "slice" $value | ternary $value (list $value) | default (list "") }}
-{{- if eq (toString .) "" }}
+{{- $text := kindIs "string" . | ternary . (toJson .) }}
+{{- if or (eq $text "") (eq $name "zone") }}
 - "--{{ $name }}"
-- ""
+- {{ quote $text }}
 {{- else }}
-- {{ printf "--%s=%s" $name (kindIs "string" . | ternary . (toJson .)) | quote }}
+- {{ printf "--%s=%s" $name $text | quote }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -56,14 +56,15 @@ std::string file_error(const std::string& text) {
 
 TEST_CASE("a flag with an empty value does not take the next flag as its value") {
   const auto parsed =
-      parse_arguments({"--state-directory", "", "--zone=", "--name=ann"}, {.zone = "from-code"});
+      parse_arguments({"--state-directory", "", "--zone", "", "--name=ann"}, {.zone = "from-code"});
   REQUIRE(parsed);
   CHECK(parsed->options.name == "ann");
   CHECK(parsed->options.zone.empty());
 }
 
 TEST_CASE("a flag whose variable is unset does not silently disable its option") {
-  for (const char* flag : {"--allow=", "--keyring=", "--gateway.client-ca=", "--config=", "--join="}) {
+  for (const char* flag :
+       {"--allow=", "--keyring=", "--gateway.client-ca=", "--config=", "--join=", "--zone="}) {
     const auto parsed = parse_arguments({flag, "--name=ann"});
     REQUIRE_FALSE(parsed);
     CHECK(parsed.error().message.find("requires a value") != std::string::npos);
