@@ -12,6 +12,7 @@
 // window by that distance. Here a window keeps its size.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 namespace troupe::balancing {
@@ -27,19 +28,29 @@ struct router_position {
 /// replicas, which is sorted by hash.
 class aperture {
  public:
-  /// Chooses the replicas that the router at `place` uses, as a contiguous range (window) of the ring of all
-  /// replicas. The window has `target_size` replicas, or more if some replica would otherwise be in no
-  /// router's window. It covers all replicas if `target_size` is 0 or at least `replicas`.
+  /// Chooses the window of the router at `place`. It has `target_size` replicas, or more if some replica
+  /// would otherwise be in no window. It covers all replicas if `target_size` is 0 or at least `replicas`.
   ///
   /// Each replica is in routers * size / replicas windows, rounded up or down. Adding or removing a replica
   /// changes at most two other replicas in a window, at its ends. Adding or removing a router shifts each
   /// window by at most replicas / routers positions.
-  aperture(std::uint32_t replicas, router_position place, std::uint32_t target_size);
+  aperture(std::uint32_t replicas, router_position place, std::uint32_t target_size)
+      : replicas_(replicas),
+        first_(static_cast<std::uint32_t>(std::uint64_t{place.rank} * replicas / place.routers)),
+        size_(replicas) {
+    if (target_size == 0) return;
+    const auto router_spacing =
+        static_cast<std::uint32_t>((std::uint64_t{replicas} + place.routers - 1) / place.routers);
+    size_ = std::min(replicas, std::max(target_size, router_spacing));
+  }
 
   std::uint32_t size() const { return size_; }
   /// Returns true if the replica at `position` on the ring of all replicas is in the subset (window) that
   /// this router uses. REQUIRES: `position` is less than the number of replicas.
-  bool includes(std::uint32_t position) const;
+  bool includes(std::uint32_t position) const {
+    const std::uint32_t offset = position >= first_ ? position - first_ : position + (replicas_ - first_);
+    return offset < size_;
+  }
 
  private:
   std::uint32_t replicas_;

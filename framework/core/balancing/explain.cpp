@@ -1,5 +1,4 @@
-#include "balancing/explain.hpp"
-
+// The data for `troupe explain`: the terms of each replica's score, and the reason if a replica is excluded.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -7,6 +6,7 @@
 #include <troupe/balancing/policy.hpp>
 
 #include "balancing/cost_model.hpp"
+#include "balancing/replica_set.hpp"
 #include "balancing/score.hpp"
 
 namespace troupe::balancing {
@@ -48,32 +48,33 @@ std::string exclusion_reason_of(const replica_table& table, replica_index i,
 
 }  // namespace
 
-std::vector<candidate> explain(const options& settings, const replica_table& table, service_stats stats,
-                               const traffic_share& shares, std::uint32_t group, time_point now) {
+std::vector<candidate> replica_set::explain(std::uint32_t group, time_point now) const {
+  service_stats stats = stats_;  // a copy, because bringing the statistics up to date can end ejections
   const method_stats& method = stats.prepare_pick(group, now);
-  const replica_estimates estimates(settings, table, stats, method);
-  const double now_seconds = estimates.baseline().now_seconds;
-  const double total_picks = shares.total_recent_picks(now_seconds);
+  const replica_estimates view(*settings_, table_, stats, method);
+  const double now_seconds = view.baseline().now_seconds;
+  double total_picks = 0;
+  for (replica_index i = 0; i < table_.size(); ++i) total_picks += shares_.recent_picks(i, now_seconds);
   const auto metrics = stats.metrics().explain(now_seconds);
   std::vector<candidate> entries;
-  for (replica_index i = 0; i < table.size(); ++i) {
-    if (table.has_flag(i, health_flag::absent)) continue;
-    if (!table.has_flag(i, health_flag::unresponsive)) stats.outliers(group).expire_ejection(i, now);
-    const score_inputs inputs = estimates.inputs(i, estimates.forecast_of(i));
+  for (replica_index i = 0; i < table_.size(); ++i) {
+    if (has_flag(i, health_flag::absent)) continue;
+    if (!has_flag(i, health_flag::unresponsive)) stats.outliers(group).expire_ejection(i, now);
+    const score_inputs inputs = view.inputs(i, view.forecast_of(i));
     const outlier_detector& detector = method.outliers();
     candidate entry;
-    entry.node = table.info(i).node;
-    entry.name = table.info(i).name;
-    entry.address = table.info(i).address;
-    entry.terms = describe_terms(settings.weight, terms_of(inputs), built_in_term_count);
+    entry.node = info(i).node;
+    entry.name = info(i).name;
+    entry.address = info(i).address;
+    entry.terms = describe_terms(settings_->weight, balancing::terms_of(inputs), built_in_term_count);
     entry.terms.insert(entry.terms.end(), metrics[i].begin(), metrics[i].end());
-    entry.inputs = term_inputs_of(estimates, i, inputs);
+    entry.inputs = term_inputs_of(view, i, inputs);
     for (const auto& part : entry.terms) entry.score += part.weight * part.value;
     entry.in_flight = stats.for_replica(i).local_in_flight;
-    entry.recent_picks = shares.recent_picks(i, now_seconds);
+    entry.recent_picks = shares_.recent_picks(i, now_seconds);
     entry.share = total_picks > 0 ? entry.recent_picks / total_picks : 0;
     if (detector.state_of(i) == health::ejected) entry.ejected_until = detector.ejected_until(i);
-    entry.exclusion_reason = exclusion_reason_of(table, i, detector);
+    entry.exclusion_reason = exclusion_reason_of(table_, i, detector);
     entries.push_back(std::move(entry));
   }
   std::stable_sort(entries.begin(), entries.end(),

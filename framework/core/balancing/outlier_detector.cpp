@@ -149,9 +149,8 @@ bool outlier_detector::is_outlier(std::size_t index, time_point now) {
   double sum = 0;
   double sum_of_squares = 0;
   double peer_count = 0;
-  for (std::size_t i = 0; i < entries_.size(); ++i) {
-    entry& peer = entries_[i];
-    if (i == index || !peer.present) continue;
+  for (entry& peer : entries_) {
+    if (&peer == &replica || !peer.present) continue;
     peer.outcomes.rotate(now);
     if (peer.outcomes.requests() < settings_->success_rate_request_volume) continue;
     const double rate = peer.outcomes.success_rate();

@@ -57,15 +57,13 @@ class outlier_detector {
   /// one would not help, because the cause is the overall load, the machine or this node.
   void on_latency(std::size_t index, bool is_slow, time_point now);
   /// Records an attempt that neither succeeded nor failed, for example because a hedged attempt responded
-  /// first or the replica was overloaded. If the attempt was the one call that tests whether an ejected
-  /// replica has recovered (the trial call), the replica is ejected again.
+  /// first or the replica was overloaded. If it was the trial call, the replica is ejected again.
   void on_inconclusive(std::size_t index, time_point started, time_point now);
   /// Records an attempt that ended for a reason that concerns only its caller. If it was the trial call, the
   /// next call becomes the trial call instead.
   void repeat_trial(std::size_t index, time_point started);
 
-  /// If the replica's ejection time is over, changes its state from `ejected` to `probing`, in which one test
-  /// call decides whether it returns to service.
+  /// If the replica's ejection time is over, changes its state from `ejected` to `probing`.
   void expire_ejection(std::size_t index, time_point now);
 
   /// Returns true if the replica must not be picked.
@@ -90,7 +88,6 @@ class outlier_detector {
   /// the replicas are ejected, or have yet to pass the test call that ends an ejection.
   bool is_in_panic_mode() const { return 2 * unhealthy_count_ > present_count_; }
 
-  /// Returns the total number of ejections so far.
   std::uint64_t ejection_count() const { return ejection_count_; }
 
   /// Returns a counter that increases with every state change, that is, whenever the result of `is_excluded`

@@ -49,17 +49,13 @@ class dynamic_score final : public built_in<policy_kind::dynamic_score> {
 
 /// Consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam, 2018): picks the replica that
 /// ranks highest for the call's affinity key (see replica_table.hpp), among those within the load bound.
-/// Falls back to `dynamic_score` if the call has no key, or if all replicas exceed the bound. O(replicas).
+/// Picks the lowest score if the call has no key, or if all replicas exceed the bound. O(replicas).
 class consistent_hash final : public built_in<policy_kind::consistent_hash> {
  public:
   pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override {
-    if (!args.key) return fallback_.pick(replicas, args, random);
-    const auto owner = replicas.owner(*args.key, replicas.hard_load_bound());
-    return owner ? pick_result{*owner} : fallback_.pick(replicas, args, random);
+    const auto owner = args.key ? replicas.owner(*args.key, replicas.hard_load_bound()) : std::nullopt;
+    return owner ? pick_result{*owner} : replicas.pick_lowest(random);
   }
-
- private:
-  dynamic_score fallback_;
 };
 
 /// Returns the candidate with the lowest `cost_of(replica)`, which must be positive. Costs within a factor of

@@ -1,6 +1,7 @@
 #include "balancing/probing.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::balancing {
 
@@ -27,9 +28,8 @@ void probing::on_redirect() { tokens_ -= 1 + settings_->probes_per_call; }
 
 bool probing::can_redirect() const { return settings_->probes_per_call > 0 && tokens_ > -max_tokens; }
 
-// Returns a random replica to ask for its current load, or nullopt if no such probe is due. Probing the
-// replica with the oldest load report or the second-best score performed no better, and would overlook other
-// replicas whose load has just changed.
+// Probing the replica with the oldest load report or the second-best score performed no better than a random
+// choice, and would overlook other replicas whose load has just changed.
 std::optional<replica_index> probing::pick_target(std::span<const replica_index> candidates,
                                                   random_source& random) {
   if (tokens_ < 1 && tokens_since_probe_ < max_tokens_without_probe) return std::nullopt;
@@ -45,10 +45,6 @@ bool probing::try_start_probe(replica_index replica, time_point now) {
   return true;
 }
 
-bool probing::finish_probe(replica_index replica) {
-  if (sent_at_[replica] == never) return false;
-  sent_at_[replica] = never;
-  return true;
-}
+bool probing::finish_probe(replica_index replica) { return std::exchange(sent_at_[replica], never) != never; }
 
 }  // namespace troupe::balancing

@@ -15,7 +15,7 @@ inline constexpr std::size_t distance_count = 4;
 enum class health_flag : std::uint8_t {
   unreachable = 1,        // there is no connection, or it cannot accept more calls
   absent = 2,             // no replica currently has this index
-  draining = 4,           // shutting down; picked only if no other replica is left
+  draining = 4,           // shutting down or not ready; picked only if no other replica is left
   unresponsive = 8,       // a keepalive ping got no response
   suspected = 16,         // the node is suspected of having failed; adds a score penalty
   outside_aperture = 32,  // not among the replicas that this router connects to; for diagnostics

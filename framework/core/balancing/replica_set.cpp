@@ -6,7 +6,6 @@
 #include <troupe/balancing/policy.hpp>
 
 #include "balancing/cost_model.hpp"
-#include "balancing/explain.hpp"
 #include "balancing/redirect_threshold.hpp"
 #include "balancing/stats/pick_baseline.hpp"
 
@@ -44,7 +43,8 @@ void replica_set::remove(replica_index replica) {
 
 void replica_set::set_flag(replica_index replica, health_flag flag, bool value) {
   if (!table_.set_flag(replica, flag, value)) return;
-  if (flag == health_flag::unresponsive && !value) stats_.clear_outcomes(replica);
+  if (!value && (flag == health_flag::unresponsive || flag == health_flag::draining))
+    stats_.clear_outcomes(replica);
   if (flag == health_flag::no_load_probes) probing_.reset(replica);
   if (flag != health_flag::outside_aperture && flag != health_flag::no_load_probes) invalidate_candidates();
 }
@@ -223,10 +223,6 @@ std::string_view replica_set::ejection_reason(replica_index replica, time_point 
       return detector.ejection_reason(replica);
   }
   return {};
-}
-
-std::vector<candidate> replica_set::explain(std::uint32_t group, time_point now) const {
-  return balancing::explain(*settings_, table_, stats_, shares_, group, now);
 }
 
 }  // namespace troupe::balancing

@@ -15,9 +15,7 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <optional>
-#include <span>
 #include <string_view>
 #include <vector>
 
@@ -75,7 +73,7 @@ class replica_set {
   void on_attempt_end(replica_index replica, std::uint32_t generation, const attempt_result& attempt,
                       time_point now);
   /// Records how the stream of an attempt with the outcome `opened` has ended: in success, error or failure,
-  /// or `lost` if its end says nothing about the replica.
+  /// or `lost` if its end reveals nothing about the replica.
   /// REQUIRES: the replica is present.
   void on_stream_end(replica_index replica, const attempt_result& attempt, time_point now);
   /// Records a broken connection as one failure, regardless of how many attempts were lost with it.
@@ -127,8 +125,7 @@ class replica_set {
   /// `nullopt` if there are no replicas.
   std::optional<replica_index> owner_of(std::uint64_t key) const { return table_.owner_of(key); }
 
-  /// Returns the load and latency estimates of all replicas as of the last `pick` for `group`, the index
-  /// under which a method's statistics are kept (see `group_of`).
+  /// Returns the load and latency estimates of all replicas as of the last `pick` for the method `group`.
   /// REQUIRES: `pick` has been called for `group`.
   replica_estimates estimates(std::uint32_t group) const {
     return {*settings_, table_, stats_, stats_.for_group(group)};
@@ -141,7 +138,11 @@ class replica_set {
   /// selects the RPC method whose statistics are used. REQUIRES: `pick` has been called for `group`.
   duration queue_time(replica_index replica, std::uint32_t group) const;
   /// Returns the total number of replica ejections, summed over all methods.
-  std::uint64_t ejection_count() const { return stats_.ejection_count(); }
+  std::uint64_t ejection_count() const {
+    std::uint64_t sum = 0;
+    for (const auto group : stats_.groups()) sum += stats_.for_group(group).outliers().ejection_count();
+    return sum;
+  }
   /// Returns the reason why the replica is ejected for any method or is unresponsive, or an empty string if
   /// it is neither.
   std::string_view ejection_reason(replica_index replica, time_point now) const;

@@ -43,9 +43,7 @@ bool replica_table::set_flag(replica_index replica, health_flag flag, bool value
   const auto bit = static_cast<std::uint8_t>(flag);
   std::uint8_t& flags = slots_[replica].flags;
   const auto new_flags = static_cast<std::uint8_t>(value ? flags | bit : flags & ~bit);
-  if (new_flags == flags) return false;
-  flags = new_flags;
-  return true;
+  return std::exchange(flags, new_flags) != new_flags;
 }
 
 }  // namespace troupe::balancing

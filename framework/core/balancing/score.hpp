@@ -61,12 +61,9 @@ using term_values = std::array<double, score_term_count>;
 /// network latency that all replicas share, and adds a constant floor so that tiny differences do not matter.
 /// All values are in seconds.
 struct cost_scale {
-  /// The median, over all replicas, of the expected time until a call succeeds.
-  double median;
-  /// The lower quartile of the replicas' network latencies.
-  double base_latency;
-  /// `options::cost_floor`.
-  double floor;
+  double median;        // of the replicas' costs
+  double base_latency;  // the lower quartile of the replicas' network latencies
+  double floor;         // `options::cost_floor`
 
   double adjusted(double cost) const { return std::max(cost - base_latency, 0.) + floor; }
   /// Returns `cost` as a multiple of the median cost, after applying `adjusted()` to both.

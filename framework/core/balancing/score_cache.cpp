@@ -10,13 +10,6 @@
 
 namespace troupe::balancing {
 
-namespace {
-
-constexpr double max_rescores_per_pick = 64;  // limits the work of a pick that follows a long pause
-constexpr double max_idle_seconds = 1;        // after this long without a pick, the cache is rebuilt
-
-}  // namespace
-
 void score_cache::invalidate(replica_index replica, change changed) {
   if (!is_built_ || !contains(replica)) return;
   change& pending = changes_[positions_[replica]];
@@ -35,11 +28,13 @@ void score_cache::rescore(std::uint32_t position, const replica_estimates& estim
 }
 
 bool score_cache::is_valid(double now_seconds, std::uint64_t ejection_version, time_point now) const {
+  constexpr double max_idle_seconds = 1;  // after this long without a pick, the cache is rebuilt
   return is_built_ && now_seconds - refreshed_at_ <= max_idle_seconds && now < ejections_.next_expiry &&
          ejection_version == ejections_.version;
 }
 
 void score_cache::refresh(const replica_estimates& estimates) {
+  constexpr double max_rescores_per_pick = 64;  // limits the work of a pick that follows a long pause
   const double elapsed = estimates.baseline().now_seconds - refreshed_at_;
   TROUPE_INVARIANT(elapsed >= 0);  // the router's clock is monotonic
   refreshed_at_ = estimates.baseline().now_seconds;

@@ -1,11 +1,10 @@
-// Tests for `explain`, which reports the score and state of each replica.
-#include "balancing/explain.hpp"
-
+// Tests for `replica_set::explain`, which reports the score and state of each replica.
 #include <string>
 #include <vector>
 
 #include <doctest/doctest.h>
 
+#include "balancing/replica_set.hpp"
 #include "balancing/score.hpp"
 
 using namespace troupe;
@@ -16,25 +15,23 @@ namespace {
 struct explain_fixture {
   explicit explain_fixture(std::uint64_t count) {
     for (std::uint64_t i = 0; i < count; ++i) {
-      const auto added = table.add({.node = {100 + i},
-                                    .name = "pay-" + std::to_string(i),
-                                    .address = "127.0.0.1:" + std::to_string(i)});
-      stats.add(added);
-      shares.reset(added);
-      table.set_flag(added, health_flag::unreachable, false);
+      const auto added = replicas.add({.node = {100 + i},
+                                       .name = "pay-" + std::to_string(i),
+                                       .address = "127.0.0.1:" + std::to_string(i)});
+      replicas.set_flag(added, health_flag::unreachable, false);
     }
   }
   void complete_call(replica_index i, outcome call_outcome) {
-    stats.on_attempt_start({.replica = i, .group = 0}, now);
-    stats.on_attempt_end(i, {.started = now, .outcome = call_outcome}, now);
+    replicas.on_attempt_start({.replica = i, .group = 0}, now);
+    replicas.on_attempt_end(i, replicas.generation_of(i), {.started = now, .outcome = call_outcome}, now);
   }
   void eject(replica_index i) {
     for (int n = 0; n < 5; ++n) complete_call(i, outcome::failure);
   }
-  std::vector<candidate> explain_all() const { return explain(settings, table, stats, shares, 0, now); }
+  std::vector<candidate> explain_all() const { return replicas.explain(0, now); }
   candidate entry_for(replica_index i) const {
     for (const auto& entry : explain_all())
-      if (entry.node == table.info(i).node) return entry;
+      if (entry.node == replicas.info(i).node) return entry;
     FAIL("the explanation has no entry for this replica");
     return {};
   }
@@ -42,17 +39,14 @@ struct explain_fixture {
 
   time_point now{1000s};
   options settings;
-  replica_table table;
-  service_stats stats{settings, 1, now};
-  traffic_share shares;
+  replica_set replicas{settings, 1, now};
 };
 
 }  // namespace
 
 TEST_CASE("the explanation lists each replica by name and omits removed replicas") {
   explain_fixture fixture(3);
-  fixture.table.remove(1);
-  fixture.stats.remove(1);
+  fixture.replicas.remove(1);
   const auto entries = fixture.explain_all();
   REQUIRE(entries.size() == 2);
   CHECK(fixture.entry_for(2).name == "pay-2");
@@ -63,7 +57,7 @@ TEST_CASE("the explanation lists each replica by name and omits removed replicas
 TEST_CASE("the explanation has the inputs from which each term follows") {
   explain_fixture fixture(3);
   fixture.complete_call(1, outcome::failure);
-  fixture.stats.on_attempt_start({.replica = 1, .group = 0}, fixture.now);
+  fixture.replicas.on_attempt_start({.replica = 1, .group = 0}, fixture.now);
   const auto entry = fixture.entry_for(1);
   const auto value_of = [&](score_term term) { return entry.terms[static_cast<std::size_t>(term)].value; };
   CHECK(entry.inputs.load >= 1);
@@ -77,11 +71,11 @@ TEST_CASE("the explanation has the inputs from which each term follows") {
 
 TEST_CASE("an excluded replica has an exclusion reason and an eligible one has none") {
   explain_fixture fixture(5);
-  fixture.table.set_flag(1, health_flag::unreachable, true);
-  fixture.table.set_flag(2, health_flag::unreachable, true);
-  fixture.table.set_flag(2, health_flag::outside_aperture, true);
-  fixture.table.set_flag(3, health_flag::unresponsive, true);
-  fixture.table.set_flag(4, health_flag::draining, true);
+  fixture.replicas.set_flag(1, health_flag::unreachable, true);
+  fixture.replicas.set_flag(2, health_flag::unreachable, true);
+  fixture.replicas.set_flag(2, health_flag::outside_aperture, true);
+  fixture.replicas.set_flag(3, health_flag::unresponsive, true);
+  fixture.replicas.set_flag(4, health_flag::draining, true);
   CHECK(fixture.exclusion_reason(0).empty());
   CHECK(fixture.exclusion_reason(1).find("unreachable") == 0);
   CHECK(fixture.exclusion_reason(2).find("outside") == 0);
@@ -99,7 +93,7 @@ TEST_CASE("the explanation shows the cause and end time of an ejection without c
   fixture.now = fixture.entry_for(2).ejected_until;
   CHECK(fixture.exclusion_reason(2).find("probing: ") == 0);
   CHECK(fixture.entry_for(2).ejected_until == time_point{});
-  CHECK(fixture.stats.for_group(0).outliers().state_of(2) == health::ejected);
+  CHECK(fixture.replicas.estimates(0).is_ejected(2));
 }
 
 TEST_CASE("the explanation marks an ejection as ignored if too few replicas would remain") {
@@ -107,10 +101,7 @@ TEST_CASE("the explanation marks an ejection as ignored if too few replicas woul
   for (replica_index i = 0; i < 3; ++i) fixture.complete_call(i, outcome::success);
   fixture.eject(2);
   CHECK(fixture.exclusion_reason(2).find("ignored") == std::string::npos);
-  for (const replica_index removed : {0u, 1u}) {
-    fixture.table.remove(removed);
-    fixture.stats.remove(removed);
-  }
+  for (const replica_index removed : {0u, 1u}) fixture.replicas.remove(removed);
   CHECK(fixture.exclusion_reason(2).find("ejected: ") == 0);
   CHECK(fixture.exclusion_reason(2).find("ignored") != std::string::npos);
 }
@@ -118,8 +109,8 @@ TEST_CASE("the explanation marks an ejection as ignored if too few replicas woul
 TEST_CASE("entries are sorted best first and each score is the weighted sum of its terms") {
   explain_fixture fixture(4);
   for (replica_index i = 0; i < 4; ++i) fixture.complete_call(i, outcome::success);
-  fixture.table.set_flag(0, health_flag::suspected, true);
-  fixture.table.set_flag(1, health_flag::unresponsive, true);
+  fixture.replicas.set_flag(0, health_flag::suspected, true);
+  fixture.replicas.set_flag(1, health_flag::unresponsive, true);
   const auto entries = fixture.explain_all();
   REQUIRE(entries.size() == 4);
   CHECK(entries[2].name == "pay-0");
@@ -135,9 +126,8 @@ TEST_CASE("entries are sorted best first and each score is the weighted sum of i
 TEST_CASE("each entry has the replica's calls in flight and its share of recent picks") {
   explain_fixture fixture(3);
   CHECK(fixture.entry_for(0).share == 0);
-  for (int i = 0; i < 3; ++i) fixture.stats.on_attempt_start({.replica = 1, .group = 0}, fixture.now);
-  for (const replica_index picked : {0u, 1u, 1u, 1u})
-    fixture.shares.record_pick(picked, fixture.stats.seconds_at(fixture.now));
+  for (int i = 0; i < 3; ++i) fixture.replicas.on_attempt_start({.replica = 1, .group = 0}, fixture.now);
+  fixture.complete_call(0, outcome::success);
   CHECK(fixture.entry_for(1).in_flight == 3);
   CHECK(fixture.entry_for(0).in_flight == 0);
   CHECK(fixture.entry_for(1).share == doctest::Approx(.75));

@@ -168,3 +168,14 @@ TEST_CASE("ejections are ignored if more than half of the replicas are ejected")
     }
   }
 }
+
+TEST_CASE("a failing replica cannot avoid its ejection by becoming ready again and again") {
+  replica_set_fixture fixture(3);
+  fixture.warm_up();
+  for (int i = 0; i < 5; ++i) {
+    fixture.complete_call(0, 0s, outcome::failure);
+    for (const bool is_draining : {true, false})
+      fixture.replicas.set_flag(0, health_flag::draining, is_draining);
+  }
+  CHECK(fixture.count_picks(200)[0] == 0);
+}

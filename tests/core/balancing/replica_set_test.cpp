@@ -355,6 +355,21 @@ TEST_CASE("timeouts on an unresponsive connection are forgotten once it responds
   CHECK(fixture.estimates().success_rate(0) > .95);
 }
 
+TEST_CASE("a replica that rejected calls while it was not ready gets its share as soon as it is ready") {
+  for (const int rejections : {1, 4}) {
+    CAPTURE(rejections);
+    replica_set_fixture fixture(2);
+    fixture.warm_up();
+    for (int i = 0; i < rejections; ++i) fixture.complete_call(0, 0s, outcome::failure);
+    fixture.replicas.set_flag(0, health_flag::draining, false);  // An unchanged flag is no recovery.
+    CHECK(fixture.count_picks(200)[0] == 0);
+    fixture.replicas.set_flag(0, health_flag::draining, true);
+    fixture.now += 1s;
+    fixture.replicas.set_flag(0, health_flag::draining, false);
+    CHECK(fixture.count_picks(200)[0] > 70);
+  }
+}
+
 TEST_CASE("a closer replica is preferred until it is busier than the others") {
   replica_set_fixture fixture(1);
   const replica_index remote = fixture.add_replica(100, distance::remote);

@@ -368,15 +368,17 @@ class Schemas(unittest.TestCase):
         wait_until(lambda: tag.future(Note(), **CALL).code() == grpc.StatusCode.OK, "the gateway knows the new method")
         wait_until(lambda: tag(Note(), **CALL).server == replacement.name, "the upgraded server serves the new method")
 
-    def test_a_node_serves_a_schema_again_after_a_rollback(self):
-        [server] = self.fleet.start_replicas(1)
-        tag = self.fleet.channel.unary_unary("/notes.Notes/Tag", Note.SerializeToString, Note.FromString)
-        for version, method in ("v2", tag), ("v1", self.fleet.notes.Echo), ("v2", tag):
-            server.process.kill()
-            server.process.wait()
-            server = self.fleet.start_server(version, server.address)
-            wait_until(lambda: method.future(Note(), **CALL).code() == grpc.StatusCode.OK, f"{version} serves")
-            self.assertEqual(method(Note(), **CALL).server, server.name)
+        def is_reported_not_ready():
+            self.fleet.notes.Echo.future(Note(), **CALL).code()  # A rejection must not count after the restart.
+            return "draining" in self.fleet.troupe("explain", "notes.Notes", "--method", "append")
+
+        for version in ("v1", "v2"):  # a rollback, and then a schema that the node has had before
+            replacement.process.kill()
+            replacement.process.wait()
+            wait_until(is_reported_not_ready, "the gateway learns of the outage")
+            replacement = self.fleet.start_server(version, upgraded.address)
+            wait_until(lambda: self.fleet.notes.Echo(Note(), **CALL).server == replacement.name, f"{version} serves")
+        wait_until(lambda: tag(Note(), **CALL).server == replacement.name, "the new method is back")
 
     def test_replicas_without_a_common_history_share_the_calls_and_lose_no_field(self):
         subprocess.run(["troupe", "idl", "import", PROTOS / "v2/notes.proto", "-I", PROTOS / "v2", "--out",

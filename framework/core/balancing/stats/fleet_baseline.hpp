@@ -16,16 +16,15 @@
 
 namespace troupe::balancing {
 
-/// Statistics over all replicas of one service. Times are in seconds on the clock of
-/// `service_stats::seconds_at`. In member names, "local" refers to calls from this router.
+/// Times are in seconds on the clock of `service_stats::seconds_at`. "Local" calls are those of this router.
 class fleet_baseline {
  public:
   /// `settings` must outlive this object.
   explicit fleet_baseline(const options& settings) : settings_(&settings) {}
 
   /// These two functions count this router's load, summed over all replicas.
-  void on_attempt_start(double work = 1) { local_load_ += work; }
-  void on_attempt_end(double work = 1) { local_load_ -= work; }
+  void on_attempt_start(double work) { local_load_ += work; }
+  void on_attempt_end(double work) { local_load_ -= work; }
   /// Measures how often this router hears from any replica.
   void on_load_report(double now_seconds);
   /// Measures how much latencies vary. `ratio` is one request's latency divided by its replica's average.

@@ -7,10 +7,6 @@
 
 namespace troupe::balancing {
 
-namespace {
-constexpr duration half_life = 10s;
-}
-
 std::size_t latency_histogram::bucket_of(duration sample) {
   const auto value = static_cast<std::uint64_t>(std::max<duration::rep>(sample.count(), 0));
   const auto width = static_cast<unsigned>(std::bit_width(value));

@@ -28,6 +28,7 @@ class latency_histogram {
   double count() const { return total_; }
 
  private:
+  static constexpr duration half_life = 10s;
   static constexpr unsigned first_octave = 10;  // 2^10 ns = 1.02 us
   static constexpr unsigned octaves = 27;
   /// Four buckets per power of two, plus bucket 0 for all samples below 1.02 us.

@@ -23,9 +23,6 @@ constexpr std::array<double, distance_count> zone_steps{0, 1. / 3, 2. / 3, 2. / 
 
 }  // namespace
 
-method_stats::method_stats(const options& settings, std::uint64_t salt)
-    : settings_(&settings), outliers_(settings, salt) {}
-
 void method_stats::reset(replica_index replica, bool present) {
   if (replica >= counts_.size()) counts_.resize(replica + 1);
   counts_[replica] = {};

@@ -29,13 +29,13 @@ struct round_trip_times {
   duration median{0}, p95{0}, p99{0};
 };
 
-/// The load-balancing statistics of one RPC method, or of several methods that share statistics. Times of
-/// type `double` are in seconds on the clock of `service_stats::seconds_at`.
+/// Times of type `double` are in seconds on the clock of `service_stats::seconds_at`.
 class method_stats {
  public:
   /// `settings` must outlive this object. `salt` seeds the jitter of outlier ejection times, and should
   /// differ for each `method_stats` object, including those in other routers.
-  method_stats(const options& settings, std::uint64_t salt);
+  method_stats(const options& settings, std::uint64_t salt)
+      : settings_(&settings), outliers_(settings, salt) {}
 
   /// Clears the statistics of `replica`, and marks its index as unused if `present` is false. Grows the
   /// per-replica tables if the index is new.

@@ -9,13 +9,6 @@
 
 namespace troupe::balancing {
 
-namespace {
-
-constexpr double immediate_gain = .5, averaged_gain = 3;
-constexpr double averaging_seconds = 10;
-
-}  // namespace
-
 metric_terms::metric_terms(const options& settings, std::uint64_t salt)
     : configured_(&settings.metrics), threshold_(random_source(salt).uniform()) {}
 
@@ -52,6 +45,7 @@ void metric_terms::refresh(double now_seconds) {
     for (auto& state : replicas_) state.average_excess = {};
   }
   threshold_ = std::fmod(threshold_ + std::numbers::phi, 1);  // more even than random numbers
+  constexpr double averaging_seconds = 10;
   const double step =
       -std::expm1((std::exchange(refreshed_at_, now_seconds) - now_seconds) / averaging_seconds);
   for (std::size_t metric = 0; metric < weights().size(); ++metric) {
@@ -67,6 +61,7 @@ void metric_terms::refresh(double now_seconds) {
 
 metric_terms::excess metric_terms::excess_of(const replica_state& state, std::size_t metric,
                                              double now_seconds) const {
+  constexpr double immediate_gain = .5, averaged_gain = 3;
   const auto level = level_of(state, metric, now_seconds);
   if (!level) return {};
   const double mean = mean_levels_[metric], current = *level - mean, average = state.average_excess[metric];

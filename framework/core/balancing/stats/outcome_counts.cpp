@@ -16,8 +16,7 @@ constexpr double common_failure_rate = .03;
 constexpr std::uint32_t max_penalized_streak = 3;
 /// The time after which an attempt's outcome has half its original weight in a replica's success rate.
 constexpr duration success_half_life = 10s;
-/// If failures are rare, a failure steers calls away from its replica for about this long. The period doubles
-/// with each consecutive failure.
+/// The time constant with which the extra penalty decays. It doubles with each consecutive failure.
 constexpr duration failure_penalty_time = 10s;
 
 /// Returns the factor by which a count decays in `elapsed` seconds.

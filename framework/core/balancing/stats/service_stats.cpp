@@ -6,15 +6,6 @@
 
 namespace troupe::balancing {
 
-namespace {
-
-// The median statistics over all replicas are recomputed at this interval, or less often if there are
-// thousands of replicas.
-constexpr double min_refresh_seconds = .01;
-constexpr double refresh_seconds_per_replica = 1e-5;
-
-}  // namespace
-
 service_stats::service_stats(const options& settings, std::uint64_t salt, time_point now)
     : settings_(&settings),
       salt_(salt),
@@ -223,6 +214,8 @@ bool service_stats::invalidate_after_burst() {
 const method_stats& service_stats::prepare_pick(std::uint32_t group, time_point now) {
   method_stats& method = get_or_create_group(group);
   const double now_seconds = seconds_at(now);
+  // The medians are recomputed less often if there are thousands of replicas.
+  constexpr double min_refresh_seconds = .01, refresh_seconds_per_replica = 1e-5;
   const double stale_after =
       std::max(min_refresh_seconds, refresh_seconds_per_replica * static_cast<double>(size()));
   const bool is_due = method.is_refresh_due(now_seconds, stale_after);
@@ -246,12 +239,6 @@ bool service_stats::has_fresh_report(replica_index replica, time_point now) cons
   const bool is_idle = stats.other_load == 0 && fleet.median_other_load == 0;
   return stats.reported_at >= 0 && seconds_at(now) - stats.reported_at <
                                        std::max(fleet.report_fresh_time, is_idle ? idle_fresh_seconds : 0);
-}
-
-std::uint64_t service_stats::ejection_count() const {
-  std::uint64_t sum = 0;
-  for (const auto group : used_groups_) sum += for_group(group).outliers().ejection_count();
-  return sum;
 }
 
 }  // namespace troupe::balancing

@@ -46,13 +46,10 @@ class service_stats {
   void on_attempt_end(replica_index replica, const attempt_result& attempt, time_point now);
   /// Stops counting a stream as load, and records its speed and, unless it was lost, its outcome.
   void on_stream_end(replica_index replica, const attempt_result& attempt, time_point now);
-  /// Counts a success, error or failure for the replica's health. `on_attempt_end` does this itself, except
-  /// for an attempt that has opened a stream.
-  void record_outcome(replica_index replica, const attempt_result& attempt, time_point now);
   /// Records a broken connection as one failure, regardless of how many attempts were lost with it.
   void on_connection_lost(replica_index replica, time_point now);
-  /// Clears the replica's outcome counts when an unresponsive connection recovers, so that the calls that
-  /// timed out meanwhile no longer count against the replica.
+  /// Forgets the failures of a replica that responds or is ready again. Under light load, they would keep it
+  /// from getting the calls that could show its recovery.
   void clear_outcomes(replica_index replica);
   void on_load_report(replica_index replica, const rpc::load_report& load, time_point now);
 
@@ -77,21 +74,18 @@ class service_stats {
   const replica_stats& for_replica(replica_index replica) const { return replicas_[replica]; }
   /// Returns true if a probe would add little to the replica's last load report.
   bool has_fresh_report(replica_index replica, time_point now) const;
-  /// Returns the statistics of one method group, which is normally a single RPC method. REQUIRES: a replica
-  /// has been picked, or an attempt recorded, for the group.
+  /// REQUIRES: a replica has been picked, or an attempt recorded, for the method group.
   const method_stats& for_group(std::uint32_t group) const { return *methods_[group]; }
   round_trip_times round_trip(std::uint32_t group) const {
     return methods_[group] ? methods_[group]->round_trip() : round_trip_times();
   }
-  /// Returns the indices of the method groups that have been used. A method group is the unit for which
-  /// statistics are kept, and is normally a single RPC method.
+  /// Returns the indices of the method groups that have been used.
   std::span<const std::uint32_t> groups() const { return used_groups_; }
-  /// Returns the total number of times that a replica was ejected as an outlier, summed over all methods.
-  std::uint64_t ejection_count() const;
   /// Converts `now` to seconds since this object was created, which is the clock that all statistics use.
   double seconds_at(time_point now) const { return to_seconds(now - created_at_); }
 
  private:
+  void record_outcome(replica_index replica, const attempt_result& attempt, time_point now);
   void release_load(replica_stats& stats, const attempt_result& attempt);
   method_stats& get_or_create_group(std::uint32_t group) {
     return methods_[group] ? *methods_[group] : create_group(group);

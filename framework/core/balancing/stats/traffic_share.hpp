@@ -1,8 +1,6 @@
 // Tracks each replica's share of a service's picks over about the last 10 s, for `troupe explain`.
 #pragma once
 
-#include <cmath>
-#include <cstdint>
 #include <vector>
 
 #include "balancing/replica.hpp"
@@ -19,17 +17,12 @@ class traffic_share {
     counts_[replica] = {};
   }
   void record_pick(replica_index replica, double now_seconds) {
-    counts_[replica] = {decayed(counts_[replica], now_seconds) + 1, now_seconds};
+    counts_[replica] = {recent_picks(replica, now_seconds) + 1, now_seconds};
   }
   /// Returns roughly how often `replica` was picked in the last 10 s. Older picks decay exponentially.
   double recent_picks(replica_index replica, double now_seconds) const {
-    return decayed(counts_[replica], now_seconds);
-  }
-  /// Returns the sum of `recent_picks` over all replicas.
-  double total_recent_picks(double now_seconds) const {
-    double sum = 0;
-    for (const count& entry : counts_) sum += decayed(entry, now_seconds);
-    return sum;
+    constexpr double decay_seconds = 10;
+    return counts_[replica].picks * decay_after(now_seconds - counts_[replica].updated_at, decay_seconds);
   }
 
  private:
@@ -37,10 +30,6 @@ class traffic_share {
     double picks = 0;
     double updated_at = 0;
   };
-  static double decayed(const count& entry, double now_seconds) {
-    constexpr double decay_seconds = 10;
-    return entry.picks * decay_after(now_seconds - entry.updated_at, decay_seconds);
-  }
 
   std::vector<count> counts_;
 };

@@ -149,7 +149,7 @@ TEST_CASE("preparing a pick updates the time and the mean load but not the media
   fixture.record_responses(50, 10ms);
   fixture.refresh();
   const auto before = fixture.method.baseline();
-  for (int i = 0; i < 6; ++i) fixture.fleet.on_attempt_start();
+  for (int i = 0; i < 6; ++i) fixture.fleet.on_attempt_start(1);
   fixture.method.prepare_pick(fixture.now_seconds + .005, fixture.fleet, 3);
   CHECK(fixture.method.baseline().now_seconds == fixture.now_seconds + .005);
   CHECK(fixture.method.baseline().mean_load == doctest::Approx(2));
