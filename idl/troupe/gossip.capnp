@@ -258,7 +258,7 @@ struct Sync {
   members @12 :UInt32;
   # In `open`, the number of members in any state that the sender knows. The side that knows fewer sends `digests`.
   # In `list` and `changes`, the number of live members. It is 0 if the sender has not joined, has left or is isolated,
-  # in which case its list may be incomplete.
+  # in which case its list may be incomplete. A responder's `turn` also has that number, or 0 if it has not joined.
 
   sums @13 :List(UInt64);
   # The checksums of the ranges in `sumRanges`, in the same order.

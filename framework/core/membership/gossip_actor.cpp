@@ -17,6 +17,10 @@ constexpr duration lag_check_interval = std::chrono::milliseconds(500);
 /// How long to wait for a seed node's member list, which shows whether this node's name is taken. After the
 /// timeout, the node tries to join anyway.
 constexpr duration join_check_timeout = std::chrono::milliseconds(500);
+/// How long seeds that run but do not respond can keep a node from starting a cluster.
+constexpr duration slow_seed_timeout = std::chrono::seconds(15);
+/// Keeps hundreds of nodes that start at once from overloading each other with handshakes.
+constexpr std::size_t max_retried_seeds = 16;
 constexpr duration rejection_retry_interval = std::chrono::seconds(5);
 constexpr duration rejection_lifetime = 3 * rejection_retry_interval;
 
@@ -94,7 +98,10 @@ void gossip_actor::begin() {
     socket_->start();
   }
   timer_->start();
-  if (options_.role == node_role::observer) subscriber_->view().copy_value_to(options_.value);
+  if (options_.role == node_role::observer) {
+    subscriber_->view().copy_value_to(options_.value);
+    awaits_full_list_until_ = runtime::now() + slow_seed_timeout;
+  }
   if (options_.role == node_role::member)
     deadlines_.set(deadline::check_lag, runtime::now() + lag_check_interval);
   if (options_.role == node_role::member && !seeds_.empty())
@@ -201,7 +208,7 @@ void gossip_actor::flush_actions() {
   do {
     while (!actions_.empty()) perform(std::exchange(actions_, {}), now, changes);
   } while (!outbound_.set_subscriptions(subscriber_ ? subscriber_->addresses() : std::set<endpoint>()));
-  if (name_check_ == name_check::complete && !awaits_admission()) running_seed_ = {};
+  update_seed_wait(now);
   inbound_.flush(has_joined(), now);
   send_keyring_updates();
   if (!changes.empty()) callbacks_.on_members_changed(apply_filter(std::move(changes)));
@@ -233,6 +240,11 @@ void gossip_actor::on_sync_closed(std::uint64_t stream_id) {
   post([this, stream_id] { inbound_.on_closed(stream_id); });
 }
 
+void gossip_actor::on_sync_settled(const endpoint& peer, bool has_peer_joined) {
+  if (has_peer_joined) awaits_seeds_ = false;
+  if (awaits_seeds_) settled_seeds_.insert(peer);
+}
+
 void gossip_actor::on_sync_failed(const endpoint& peer, const error& reason) {
   seeds_.record_failure(peer, reason);
   if (has_joined()) return;
@@ -254,7 +266,7 @@ void gossip_actor::on_rejected(const endpoint& peer, const error& reason) {
   if (is_starting) rejecting_peers_.insert(peer);
   if (is_starting ? peak_live_count_ > rejecting_peers_.size() : swim_.members().live_count() > 1) return;
   const error rejection{code::unavailable, to_string(peer) + " does not accept this node: " + reason.message};
-  if ((rejection_ || has_joined()) && !std::exchange(has_logged_rejection_, true))
+  if ((rejection_ || may_join()) && !std::exchange(has_logged_rejection_, true))
     shared_.log->warn("{}", rejection.message);
   if (!is_starting) return;
   deadlines_.set_no_later_than(deadline::retry_rejection, runtime::now() + rejection_retry_interval);
@@ -268,11 +280,11 @@ void gossip_actor::on_member_list(const endpoint& peer, const sync_message& mess
   std::vector<member> changed;
   subscriber_->receive(peer, message, now, changed);
   report_observed(std::move(changed), now);
+  if (message.member_count > 0 && !message.more) awaits_full_list_until_ = now;
   if (options_.role == node_role::observer) return;
   // A node that is its own seed can count as joined without a sync, so it takes the value from here.
   swim_.merge_value(message.value.entries, now, actions_);
   if (!subscriber_->view().is_initialized()) return;
-  running_seed_ = peer;
   const auto& members = subscriber_->view().members();
   const auto duplicate = members.find(shared_.self.node());
   if (duplicate == members.end() || !is_live(duplicate->second.state) ||
@@ -422,17 +434,37 @@ std::vector<member> gossip_actor::apply_filter(std::vector<member> members) cons
   return members;
 }
 
-/// A node that is its own seed may start a cluster, but not while a running seed is still checking its
-/// address.
-bool gossip_actor::awaits_admission() const {
-  return swim_.members().live_count() == 1 && outbound_.awaits_sync_response(running_seed_);
+bool gossip_actor::is_unsettled(const endpoint& seed) const {
+  return seed != shared_.address && !settled_seeds_.contains(seed);
+}
+
+/// New nodes must not start a cluster next to one that is slow to accept or reject them. Unless a member of a
+/// cluster accepts them, they wait until they outnumber the seeds that may belong to one.
+void gossip_actor::update_seed_wait(time_point now) {
+  if (awaits_seeds_ && may_join()) {
+    const auto outsiders = std::ranges::count_if(seeds_.addresses(), [this](const endpoint& seed) {
+      return is_unsettled(seed) || rejecting_peers_.contains(seed);
+    });
+    if (std::cmp_less_equal(swim_.members().live_count(), outsiders + (seeds_.is_incomplete() ? 1 : 0))) {
+      deadlines_.set_no_later_than(deadline::retry_seeds, now + options_.protocol.join_retry_interval);
+      deadlines_.set_no_later_than(deadline::give_up_seeds, now + slow_seed_timeout);
+      if (!deadlines_.is_due(deadline::give_up_seeds, now)) return;
+      shared_.log->warn("starting without the seeds that have not responded; check their load and DNS names");
+    }
+    awaits_seeds_ = false;
+  }
+  deadlines_.clear(deadline::give_up_seeds);
 }
 
 /// `swim_.has_joined()` is not enough here, as it is true even before any seed node's name has resolved.
+bool gossip_actor::may_join() const {
+  return name_check_ == name_check::complete && swim_.has_joined() && !rejection_ &&
+         (seeds_.empty() || !seeds_.addresses().empty());
+}
+
 bool gossip_actor::has_joined() const {
   if (options_.role == node_role::observer) return subscriber_->view().is_initialized();
-  return name_check_ == name_check::complete && swim_.has_joined() && !rejection_ && !awaits_admission() &&
-         (seeds_.empty() || !seeds_.addresses().empty());
+  return may_join() && !awaits_seeds_;
 }
 
 void gossip_actor::on_timer() {
@@ -444,6 +476,12 @@ void gossip_actor::on_timer() {
   if (next_resolve(seeds_, options_) <= now) seeds_.resolve();
   if (deadlines_.take_if_due(deadline::join_cluster, now) && name_check_ == name_check::fetching)
     join_cluster();
+  if (deadlines_.take_if_due(deadline::retry_seeds, now) && awaits_seeds_) {
+    auto unsettled = seeds_.addresses();
+    std::erase_if(unsettled, [this](const endpoint& seed) { return !is_unsettled(seed); });
+    random_.sample(unsettled, max_retried_seeds);
+    actions_.syncs.insert(actions_.syncs.end(), unsettled.begin(), unsettled.end());
+  }
   if (deadlines_.take_if_due(deadline::retry_rejection, now) && rejection_)
     for (const auto& seed : seeds_.addresses())
       if (rejecting_peers_.contains(seed)) actions_.syncs.push_back(seed);
@@ -558,6 +596,7 @@ void gossip_actor::inspect(std::function<void(report)> on_result) {
               [](const auto& a, const auto& b) { return a.id.node < b.id.node; });
     status.members = apply_filter(std::move(status.members));
     status.joined = has_joined();
+    status.awaits_full_list = runtime::now() < awaits_full_list_until_;
     status.isolated = swim_.is_isolated();
     status.cluster = cluster_name_;
     status.seed_failures = seeds_.failures();

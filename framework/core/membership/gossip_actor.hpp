@@ -16,6 +16,8 @@
 #include <string>
 #include <vector>
 
+#include <troupe/random.hpp>
+
 #include "actors/node_context.hpp"
 #include "actors/pinned_actor.hpp"
 #include "base/deadline_set.hpp"
@@ -39,7 +41,7 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   struct collaborators {
     /// Receives the current state of each member that has changed.
     std::function<void(std::vector<member>)> on_members_changed;
-    /// Reports that this node has switched to a new epoch (the number that tells its restarts apart).
+    /// Reports that this node has switched to a new epoch (the number that distinguishes its runs).
     std::function<void(epoch)> on_new_epoch;
     /// Reports that this node cannot be a member of the cluster and must stop.
     std::function<void(const std::string& reason)> on_fatal_error;
@@ -84,6 +86,8 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   struct report {
     std::vector<member> members;
     bool joined = false;
+    /// True for a new observer that has heard only from nodes that have not joined, and so cannot route yet.
+    bool awaits_full_list = false;
     bool isolated = false;  // True if this node reaches so few members that it suspects its own network.
     std::optional<error> join_error;          // Why this node has not joined, if a cause is known.
     std::map<endpoint, error> seed_failures;  // The latest error from each seed node.
@@ -110,12 +114,21 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   void turn() override;
 
  private:
-  enum class deadline { check_lag, join_cluster, retry_rejection, forget_rejection, count };
+  enum class deadline {
+    check_lag,
+    join_cluster,
+    retry_seeds,
+    give_up_seeds,
+    retry_rejection,
+    forget_rejection,
+    count
+  };
   /// Before a node joins, it fetches a member list without announcing itself. If a live member at another
   /// address has its name, the node pings that member, and does not join if the member responds. Two
   /// processes with one name would otherwise displace each other repeatedly.
   enum class name_check : std::uint8_t { fetching, pinging, complete };
 
+  void on_sync_settled(const endpoint& peer, bool has_peer_joined) override;
   void on_sync_failed(const endpoint& peer, const error& reason) override;
   void on_rejected(const endpoint& peer, const error& reason) override;
   void on_handshake(const std::string& cluster) override;
@@ -138,7 +151,9 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   void perform(actions batch, time_point now, std::vector<member>& changes);
   /// Applies `collaborators::filter_services` to each of `members`.
   std::vector<member> apply_filter(std::vector<member> members) const;
-  bool awaits_admission() const;
+  bool is_unsettled(const endpoint& seed) const;
+  void update_seed_wait(time_point now);
+  bool may_join() const;
   bool has_joined() const;
   metric_list collect_counters() const;
   void check_loop_lag(time_point now);
@@ -159,7 +174,11 @@ class gossip_actor final : public runtime::pinned_actor, private outbound_stream
   actions actions_;
   name_check name_check_ = name_check::fetching;
   endpoint duplicate_address_;  // of the member that has this node's name
-  endpoint running_seed_;       // the seed that has sent its list, until it accepts or rejects this node
+  bool awaits_seeds_ = true;    // See `update_seed_wait`.
+  std::set<endpoint> settled_seeds_;
+  random_source random_{shared_.seed_for(loop_)};
+  /// This wait is bounded, because an isolated member looks like one that has not joined.
+  time_point awaits_full_list_until_{};
   std::optional<error> fatal_error_;
   /// An observer subscribes to the member list for its whole lifetime, and a member only until it joins.
   std::optional<subscriber> subscriber_;

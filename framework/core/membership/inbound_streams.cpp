@@ -116,9 +116,12 @@ void inbound_streams::on_key_missing(identity joiner) {
 
 result<void> inbound_streams::continue_sync(std::uint64_t stream_id, const sync_message& message,
                                             time_point now, actions& out) {
-  const auto response = swim_.receive_sync(syncs_.at(stream_id).session, message, now, out);
+  auto response = swim_.receive_sync(syncs_.at(stream_id).session, message, now, out);
   if (!response) return response.error();
-  if (*response) send(stream_id, **response);
+  if (!*response) return {};
+  if (has_joined_ && (*response)->kind == sync_kind::turn)
+    (*response)->member_count = static_cast<std::uint32_t>(swim_.members().live_count());
+  send(stream_id, **response);
   return {};
 }
 
@@ -142,6 +145,7 @@ void inbound_streams::on_closed(std::uint64_t stream_id) {
 }
 
 void inbound_streams::flush(bool has_joined, time_point now) {
+  has_joined_ = has_joined;
   while (const auto response = feed_.take_due(has_joined, now)) send(response->receiver, response->message);
   for (auto next = syncs_.begin(); next != syncs_.end();)
     if (const auto entry = next++; entry->second.deadline <= now) on_closed(entry->first);

@@ -87,6 +87,7 @@ class inbound_streams {
   security::gossip_encryption& encryption_;
   std::uint64_t cluster_hash_;
   member_feed feed_;
+  bool has_joined_ = false;  // as of the last `flush`
   std::map<std::uint64_t, open_stream> streams_;
   std::map<std::uint64_t, open_sync> syncs_;
   /// The first message of each sync that waits for an address check. An entry stays until the check ends,

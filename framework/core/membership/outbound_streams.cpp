@@ -52,17 +52,11 @@ outbound_streams::outbound_streams(const runtime::node_context& shared, swim& pr
 void outbound_streams::start_sync(endpoint address) {
   // An unresponsive seed node is retried every second. Allow only one unanswered sync per address, so that
   // the retries cannot use up `max_outbound_syncs`.
-  if (awaits_sync_response(address)) return;
+  for (const auto& [stream_id, stream] : outbound_)
+    if (stream.kind == purpose::sync && !stream.has_responded && stream.address == address) return;
   if (count(purpose::sync) < max_outbound_syncs) return dial(purpose::sync, address);
   ++failures_.syncs;
   swim_.sync_failed();
-}
-
-bool outbound_streams::awaits_sync_response(const endpoint& address) const {
-  return std::ranges::any_of(outbound_, [&](const auto& entry) {
-    return entry.second.kind == purpose::sync && !entry.second.has_responded &&
-           entry.second.address == address;
-  });
 }
 
 void outbound_streams::start_ping(identity target, endpoint address) {
@@ -222,6 +216,7 @@ void outbound_streams::continue_sync(outbound_stream& stream, const sync_message
   if (!stream.session->is_done()) return;
   stream.succeeded = !stream.session->was_rejected();
   stream.is_busy = !stream.succeeded;
+  if (stream.succeeded) delegate_.on_sync_settled(stream.address, message.member_count > 0);
   stream.connection->close(stream.succeeded ? "sync complete"
                                             : "the peer has declined the membership exchange");
 }
@@ -267,14 +262,19 @@ void outbound_streams::report_failure(const outbound_stream& stream, const error
   if (stream.ping_target.node) return report_ping(stream, false);
   if (reason.code == code::unauthenticated || (is_unanswered && stream.kind == purpose::sync))
     delegate_.on_rejected(stream.address, reason);
+  if (stream.kind == purpose::sync && !stream.is_slow) delegate_.on_sync_settled(stream.address, false);
   if (stream.kind == purpose::sync) return delegate_.on_sync_failed(stream.address, reason);
   delegate_.on_subscription_ended(stream.address, reason);
 }
 
 void outbound_streams::close_expired(time_point now, const std::string& reason) {
   std::vector<net::connection*> overdue;
-  for (auto& [stream_id, stream] : outbound_)
-    if (now >= stream.deadline) overdue.push_back(stream.connection.get());
+  for (auto& [stream_id, stream] : outbound_) {
+    if (now < stream.deadline) continue;
+    // A socket waits to become writable until the peer's kernel has accepted the connection.
+    stream.is_slow = stream.is_established || !stream.connection->watched_events().writable;
+    overdue.push_back(stream.connection.get());
+  }
   for (auto* connection : overdue) connection->close(reason);
 }
 

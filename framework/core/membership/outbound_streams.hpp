@@ -38,6 +38,9 @@ class outbound_streams final : public net::connection::owner {
   class delegate {
    public:
     virtual ~delegate() = default;
+    /// Reports that a sync with `peer` has succeeded, or has failed for another reason than a slow or busy
+    /// peer. `has_peer_joined` is true if it has succeeded, and the peer had joined a cluster.
+    virtual void on_sync_settled(const endpoint& peer, bool has_peer_joined) = 0;
     /// Reports why a full state exchange (sync) that this node started with `peer` failed. `reason` is
     /// `unavailable` if the peer did not respond, or else the error with which the peer rejected this node.
     virtual void on_sync_failed(const endpoint& peer, const error& reason) = 0;
@@ -66,8 +69,6 @@ class outbound_streams final : public net::connection::owner {
                    security::gossip_encryption& encryption, const std::uint64_t& cluster, delegate& handler);
 
   void start_sync(endpoint address);
-  /// Returns true if `address` has not responded yet to a sync that is in flight.
-  bool awaits_sync_response(const endpoint& address) const;
   void start_ping(identity target, endpoint address);
   /// Pings a joining node. Unlike `start_ping`, it waits for 5 s and tries all keys, because a false failure
   /// would keep the node out. The caller limits the number of checks.
@@ -101,6 +102,7 @@ class outbound_streams final : public net::connection::owner {
     bool has_responded = false;  // The peer has sent a message after the handshake.
     bool succeeded = false;  // For a subscription: this node has closed it, because it is no longer needed.
     bool is_busy = false;    // This node or the peer declined the sync, which is not a fault of the peer.
+    bool is_slow = false;    // The stream has timed out, although a process listens at the address.
     std::optional<error> rejection;  // Set if the handshake failed or a message from the peer was invalid.
     security::gossip_encryption::stream_state encryption;
     std::optional<sync_session> session;

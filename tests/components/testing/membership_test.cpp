@@ -53,6 +53,32 @@ TEST_CASE("a node that is its own seed does not start while another seed checks 
   CHECK(log.find("has started") == std::string::npos);
 }
 
+TEST_CASE("new nodes that are their own seeds wait for a slow cluster, but not forever") {
+  for (const std::size_t count : {1u, 2u})
+    for (const bool recovers : {true, false})
+      CHECK(testing::simulate(2, [=](testing::simulation& cluster) {
+        const auto old_nodes = cluster.add("old", count, host_nothing);
+        for (const auto index : old_nodes) cluster.freeze(index);
+        cluster.options.join = {"127.0.0.2:7000", "127.0.0.3:7000", "127.0.0.4:7000"};
+        const auto started_at = cluster.now();
+        cluster.add("new", count, host_nothing);
+        cluster.wait(started_at + 8s - cluster.now());
+        CHECK(cluster.log("new-*").find("has started") == std::string::npos);
+        for (const auto index : old_nodes)
+          if (recovers) cluster.thaw(index);
+        CHECK(cluster.eventually([&] { return cluster[count].joined(); }));
+        CHECK(cluster[count].members().size() == (recovers ? 2 * count : count));
+      }));
+}
+
+TEST_CASE("the first node of a cluster does not wait for seeds that are not running") {
+  CHECK(testing::simulate(1, [](testing::simulation& cluster) {
+    cluster.options.join = {"127.0.0.1:7000", "127.0.0.2:7000", "127.0.0.3:7000"};
+    cluster.add("first", 1, host_nothing);
+    CHECK(cluster.eventually([&] { return cluster[0].joined(); }, 1s));
+  }));
+}
+
 TEST_CASE("a client drops the members of a cluster that was replaced at once") {
   CHECK(testing::simulate(10, [](testing::simulation& cluster) {
     for (const auto index : cluster.add("old", 3, host_nothing)) cluster.kill(index);
