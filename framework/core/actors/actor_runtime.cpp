@@ -63,15 +63,6 @@ actor_runtime::actor_runtime(const runtime_options& options)
 
 actor_runtime::~actor_runtime() { stop(); }
 
-void actor_runtime::post_to_each_loop(const std::function<void(net::event_loop&)>& job) {
-  for (const auto& target : loops_) target->post([job, &target] { job(*target); });
-}
-
-os::executor& actor_runtime::pool() {
-  if (has_threads()) return system_;
-  return loop();
-}
-
 void actor_runtime::start(const std::shared_ptr<pinned_actor>& actor, os::executor& executor,
                           exit_listener on_exited) {
   auto run = [actor, on_exited = std::move(on_exited)] {

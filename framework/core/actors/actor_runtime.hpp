@@ -31,7 +31,7 @@ class simulated_os : public net::os_interface {
   ~simulated_os() = default;
 };
 
-/// Returns the simulation that runs on this thread, or null if there is none.
+/// Returns the simulation that runs on this thread, or null.
 simulated_os* current_simulation();
 
 inline constexpr std::size_t max_event_loops = 64;
@@ -56,9 +56,14 @@ class actor_runtime {
   /// The first loop also runs the node's work that is not spread over the loops, such as gossip.
   net::event_loop& loop(std::size_t index = 0) { return *loops_[index]; }
   /// Runs `job` on each event loop, without waiting for it.
-  void post_to_each_loop(const std::function<void(net::event_loop&)>& job);
+  void post_to_each_loop(const std::function<void(net::event_loop&)>& job) {
+    for (const auto& target : loops_) target->post([job, &target] { job(*target); });
+  }
   /// Returns CAF's worker pool. In a simulation, returns the first event loop instead.
-  os::executor& pool();
+  os::executor& pool() {
+    if (has_threads()) return system_;
+    return loop();
+  }
   /// Returns true if the runtime has worker threads. It has none in a simulation, where the whole node runs
   /// on its event loops.
   bool has_threads() const { return own_system_ != nullptr; }

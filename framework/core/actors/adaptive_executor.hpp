@@ -11,7 +11,6 @@
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <utility>
 
 #include <troupe/time.hpp>
 

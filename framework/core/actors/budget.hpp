@@ -28,7 +28,7 @@ class budget {
   explicit budget(std::size_t limit, budget_ptr parent = nullptr, std::size_t batch = 1)
       : limit_(limit), batch_mask_(0 - batch), parent_(std::move(parent)) {}
   /// Creates a budget whose limit is `percent` of what the other users of `parent` leave, so that a greedy
-  /// user always leaves room for the next one. REQUIRES: `percent` is 1 to 100.
+  /// user always leaves capacity for the next one. REQUIRES: `percent` is 1 to 100.
   /// Source: Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998.
   budget(budget_ptr parent, unsigned percent, std::size_t batch = 1)
       : percent_(percent), batch_mask_(0 - batch), parent_(std::move(parent)) {}
@@ -58,8 +58,8 @@ class budget {
   std::atomic<std::size_t> used_{0};
 };
 
-/// Counts an amount against a budget until it is destroyed. Without a budget, it counts nothing and always
-/// has room. It may be moved between threads, but only one may use it at a time.
+/// Counts an amount against a budget until it is destroyed. Without a budget, it counts nothing and has no
+/// limit. It may be moved between threads, but only one may use it at a time.
 class permit {
  public:
   permit() = default;
@@ -70,7 +70,7 @@ class permit {
   ~permit() { resize(0); }
 
   std::size_t size() const { return size_; }
-  /// Returns false, and changes nothing, if the budget has no room for `size`. Shrinking always succeeds.
+  /// Returns false, and changes nothing, if `size` exceeds the budget. Shrinking always succeeds.
   [[nodiscard]] bool try_resize(std::size_t size);
   /// Ignores the limit. Use it to release an amount, or to count memory that is already in use.
   void resize(std::size_t size) {

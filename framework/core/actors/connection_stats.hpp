@@ -21,14 +21,8 @@ struct connection_stats {
 
 inline std::string describe_authentication(const net::connection& connection) {
   if (const auto* const peer_principal = connection.peer_identity()) return to_string(*peer_principal);
-  switch (connection.authentication()) {
-    case net::peer_auth::key:
-      return "key";
-    case net::peer_auth::retired_key:
-      return "retired key";
-    default:
-      return "none";
-  }
+  if (connection.authentication() == net::peer_auth::retired_key) return "retired key";
+  return connection.authentication() == net::peer_auth::key ? "key" : "none";
 }
 
 inline connection_stats make_connection_stats(const net::connection& connection, std::string node,

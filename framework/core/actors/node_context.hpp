@@ -6,8 +6,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include <troupe/detail/logger.hpp>
 #include <troupe/endpoint.hpp>

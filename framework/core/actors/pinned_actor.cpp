@@ -73,14 +73,12 @@ std::function<void()> pinned_actor::make_direct_waker(os::executor& loop) {
   wake_state_->actor = this;
   return [&loop, state = wake_state_] {
     loop.post([state] {
-      if (state->actor != nullptr) state->actor->run_direct_turn();
+      auto* const actor = state->actor;
+      if (actor == nullptr) return;
+      actor->run_turn();
+      if (actor->exit_reason_ || actor->is_turn_requested_) state->wake();
     });
   };
-}
-
-void pinned_actor::run_direct_turn() {
-  run_turn();
-  if (exit_reason_ || is_turn_requested_) wake_state_->wake();
 }
 
 void pinned_actor::wait_for_exit() const {

@@ -61,12 +61,11 @@ class pinned_actor {
   // The public functions are thread-safe.
 
   /// Queues `command` to run on this actor, in FIFO order, or drops it if the actor has exited. Code that may
-  /// outlive this object must use `make_poster` or `commands` instead.
+  /// outlive this object must use `make_poster` instead.
   void post(std::function<void()> command) { commands_->post(std::move(command)); }
   poster make_poster() const {
     return [commands = commands_](std::function<void()> command) { commands->post(std::move(command)); };
   }
-  const std::shared_ptr<command_inbox>& commands() const { return commands_; }
   /// Returns a thread-safe function that wakes this actor, and that does nothing once the actor has exited.
   std::function<void()> make_waker() const;
   /// Makes the actor exit after the commands that were posted earlier.
@@ -103,7 +102,6 @@ class pinned_actor {
   /// Runs turns until there is no more work, or `time_slice` has passed.
   next_step run(duration time_slice);
   void run_turn();
-  void run_direct_turn();
   void finish(const exit_listener& on_exited);
 
   const char* const critical_component_;

@@ -5,15 +5,6 @@
 
 namespace troupe::admission {
 
-namespace {
-
-/// The limit ends this many timeouts after it was last reached.
-constexpr int lifetime = 10;
-/// The number of handlers that a decision needs.
-constexpr std::uint32_t sample_size = 10;
-
-}  // namespace
-
 double adaptive_limit::recent_successes(time_point now) const {
   const duration age = std::max(now - counted_at_, duration::zero());
   return successes_ * std::exp(-to_seconds(age) / (window_ * to_seconds(timeout_)));

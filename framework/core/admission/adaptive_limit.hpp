@@ -36,6 +36,10 @@ class adaptive_limit {
 
  private:
   static constexpr double min_window = .25;
+  /// The limit ends this many timeouts after it was last reached.
+  static constexpr int lifetime = 10;
+  /// The number of handlers that a decision needs.
+  static constexpr std::uint32_t sample_size = 10;
 
   bool do_most_time_out() const { return timeout_share_ > .8; }
   bool are_all_overdue(time_point now) const { return now - last_start_ > timeout_; }

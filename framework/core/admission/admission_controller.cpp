@@ -66,13 +66,4 @@ rpc::load_report admission_controller::report(const service_admission& service, 
   return load;
 }
 
-rpc::load_report admission_controller::empty_report() const {
-  return {.flags = draining_ ? rpc::load_flag::draining : rpc::load_flag::none};
-}
-
-void admission_controller::drain(time_point deadline) {
-  draining_ = true;
-  drain_deadline_ = deadline;
-}
-
 }  // namespace troupe::admission

@@ -44,8 +44,6 @@ class admission_controller {
   /// `seed` seeds the random numbers that decide which requests get an injected fault.
   explicit admission_controller(std::uint64_t seed) : random_(seed) {}
 
-  /// Decides whether to admit `request`, reject it, or return it unexecuted so that the caller tries a less
-  /// loaded replica (a redirect).
   admission_decision admit(service_admission& service, const arriving_request& request);
   /// Stops counting a finished request against the limits. Call it exactly once for each admitted request.
   void release(service_admission& service, const ticket& admitted, request_outcome outcome);
@@ -53,14 +51,18 @@ class admission_controller {
   /// Returns the service's load report, including the node's draining flag.
   rpc::load_report report(const service_admission& service, double caller_in_flight, time_point now) const;
   /// Returns the load report for a service that this node does not host.
-  rpc::load_report empty_report() const;
+  rpc::load_report empty_report() const {
+    return {.flags = draining_ ? rpc::load_flag::draining : rpc::load_flag::none};
+  }
 
   /// Starts a graceful shutdown. All further requests are rejected, and those in flight have until `deadline`
   /// to finish.
-  void drain(time_point deadline);
+  void drain(time_point deadline) {
+    draining_ = true;
+    drain_deadline_ = deadline;
+  }
   bool is_draining() const { return draining_; }
-  /// Returns the time by which requests in flight must finish during a graceful shutdown, or `never` if the
-  /// node is not draining.
+  /// Returns `never` if the node is not draining.
   time_point drain_deadline() const { return drain_deadline_; }
   /// Returns true if the node is draining and either no request is in flight or the drain deadline has
   /// passed.

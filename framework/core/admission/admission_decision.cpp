@@ -3,6 +3,7 @@
 #include <cstdio>
 
 #include "base/format_bytes.hpp"
+#include "base/strings.hpp"
 
 namespace troupe::admission {
 
@@ -62,11 +63,9 @@ std::string describe_cause(const rejection& rejected) {
 }  // namespace
 
 std::string_view to_string(reject_reason reason) {
-  constexpr std::array<std::string_view, reject_reason_count> names = {
-      "in_flight_limit",   "memory_limit",  "peer_memory_limit", "queue_size_limit",
-      "queue_delay_limit", "queue_timeout", "draining",          "starting",
-      "restarting",        "not_ready",     "injected_fault",    "rate_limit"};
-  return names[static_cast<std::size_t>(reason)];
+  return strings::enum_name(reason, {"in_flight_limit", "memory_limit", "peer_memory_limit",
+                                     "queue_size_limit", "queue_delay_limit", "queue_timeout", "draining",
+                                     "starting", "restarting", "not_ready", "injected_fault", "rate_limit"});
 }
 
 std::string describe(const rejection& rejected) {

@@ -5,13 +5,6 @@
 
 namespace troupe::admission {
 
-namespace {
-
-// Keeps all arithmetic on times far from overflow, however low the rate is.
-constexpr double max_refill_seconds = 1e9;
-
-}  // namespace
-
 rate_limiter::rate_limiter(double per_second, std::uint32_t burst, std::size_t max_buckets)
     : per_second_(per_second),
       burst_(burst > 0 ? burst : static_cast<std::uint32_t>(std::ceil(per_second))),

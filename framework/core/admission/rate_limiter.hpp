@@ -34,9 +34,8 @@ class rate_limiter {
   rate_limiter& operator=(const rate_limiter&) = delete;
 
   /// Takes `tokens` from the bucket of `caller` and returns 0. One token suffices, so that a large request is
-  /// not starved; the caller then owes the rest.
-  /// If the bucket is empty, changes nothing and
-  /// returns the time until it has a token. O(log buckets); allocates only for a caller without a bucket.
+  /// not starved; the caller then owes the rest. If the bucket is empty, changes nothing and returns the time
+  /// until it has a token. O(log buckets); allocates only for a caller without a bucket.
   duration try_acquire(std::string_view caller, time_point now, double tokens = 1);
 
   double per_second() const { return per_second_; }
@@ -44,6 +43,9 @@ class rate_limiter {
   std::size_t bucket_count() const { return full_at_.size(); }
 
  private:
+  // Keeps all arithmetic on times far from overflow, however low the rate is.
+  static constexpr double max_refill_seconds = 1e9;
+
   void add_bucket(std::string_view caller, time_point now, duration charge);
   void remove_fullest_bucket();
 

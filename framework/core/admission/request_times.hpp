@@ -1,6 +1,5 @@
-// Moving averages over a service's last 20 or more requests: how long they
-// took, and how many requests were in flight when they arrived. Load reports carry these averages to the
-// callers.
+// Moving averages over a service's last 20 or more requests: how long they took, and how many requests were
+// in flight when they arrived. Load reports carry these averages to the callers.
 //
 // By Little's law, the latency divided by the number in flight is the time between two responses of a busy
 // replica. That holds wherever the requests wait: for a thread, for a lock, or inside a database.

@@ -21,11 +21,12 @@ class stuck_detector {
   /// Records the service's progress. `steps` is a counter that changes whenever a handler finishes or
   /// suspends. `has_work` is true if a handler is running or ready to run.
   void observe(std::uint64_t steps, bool has_work, time_point now) {
-    const bool unchanged = has_work && last_ && last_->steps == steps;
+    const bool unchanged = has_work && last_steps_ == steps;
     // Count at most one interval. If this sample is late, the whole process was probably paused, which does
     // not mean that the service is stuck.
-    stalled_for_ = unchanged ? stalled_for_ + std::min(now - last_->taken_at, interval) : duration::zero();
-    last_ = has_work ? std::optional(sample{steps, now}) : std::nullopt;
+    stalled_for_ = unchanged ? stalled_for_ + std::min(now - observed_at_, interval) : duration::zero();
+    last_steps_ = has_work ? std::optional(steps) : std::nullopt;
+    observed_at_ = now;
   }
 
   /// Returns true if the service instance has had work but has made no progress for at least `threshold`,
@@ -33,13 +34,8 @@ class stuck_detector {
   bool is_stuck(duration threshold) const { return stalled_for_ >= threshold; }
 
  private:
-  struct sample {
-    std::uint64_t steps;
-    time_point taken_at;
-  };
-
-  /// The previous progress sample. Empty if the service instance had no work at that time.
-  std::optional<sample> last_;
+  time_point observed_at_{};
+  std::optional<std::uint64_t> last_steps_;  // empty if the instance had no work at that time
   duration stalled_for_{0};
 };
 

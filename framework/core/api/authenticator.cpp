@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <cctype>
 
 #include <troupe/authenticator.hpp>
 
@@ -8,19 +7,10 @@
 
 namespace troupe {
 
-namespace {
-
-bool equals_ignoring_case(std::string_view left, std::string_view right) {
-  return std::ranges::equal(left, right, [](unsigned char first, unsigned char second) {
-    return std::tolower(first) == std::tolower(second);
-  });
-}
-
-}  // namespace
-
 std::string_view authentication_request::header(std::string_view name) const {
   for (const auto& entry : headers)
-    if (equals_ignoring_case(entry.first, name)) return entry.second;
+    if (entry.first.size() == name.size() && strings::to_lower(entry.first) == strings::to_lower(name))
+      return entry.second;
   return {};
 }
 
@@ -41,8 +31,8 @@ std::string_view authentication_request::bearer_token() const {
 
 // Schemes are case-insensitive (RFC 9110, section 11.1).
 std::string_view parse_bearer_token(std::string_view authorization) {
-  constexpr std::string_view scheme = "Bearer ";
-  if (!equals_ignoring_case(authorization.substr(0, scheme.size()), scheme)) return {};
+  constexpr std::string_view scheme = "bearer ";
+  if (strings::to_lower(authorization.substr(0, scheme.size())) != scheme) return {};
   return authorization.substr(scheme.size());
 }
 

@@ -12,15 +12,6 @@ task<> invoke_in_task(const task_function& work, context& ctx) { co_await work(c
 
 }  // namespace
 
-background_tasks::record::record(background_tasks& tasks, std::string name, time_point deadline)
-    : owner(tasks),
-      state{.name = std::move(name), .deadline = deadline},
-      ctx(state, tasks.channel_, tasks.host_) {}
-
-background_tasks::background_tasks(const std::shared_ptr<router::channel>& channel, handler_host& host,
-                                   failure_handler on_failure)
-    : channel_(channel), host_(host), on_failure_(std::move(on_failure)) {}
-
 background_state& background_tasks::start(std::string name, task_function work, time_point deadline) {
   auto& entry = add(std::move(name), deadline);
   entry.work = std::move(work);

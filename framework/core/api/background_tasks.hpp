@@ -2,11 +2,11 @@
 // that actor may use this class.
 #pragma once
 
-#include <exception>
 #include <functional>
 #include <list>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <troupe/context.hpp>
@@ -37,7 +37,8 @@ class background_tasks {
 
   /// `channel` and `host` must outlive this object.
   background_tasks(const std::shared_ptr<router::channel>& channel, handler_host& host,
-                   failure_handler on_failure);
+                   failure_handler on_failure)
+      : channel_(channel), host_(host), on_failure_(std::move(on_failure)) {}
 
   /// Runs `work` until it first suspends. Calls that it makes with its context inherit `deadline`. The result
   /// is valid for as long as `work` is kept alive.
@@ -61,7 +62,10 @@ class background_tasks {
 
  private:
   struct record {
-    record(background_tasks& tasks, std::string name, time_point deadline);
+    record(background_tasks& tasks, std::string name, time_point deadline)
+        : owner(tasks),
+          state{.name = std::move(name), .deadline = deadline},
+          ctx(state, tasks.channel_, tasks.host_) {}
 
     background_tasks& owner;
     std::list<record>::iterator self;

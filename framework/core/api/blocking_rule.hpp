@@ -8,19 +8,19 @@
 
 namespace troupe::detail {
 
-struct blocking_refusal {
+struct blocking_rejection {
   const char* reason;
   const char* hint;
 };
 
-/// Returns a refusal in an actor and on the event loop, where blocking would stall other work, and in a
+/// Returns a rejection in an actor and on the event loop, where blocking would stall other work, and in a
 /// forked child, where the wait would never end. `alternative` is the remedy for the first two cases.
-inline std::optional<blocking_refusal> why_not_block(const router::channel& channel,
-                                                     const char* alternative) {
+inline std::optional<blocking_rejection> why_not_block(const router::channel& channel,
+                                                       const char* alternative) {
   if (runtime::run_queue::current() || channel.is_on_event_loop())
-    return blocking_refusal{"wait() would block an actor's thread", alternative};
+    return blocking_rejection{"wait() would block an actor's thread", alternative};
   if (!channel.is_in_this_process())
-    return blocking_refusal{"this client belongs to the parent process", "create a node after fork()"};
+    return blocking_rejection{"this client belongs to the parent process", "create a node after fork()"};
   return std::nullopt;
 }
 

@@ -3,7 +3,6 @@
 //   auto report = co_await await_callback<report_type>([&](auto done) { server.inspect(std::move(done)); });
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>

@@ -13,14 +13,6 @@
 
 namespace troupe::detail {
 
-namespace {
-
-[[noreturn]] void throw_empty_response() {
-  throw bad_result_access("cannot read a response that was moved from; read the object that it was moved to");
-}
-
-}  // namespace
-
 void throw_moved_from(const char* object) {
   throw std::logic_error(std::string(object) + " was used after it was moved from");
 }
@@ -69,9 +61,9 @@ void unsent_call::set_memory_limit(std::function<result<void>(std::size_t)> admi
 
 call_ptr unsent_call::wait() {
   auto& outgoing = get();
-  if (const auto refusal = why_not_block(*channel, "co_await the call, or pass a callback to then()")) {
-    auto failure = outgoing.make_error(code::failed_precondition, refusal->reason);
-    failure.hint = refusal->hint;
+  if (const auto rejection = why_not_block(*channel, "co_await the call, or pass a callback to then()")) {
+    auto failure = outgoing.make_error(code::failed_precondition, rejection->reason);
+    failure.hint = rejection->hint;
     outgoing.fail(std::move(failure));
   } else {
     channel->submit(call);
@@ -117,7 +109,9 @@ std::size_t finished_call::message_bytes() const { return call_ ? call_->respons
 const std::vector<call_ptr>& finished_call::replica_calls() const { return *call_->replica_calls; }
 
 const call_error& finished_call::error() const& {
-  if (!call_) throw_empty_response();
+  if (!call_)
+    throw bad_result_access(
+        "cannot read a response that was moved from; read the object that it was moved to");
   if (!call_->failure())
     throw bad_result_access("cannot read the error of a successful call; check the response first");
   return *call_->failure();

@@ -231,10 +231,8 @@ activation_interface& context::activation_in_turn(const char* function) const {
 }
 
 void context::spawn(task<> work) const {
-  if (activation_ != nullptr)
-    activation_in_turn("spawn()").spawn(std::move(work));
-  else
-    host_.background().start("a background task", std::move(work));
+  if (activation_ != nullptr) return activation_in_turn("spawn()").spawn(std::move(work));
+  host_.background().start("a background task", std::move(work));
 }
 
 activation_context& activation_context::current() {
@@ -337,10 +335,8 @@ timer_handle context::start_timer(std::optional<duration> period, task_function 
 }
 
 void context::spawn_function(task_function work) const {
-  if (activation_ != nullptr)
-    activation_in_turn("spawn()").spawn(std::move(work));
-  else
-    host_.background().start("a background task", std::move(work));
+  if (activation_ != nullptr) return activation_in_turn("spawn()").spawn(std::move(work));
+  host_.background().start("a background task", std::move(work));
 }
 
 void context::set_ready(bool is_ready, std::string_view reason) const {

@@ -66,8 +66,6 @@ void coroutine_host::log_failure(context& ctx, const std::string& message) {
              ctx.log());
 }
 
-void coroutine_host::caught() { log_exception("a continuation"); }
-
 void coroutine_host::log_exception(const std::string& source) {
   try {
     throw;
@@ -90,6 +88,10 @@ time_point coroutine_host::start(server::request_ptr request) {
   auto& incoming = detail::context_access::request(record.ctx);
   const auto& method = *incoming.head.method;
   if (!method.has_value_handler.load(std::memory_order_relaxed)) incoming.message.guard(incoming.head.params);
+  const auto on_handler_done = [](void* argument) {
+    auto& finished = *static_cast<request_record*>(argument);
+    finished.host.finished_.push_back(finished.self);
+  };
   try {
     const detail::handler_scope scope(&record.ctx);
     record.body = interceptors_.empty()
@@ -111,13 +113,6 @@ time_point coroutine_host::start(server::request_ptr request) {
     reap(incoming.execution.started_at(), now);
   return now;
 }
-
-void coroutine_host::on_handler_done(void* record) {
-  auto& finished = *static_cast<request_record*>(record);
-  finished.host.finished_.push_back(finished.self);
-}
-
-// --- Request completion --------------------------------------------------------------------------------
 
 void coroutine_host::reap(time_point began, time_point now) {
   background_.reap();

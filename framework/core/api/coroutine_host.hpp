@@ -35,7 +35,7 @@ class coroutine_host final : public server::request_handler, private handler_hos
 
   time_point start(server::request_ptr request) override;
   void reap(time_point began, time_point now) override;
-  void caught() override;
+  void caught() override { log_exception("a continuation"); }
   void begin(start_options options) override { hooks_.start(std::move(options)); }
   void wind_down(time_point deadline, std::shared_ptr<void> pending) override {
     hooks_.stop(deadline, std::move(pending));
@@ -66,7 +66,6 @@ class coroutine_host final : public server::request_handler, private handler_hos
   /// Logs the current exception, which `source` threw, or rethrows it in order to restart the service.
   void log_exception(const std::string& source);
   call_label label_of(const server::incoming_request& request) const override;
-  static void on_handler_done(void* record);
   void fail_with_exception(context& ctx, const std::exception_ptr& exception);
   void log_failure(context& ctx, const std::string& message);
 

@@ -1,8 +1,6 @@
 // The operations that a request's `context` needs from the object that runs the service's handlers.
 #pragma once
 
-#include <cstdint>
-
 #include <troupe/detail/logger.hpp>
 #include <troupe/interface.hpp>
 

@@ -29,12 +29,9 @@ constexpr const char* name_rule =
 error definition_error(std::string problem) { return {code::invalid_argument, std::move(problem)}; }
 
 bool is_identifier(std::string_view name) {
-  constexpr std::string_view first = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_";
-  const auto is_allowed = [&](char character) {
-    return first.find(character) != std::string_view::npos || (character >= '0' && character <= '9');
-  };
-  return !name.empty() && first.find(name[0]) != std::string_view::npos &&
-         std::all_of(name.begin(), name.end(), is_allowed);
+  constexpr std::string_view allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789";
+  return !name.empty() && (name[0] < '0' || name[0] > '9') &&
+         name.find_first_not_of(allowed) == std::string_view::npos;
 }
 
 result<void> validate_labels(const metric_definition& metric) {

@@ -77,7 +77,7 @@ task<> wait_for_permit(runtime::semaphore& source, permit_consumer consume, cons
   const auto wait = std::make_shared<queued_wait>(std::move(consume));
   const auto entry =
       request != nullptr ? request->execution.as_waiter(now) : admission::queued_request{.arrived = now};
-  // Background tasks leave room for requests. An uninterruptible wait has no context, and may fill the queue.
+  // Background tasks may use only part of the queue. An uninterruptible wait has no context, and may fill it.
   if (ctx != nullptr)
     max_waiters = admission::limit_for(
         detail::context_access::has_request(*ctx) ? ctx->criticality() : rpc::criticality::sheddable,

@@ -2,7 +2,6 @@
 // so do outgoing calls, which must not reveal state that the actor has not committed yet.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string_view>

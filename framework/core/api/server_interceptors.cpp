@@ -6,8 +6,6 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include <capnp/schema.h>
 
@@ -134,10 +132,7 @@ void coroutine_host::chain::preserve_execution_status() {
 
 task<> coroutine_host::intercept(context& ctx) {
   const auto* const method = find_method(detail::context_access::request(ctx));
-  if (method == nullptr) {
-    co_await unimplemented(ctx, "this method");
-    co_return;
-  }
+  if (method == nullptr) co_return ctx.reject(code::unimplemented, "this method is not implemented");
   chain request_chain(*this, ctx, *method);
   co_await request_chain.run();
 }

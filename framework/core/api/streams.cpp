@@ -25,18 +25,15 @@ namespace troupe::detail {
 namespace {
 
 call_error failure_of(code status, std::string message) {
-  call_error failure;
-  failure.code = status;
-  failure.message = std::move(message);
-  return failure;
+  return call_error{error{status, std::move(message)}};
 }
 
 template <class Stream>
 void block_on_stream(Stream& stream,
                      void (Stream::*when_ready)(std::function<void()>) = &Stream::when_ready) {
-  if (const auto refusal = why_not_block(*stream.router_channel(), "use co_await instead of wait()")) {
-    auto failure = failure_of(code::failed_precondition, refusal->reason);
-    failure.hint = refusal->hint;
+  if (const auto rejection = why_not_block(*stream.router_channel(), "use co_await instead of wait()")) {
+    auto failure = failure_of(code::failed_precondition, rejection->reason);
+    failure.hint = rejection->hint;
     throw call_failed(std::move(failure));
   }
   const auto ready = std::make_shared<std::promise<void>>();

@@ -31,9 +31,8 @@ std::size_t edit_distance(std::string_view left, std::string_view right) {
     const auto& two_above = rows[(i + 1) % 3];
     row[0] = i;
     for (std::size_t k = 1; k <= right.size(); ++k) {
-      row[k] = std::min(
-          {above[k] + 1, row[k - 1] + 1,
-           above[k - 1] + (is_same_character(left[i - 1], right[k - 1]) ? std::size_t{0} : std::size_t{1})});
+      const std::size_t substitution = is_same_character(left[i - 1], right[k - 1]) ? 0 : 1;
+      row[k] = std::min({above[k] + 1, row[k - 1] + 1, above[k - 1] + substitution});
       if (i > 1 && k > 1 && is_same_character(left[i - 1], right[k - 2]) &&
           is_same_character(left[i - 2], right[k - 1]))
         row[k] = std::min(row[k], two_above[k - 2] + 1);

@@ -25,8 +25,7 @@ std::string escape_log_entry(std::string_view text);
 std::string summarize_message(std::string_view text);
 
 /// Encodes `text` for a header, as gRPC does for a status message: "%" and all bytes other than printable
-/// ASCII become
-/// "%XX".
+/// ASCII become "%XX".
 std::string percent_encode(std::string_view text);
 /// Returns nullopt if a "%" is not followed by two hexadecimal digits.
 std::optional<std::string> percent_decode(std::string_view text);

@@ -1,4 +1,4 @@
-// IP addresses without a port, and ranges of them in CIDR notation (RFC 4632).
+// IP addresses without a port, and ranges of them in CIDR notation (RFC 4632). Defined in endpoint.cpp.
 #pragma once
 
 #include <optional>

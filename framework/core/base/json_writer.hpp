@@ -13,6 +13,12 @@ std::string json_string(std::string_view text);
 
 /// Returns a JSON array. Each element must be valid JSON.
 std::string json_array(const std::vector<std::string>& elements);
+/// Returns the JSON array of `to_json(element)` for each of `elements`.
+std::string json_array(const auto& elements, const auto& to_json) {
+  std::string json = "[";
+  for (const auto& element : elements) json.append(json.size() > 1 ? "," : "").append(to_json(element));
+  return json + "]";
+}
 
 /// Builds a JSON object. Members keep the order in which they were added; names must be unique.
 class json_object {

@@ -27,7 +27,7 @@ constexpr bool is_name_character(char character) {
 /// would be taken for a directory and "-x" for a command-line option.
 constexpr bool is_valid_name(std::string_view text, std::size_t max_bytes) {
   return !text.empty() && text.size() <= max_bytes && text.front() != '.' && text.front() != '-' &&
-         std::all_of(text.begin(), text.end(), [](char character) { return is_name_character(character); });
+         std::ranges::all_of(text, is_name_character);
 }
 
 /// A zone is a path from the largest unit to the smallest, such as "eu/west-1/a". An empty string means no

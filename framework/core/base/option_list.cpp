@@ -80,23 +80,11 @@ std::string describe_range(const option& spec) {
 
 /// Describes the option's type, without its bounds, for use in error messages.
 std::string_view describe_kind(const option& spec) {
-  switch (spec.kind) {
-    case option_kind::flag:
-      return "true or false";
-    case option_kind::integer:
-      return is_byte_size(spec.bounds) ? "an integer number of bytes, such as 4096 or 64KiB" : "an integer";
-    case option_kind::number:
-      return "a number";
-    case option_kind::time:
-      return "a duration, such as 250us, 300ms, 1.5s or 2m";
-    case option_kind::string:
-      return "a string";
-    case option_kind::string_list:
-      return "a comma-separated list of strings";
-    case option_kind::choice:
-      return "";
-  }
-  return "";
+  if (spec.kind == option_kind::integer && is_byte_size(spec.bounds))
+    return "an integer number of bytes, such as 4096 or 64KiB";
+  return strings::enum_name(
+      spec.kind, {"true or false", "an integer", "a number", "a duration, such as 250us, 300ms, 1.5s or 2m",
+                  "a string", "a comma-separated list of strings", ""});
 }
 
 error out_of_bounds_error(const option& spec, std::string_view value, std::string_view name) {
@@ -165,11 +153,9 @@ std::optional<option_value> parse_value(const option& spec, std::string_view tex
         return std::nullopt;
       return option_value(*number);
     }
-    case option_kind::time: {
-      const auto time = parse_duration(text);
-      if (!time) return std::nullopt;
-      return option_value(to_bound(*time));
-    }
+    case option_kind::time:
+      if (const auto time = parse_duration(text)) return option_value(to_bound(*time));
+      return std::nullopt;
     case option_kind::string:
       return option_value(std::string(text));
     case option_kind::string_list:
@@ -215,19 +201,14 @@ result<void> option::set(void* object, std::string_view text, std::string_view d
 }
 
 result<void> option::set_number(void* object, double number, std::string_view display_name) const {
-  switch (kind) {
-    case option_kind::flag:
-      return set(object, number == 0 ? "false" : number == 1 ? "true" : format_number(number), display_name);
-    case option_kind::time: {
-      const option_value nanos = std::round(number * 1e9);
-      if (!is_valid_value(*this, nanos))
-        return out_of_bounds_error(*this, format_number(number) + " s", display_name);
-      write(object, nanos);
-      return {};
-    }
-    default:
-      return set(object, format_number(number), display_name);
-  }
+  if (kind == option_kind::flag && (number == 0 || number == 1))
+    return set(object, number == 0 ? "false" : "true", display_name);
+  if (kind != option_kind::time) return set(object, format_number(number), display_name);
+  const option_value nanos = std::round(number * 1e9);
+  if (!is_valid_value(*this, nanos))
+    return out_of_bounds_error(*this, format_number(number) + " s", display_name);
+  write(object, nanos);
+  return {};
 }
 
 result<void> option::check(const void* object, std::string_view display_name) const {

@@ -58,11 +58,7 @@ constexpr option option_of(std::string_view name, const option_bounds& bounds, s
   using owner = decltype(detail::struct_of(Member));
   using field =
       std::remove_reference_t<decltype(detail::member_at<Member, Nested...>(std::declval<owner&>()))>;
-  option spec;
-  spec.name = name;
-  spec.bounds = detail::clamp_bounds<field>(bounds);
-  spec.description = description;
-  spec.kind = detail::kind_of<field>();
+  option spec = standalone_option<field>(name, bounds, description);
   spec.owner_tag = &detail::owner_tag_of<owner>;
   spec.read = [](const void* object) {
     return detail::read_field(detail::member_at<Member, Nested...>(*static_cast<const owner*>(object)));
@@ -73,8 +69,7 @@ constexpr option option_of(std::string_view name, const option_bounds& bounds, s
   return spec;
 }
 
-/// Describes an option that only tests and the simulator can set. It needs no
-/// help text.
+/// Describes an option that only tests and the simulator can set. It needs no help text.
 template <auto Member>
 constexpr option internal_option(std::string_view name, const option_bounds& bounds) {
   return option_of<Member>(name, bounds, {});

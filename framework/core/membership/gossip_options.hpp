@@ -1,13 +1,11 @@
 // Configuration of `gossip_actor`: the node's role, its seed nodes and its cluster keys.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
 
 #include <troupe/options/network.hpp>
-#include <troupe/time.hpp>
 
 #include "base/option_list.hpp"
 #include "membership/swim/options.hpp"

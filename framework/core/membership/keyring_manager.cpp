@@ -35,15 +35,13 @@ keyring_manager::keyring_manager(const runtime::node_context& shared, const goss
 }
 
 void keyring_manager::log_security_status() const {
-  if (!encryption_.is_enabled()) {
-    if (!shared_.address.is_loopback())
-      shared_.log->warn(
-          "this node is insecure: any host that can reach {} can read its data, call its services and stop "
-          "it; configure a cluster key",
-          to_string(shared_.address));
-    return;
-  }
-  shared_.log->info("connections and gossip are encrypted; keys: {}", describe_keys(encryption_.keys()));
+  if (encryption_.is_enabled())
+    shared_.log->info("connections and gossip are encrypted; keys: {}", describe_keys(encryption_.keys()));
+  else if (!shared_.address.is_loopback())
+    shared_.log->warn(
+        "this node is insecure: any host that can reach {} can read its data, call its services and stop "
+        "it; configure a cluster key",
+        to_string(shared_.address));
 }
 
 void keyring_manager::on_notice(severity notice_severity, const std::string& text) {
@@ -57,12 +55,8 @@ void keyring_manager::on_keyring_changed(const security::keyring& keys) {
     shared_.log->error(
         "all cluster keys were retired as compromised, so this node is disconnected until you give it a new "
         "key manually");
-  save();
-}
-
-void keyring_manager::save() {
   if (path_.empty()) return;
-  writer_.submit([this, path = path_, keys = encryption_.keys(), post = post_] {
+  writer_.submit([this, path = path_, keys, post = post_] {
     const auto status = security::write_keyring_file(path, keys);
     post([this, write_error = status ? std::string() : status.error().message] {
       write_error_ = write_error;

@@ -5,7 +5,6 @@
 // Not thread-safe: only the gossip actor uses it.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -40,7 +39,6 @@ class keyring_manager final : private security::gossip_encryption::owner {
  private:
   void on_notice(severity notice_severity, const std::string& text) override;
   void on_keyring_changed(const security::keyring& keys) override;
-  void save();
 
   const runtime::node_context& shared_;
   runtime::poster post_;

@@ -113,9 +113,8 @@ void seed_list::report(resolution outcome) {
   outcome.changed = !std::ranges::is_permutation(addresses_, distinct);
   if (outcome.changed) {
     addresses_ = std::move(distinct);
-    std::erase_if(failures_, [&](const auto& failure) {
-      return std::ranges::find(addresses_, failure.first) == addresses_.end();
-    });
+    std::erase_if(failures_,
+                  [&](const auto& item) { return std::ranges::count(addresses_, item.first) == 0; });
   }
   on_resolved_(std::move(outcome));
 }

@@ -33,8 +33,7 @@ constexpr std::size_t min_in_place_bytes = 16u << 10;
 // An output buffer up to this capacity is kept for reuse, and is left out of the memory usage that
 // `owner::on_output_held` reports.
 constexpr std::size_t max_retained_output_bytes = 128u << 10;
-// The memory of queued stream items is reported through `owner::on_output_held` only once it exceeds this
-// many bytes.
+// Up to this many bytes of queued stream items are not reported through `owner::on_output_held`.
 constexpr std::size_t max_unreported_item_bytes = 16u << 10;
 
 }  // namespace
@@ -50,8 +49,6 @@ connection::connection(event_loop& loop, owned_fd fd, std::unique_ptr<transport_
       splitter_(limits.frames, sender_state) {}
 
 connection::~connection() { loop_.forget(*this); }
-
-void connection::start() { continue_establishing(); }
 
 void connection::handle_event(readiness event) {
   if (phase_ == phase::closed) return;

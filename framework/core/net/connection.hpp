@@ -59,7 +59,7 @@ class connection final : public watched_fd {
   ~connection() override;
 
   /// Establishes the transport and then starts reading. Must be called only once.
-  void start();
+  void start() { continue_establishing(); }
 
   enum class send_result { queued, full, closed };
   enum class when_full { reject, append };

@@ -4,7 +4,6 @@
 #include <cstddef>
 
 #include <troupe/options/network.hpp>
-#include <troupe/time.hpp>
 
 #include "wire/frame.hpp"
 

@@ -8,9 +8,6 @@
 
 namespace troupe::net {
 
-connector::connector(event_loop& loop, const connection_limits& limits, transport_factory factory)
-    : loop_(loop), limits_(limits), factory_(std::move(factory)) {}
-
 result<std::unique_ptr<connection>> connector::dial(const endpoint& address,
                                                     connection::owner& event_owner) const {
   if (limits_.unix_sockets)

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <utility>
 
 #include <troupe/endpoint.hpp>
 #include <troupe/result.hpp>
@@ -26,8 +27,8 @@ class connector {
       std::function<std::unique_ptr<transport_socket>(int fd, side role, const endpoint& peer)>;
 
   /// `loop` must outlive the connector. The default transport is plain TCP.
-  connector(event_loop& loop, const connection_limits& limits,
-            transport_factory factory = make_tcp_transport);
+  connector(event_loop& loop, const connection_limits& limits, transport_factory factory = make_tcp_transport)
+      : loop_(loop), limits_(limits), factory_(std::move(factory)) {}
 
   /// Creates a connection to `address`, which the caller must then start. `event_owner` is notified when the
   /// connection opens or fails. Returns `unavailable` if connecting fails immediately.

@@ -84,9 +84,8 @@ void event_loop::resume_handshakes() {
 }
 
 void event_loop::forget(connection& conn) {
-  std::replace(unflushed_.begin(), unflushed_.end(), &conn, static_cast<connection*>(nullptr));
-  std::replace(deferred_handshakes_.begin(), deferred_handshakes_.end(), &conn,
-               static_cast<connection*>(nullptr));
+  std::ranges::replace(unflushed_, &conn, nullptr);
+  std::ranges::replace(deferred_handshakes_, &conn, nullptr);
 }
 
 }  // namespace troupe::net

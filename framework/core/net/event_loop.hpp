@@ -36,7 +36,7 @@ class event_loop final : public os::executor {
   event_loop(const event_loop&) = delete;
   event_loop& operator=(const event_loop&) = delete;
 
-  /// Returns the loop that is running the calling code, or null if there is none. Thread-safe.
+  /// Returns the loop that is running the calling code, or null outside a loop. Thread-safe.
   static event_loop* current() { return current_; }
   bool is_current() const { return current_ == this; }
   std::size_t index() const { return index_; }

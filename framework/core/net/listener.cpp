@@ -17,8 +17,7 @@ constexpr int max_accepts_per_event = 64;
 constexpr int throttled_backlog = 32;
 constexpr duration accept_backoff = std::chrono::milliseconds(100);
 
-/// Returns true if this errno from `accept` means that the process or the system is out of descriptors or
-/// memory. The connection then stays in the backlog.
+/// After these errors from `accept`, the connection stays in the backlog.
 constexpr bool is_resource_shortage(int failure) {
   return failure == EMFILE || failure == ENFILE || failure == ENOBUFS || failure == ENOMEM;
 }

@@ -1,7 +1,6 @@
 // A listening socket that accepts connections on the event loop.
 #pragma once
 
-#include <cstddef>
 #include <functional>
 
 #include <troupe/endpoint.hpp>

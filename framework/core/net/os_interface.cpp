@@ -33,9 +33,7 @@ class linux_os final : public os_interface {
   void arm_timer(int timer_fd, time_point deadline) override {
     // A value of zero would disarm the timer, so clamp to 1 ns, which is in the past and expires immediately.
     const auto nanos = std::max<duration::rep>(deadline.time_since_epoch().count(), 1);
-    itimerspec spec{};
-    spec.it_value.tv_sec = nanos / 1'000'000'000;
-    spec.it_value.tv_nsec = nanos % 1'000'000'000;
+    const itimerspec spec{.it_value = {.tv_sec = nanos / 1'000'000'000, .tv_nsec = nanos % 1'000'000'000}};
     ::timerfd_settime(timer_fd, TFD_TIMER_ABSTIME, &spec, nullptr);
   }
   bool consume_expiration(int timer_fd) override {

@@ -4,7 +4,6 @@
 // one. Higher layers cannot observe the difference, so simulations run the production code.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <span>

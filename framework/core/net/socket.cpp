@@ -8,9 +8,9 @@
 
 #include <netdb.h>
 #include <netinet/in.h>
-#include <unistd.h>
 
 #include "net/os_interface.hpp"
+#include "net/tcp_options.hpp"
 #include "net/unix_socket.hpp"
 
 namespace troupe::net {
@@ -31,20 +31,11 @@ error listen_error(const endpoint& address, int error_number) {
 
 result<owned_fd> bind_socket(int type, const endpoint& bind_address) {
   const auto address = to_socket_address(bind_address);
-  owned_fd fd(::socket(address.storage.ss_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  auto fd = open_socket(address.storage.ss_family, type);
   if (fd.get() < 0) return listen_error(bind_address, errno);
-  const int enabled = 1;
-  if (type == SOCK_STREAM) ::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &enabled, sizeof enabled);
+  if (type == SOCK_STREAM) set_socket_option(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
   if (::bind(fd.get(), address.get(), address.size) != 0) return listen_error(bind_address, errno);
   return fd;
-}
-
-result<endpoint> local_endpoint(int fd) {
-  socket_address address;
-  address.size = sizeof address.storage;
-  if (::getsockname(fd, address.get(), &address.size) != 0)
-    return error{code::internal, describe_errno(errno)};
-  return to_endpoint(address.storage);
 }
 
 // The free TCP port that the kernel picks may be in use for UDP. In that case, another port is tried.
@@ -55,16 +46,12 @@ constexpr int max_free_port_attempts = 16;
 socket_address to_socket_address(const endpoint& location) {
   socket_address address;
   if (location.is_v4()) {
-    sockaddr_in v4{};
-    v4.sin_family = AF_INET;
-    v4.sin_port = htons(location.port);
+    sockaddr_in v4{.sin_family = AF_INET, .sin_port = htons(location.port)};
     std::memcpy(&v4.sin_addr, location.address.data() + 12, 4);
     std::memcpy(&address.storage, &v4, sizeof v4);
     address.size = sizeof v4;
   } else {
-    sockaddr_in6 v6{};
-    v6.sin6_family = AF_INET6;
-    v6.sin6_port = htons(location.port);
+    sockaddr_in6 v6{.sin6_family = AF_INET6, .sin6_port = htons(location.port)};
     std::memcpy(&v6.sin6_addr, location.address.data(), 16);
     std::memcpy(&address.storage, &v6, sizeof v6);
     address.size = sizeof v6;
@@ -102,13 +89,23 @@ owned_fd::~owned_fd() {
 
 int owned_fd::release() { return std::exchange(fd_, -1); }
 
+owned_fd open_socket(int family, int type) {
+  return owned_fd(::socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+}
+
+result<endpoint> local_endpoint(int fd) {
+  socket_address address{.size = sizeof(sockaddr_storage)};
+  if (::getsockname(fd, address.get(), &address.size) != 0)
+    return error{code::internal, describe_errno(errno)};
+  return to_endpoint(address.storage);
+}
+
 result<listening_socket> listen_tcp(const endpoint& address) {
   auto fd = bind_socket(SOCK_STREAM, address);
   if (!fd) return fd.error();
   // Linux records arrival times only while some socket asks for them. Ask now, so that a request also has
   // one if it arrives before its connection is accepted.
-  const int enabled = 1;
-  (void)::setsockopt(fd->get(), SOL_SOCKET, SO_TIMESTAMPNS, &enabled, sizeof enabled);
+  (void)set_socket_option(fd->get(), SOL_SOCKET, SO_TIMESTAMPNS, 1);
   if (::listen(fd->get(), SOMAXCONN) != 0) return listen_error(address, errno);
   const auto bound = local_endpoint(fd->get());
   if (!bound) return bound.error();
@@ -127,7 +124,7 @@ result<listening_sockets> listen_on(const endpoint& address) {
 
 result<owned_fd> begin_connect(const endpoint& destination) {
   const auto address = to_socket_address(destination);
-  owned_fd fd(::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+  auto fd = open_socket(address.storage.ss_family, SOCK_STREAM);
   if (fd.get() < 0)
     return error{code::unavailable,
                  "cannot create a socket for " + to_string(destination) + ": " + describe_errno(errno)};
@@ -146,8 +143,7 @@ int take_socket_error(int fd) {
 result<std::vector<endpoint>> resolve(std::string_view host_and_port) {
   const auto parts = split_host_port(host_and_port);
   if (!parts) return parts.error();
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
+  const addrinfo hints{.ai_socktype = SOCK_STREAM};
   addrinfo* list = nullptr;
   const int failure = ::getaddrinfo(parts->host.c_str(), nullptr, &hints, &list);
   if (failure != 0)
@@ -157,15 +153,11 @@ result<std::vector<endpoint>> resolve(std::string_view host_and_port) {
   for (const auto* entry = list; entry != nullptr; entry = entry->ai_next) {
     sockaddr_storage storage{};
     std::memcpy(&storage, entry->ai_addr, entry->ai_addrlen);
-    auto address = to_endpoint(storage);
-    address.port = parts->port;
-    addresses.push_back(address);
+    addresses.push_back({to_endpoint(storage).address, parts->port});
   }
   return addresses;
 }
 
-std::string describe_errno(int error_number) {
-  return std::error_code(error_number, std::system_category()).message();
-}
+std::string describe_errno(int error_number) { return std::system_category().message(error_number); }
 
 }  // namespace troupe::net

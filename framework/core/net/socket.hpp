@@ -35,6 +35,11 @@ class owned_fd {
   int fd_;
 };
 
+/// Creates a non-blocking socket. On failure, the descriptor is invalid and `errno` is set.
+owned_fd open_socket(int family, int type);
+/// Returns the address to which the socket is bound.
+result<endpoint> local_endpoint(int fd);
+
 /// A listening TCP socket and the address that it is bound to.
 struct listening_socket {
   owned_fd fd;
@@ -65,7 +70,7 @@ int take_socket_error(int fd);
 /// `invalid_argument` if the string is malformed, and `not_found` if the name does not resolve.
 result<std::vector<endpoint>> resolve(std::string_view host_and_port);
 
-/// Returns the message for an errno value, such as "Connection refused".
+/// Returns the message for an errno value, such as "Broken pipe".
 std::string describe_errno(int error_number);
 
 }  // namespace troupe::net

@@ -34,12 +34,8 @@ constexpr std::uint32_t max_nearby_rtt_micros = 100;
 constexpr int nearby_receive_buffer_bytes = 208 << 10;  // The kernel doubles this for its bookkeeping.
 
 void limit_receive_buffer(int fd) {
-  tcp_info info{};
-  socklen_t size = sizeof info;
-  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 && info.tcpi_rtt > 0 &&
-      info.tcpi_rtt <= max_nearby_rtt_micros)
-    (void)::setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &nearby_receive_buffer_bytes,
-                       sizeof nearby_receive_buffer_bytes);
+  if (const auto rtt = tcp_info_of(fd).tcpi_rtt; rtt > 0 && rtt <= max_nearby_rtt_micros)
+    (void)set_socket_option(fd, SOL_SOCKET, SO_RCVBUF, nearby_receive_buffer_bytes);
 }
 
 }  // namespace
@@ -53,10 +49,8 @@ tcp_transport_socket::tcp_transport_socket(int fd, state initial_state, timestam
   // With Nagle's algorithm, a small message can wait 40 ms for the peer's delayed acknowledgement.
   (void)set_no_delay(fd);
   // Keep the kernel's send queue short, because small messages cannot overtake data that is already in it.
-  (void)::setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &max_unsent_bytes, sizeof max_unsent_bytes);
-  const int enabled = 1;
-  if (timestamps_ == timestamps::enabled &&
-      ::setsockopt(fd, SOL_SOCKET, SO_TIMESTAMPNS, &enabled, sizeof enabled) != 0)
+  (void)set_socket_option(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, max_unsent_bytes);
+  if (timestamps_ == timestamps::enabled && !set_socket_option(fd, SOL_SOCKET, SO_TIMESTAMPNS, 1))
     timestamps_ = timestamps::disabled;
   if (initial_state == state::connected) limit_receive_buffer(fd);
 }
@@ -86,11 +80,10 @@ io_result tcp_transport_socket::read(std::span<std::byte> buffer) {
 io_result tcp_transport_socket::read_with_timestamp(std::span<std::byte> buffer) {
   iovec piece{buffer.data(), buffer.size()};
   alignas(cmsghdr) char control_buffer[CMSG_SPACE(sizeof(timespec))];
-  msghdr message{};
-  message.msg_iov = &piece;
-  message.msg_iovlen = 1;
-  message.msg_control = control_buffer;
-  message.msg_controllen = sizeof control_buffer;
+  msghdr message{.msg_iov = &piece,
+                 .msg_iovlen = 1,
+                 .msg_control = control_buffer,
+                 .msg_controllen = sizeof control_buffer};
   const auto read_result = to_io_result(::recvmsg(fd_, &message, 0), status::want_read);
   if (read_result.outcome != status::ok) return read_result;
   const auto* const control_message = CMSG_FIRSTHDR(&message);
@@ -119,9 +112,7 @@ io_result tcp_transport_socket::send_pieces(std::span<const iovec> pieces) {
     const auto& [bytes, count] = pieces.front();
     return to_io_result(::send(fd_, bytes, count, MSG_NOSIGNAL), status::want_write);
   }
-  msghdr message{};
-  message.msg_iov = const_cast<iovec*>(pieces.data());
-  message.msg_iovlen = pieces.size();
+  const msghdr message{.msg_iov = const_cast<iovec*>(pieces.data()), .msg_iovlen = pieces.size()};
   return to_io_result(::sendmsg(fd_, &message, MSG_NOSIGNAL), status::want_write);
 }
 

@@ -113,8 +113,7 @@ const tls::pre_shared_key* tls::find_key(std::string_view name) const {
 }
 
 bool tls::try_next_key(const endpoint& peer, const pre_shared_key& offered) {
-  const auto offered_key = std::find_if(
-      keys_.begin(), keys_.end(), [&](const auto& candidate) { return candidate.name == offered.name; });
+  const auto offered_key = std::ranges::find(keys_, offered.name, &pre_shared_key::name);
   if (offered_key == keys_.end()) return true;  // The keyring changed during the handshake.
   const auto next = static_cast<std::size_t>(offered_key - keys_.begin()) + 1;
   if (next_key_index_.size() >= max_tracked_peers) next_key_index_.clear();

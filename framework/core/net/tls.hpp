@@ -38,8 +38,7 @@ struct ssl_ctx_st;  // OpenSSL's SSL_CTX.
 
 namespace troupe::net {
 
-/// The TLS context that all connections of an event loop share. All member functions except the constructor
-/// must be called on the event loop thread.
+/// All member functions except the constructor must be called on the event loop thread.
 class tls {
  public:
   /// If there is neither a key nor a certificate, the node uses plaintext and responds to TLS handshakes with

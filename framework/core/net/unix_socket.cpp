@@ -25,13 +25,8 @@ socket_address unix_address_for(const endpoint& address) {
   std::copy(text.begin(), text.end(), name.sun_path + 1);
   socket_address unix_address;
   unix_address.size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + 1 + text.size());
-  std::copy_n(reinterpret_cast<const char*>(&name), unix_address.size,
-              reinterpret_cast<char*>(&unix_address.storage));
+  std::memcpy(&unix_address.storage, &name, unix_address.size);
   return unix_address;
-}
-
-owned_fd open_socket(int family, int type) {
-  return owned_fd(::socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
 
 /// Returns true if `address` belongs to this machine. The test connects a UDP socket to `address` and checks
@@ -40,11 +35,9 @@ bool is_local_address(const endpoint& address) {
   if (address.is_loopback()) return true;
   const auto destination = to_socket_address(address);
   const auto probe_socket = open_socket(destination.storage.ss_family, SOCK_DGRAM);
-  socket_address source;
-  source.size = sizeof source.storage;
-  return ::connect(probe_socket.get(), destination.get(), destination.size) == 0 &&
-         ::getsockname(probe_socket.get(), source.get(), &source.size) == 0 &&
-         to_endpoint(source.storage).address == address.address;
+  if (::connect(probe_socket.get(), destination.get(), destination.size) != 0) return false;
+  const auto source = local_endpoint(probe_socket.get());
+  return source && source->address == address.address;
 }
 
 /// Returns true if the process listening at the other end of `fd` runs as this user or as root. The check is
@@ -77,8 +70,7 @@ std::optional<owned_fd> connect_unix(const endpoint& address) {
 endpoint endpoint_from_unix_name(const sockaddr_storage& name) {
   const endpoint fallback{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 127, 0, 0, 1}, 0};
   sockaddr_un unix_address{};
-  std::copy_n(reinterpret_cast<const char*>(&name), sizeof unix_address,
-              reinterpret_cast<char*>(&unix_address));
+  std::memcpy(&unix_address, &name, sizeof unix_address);
   const std::string_view text(unix_address.sun_path + 1,
                               ::strnlen(unix_address.sun_path + 1, sizeof unix_address.sun_path - 1));
   if (unix_address.sun_path[0] != 0 || !text.starts_with(name_prefix)) return fallback;

@@ -2,8 +2,6 @@
 // sockets and timers.
 #pragma once
 
-#include <utility>
-
 #include "net/event_loop.hpp"
 #include "net/os_interface.hpp"
 

@@ -33,8 +33,7 @@ std::optional<std::uint16_t> local_port(const std::string& seed) {
 struct local_secrets {
   fs::path keyring, certificate;
 };
-// Returns the keyring and certificate paths of the cluster on this machine that contains one of the seed
-// nodes in `seeds`. The paths are empty if there is no such cluster.
+/// Looks for the cluster that contains one of `seeds`.
 local_secrets find_local_secrets(const std::vector<std::string>& seeds) {
   std::error_code ignored;
   for (const auto& seed : seeds)

@@ -43,7 +43,7 @@ result<std::optional<security::credentials>> load_certificate(node_options& opti
 /// unless the option `insecure` is set.
 result<void> check_may_listen(const node_options& options, const security::keyring& keys);
 
-/// Returns the nearest .troupe directory, searching upward from the working directory. If there is none,
+/// Returns the nearest .troupe directory, searching upward from the working directory. Without one,
 /// returns the path that it would have in the working directory. In parent directories such as /tmp, a
 /// .troupe that belongs to another user is skipped, because its state files name programs that would be
 /// executed.

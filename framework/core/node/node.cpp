@@ -165,12 +165,10 @@ std::size_t node::stop() {
 }
 
 void node::on_shutdown_request(const std::function<void(const std::string& why)>& callback) {
-  std::string pending_reason;
-  {
-    const std::lock_guard lock(impl_->mutex);
-    impl_->on_stop_request = callback;
-    pending_reason = impl_->stop_reason;
-  }
+  std::unique_lock lock(impl_->mutex);
+  impl_->on_stop_request = callback;
+  const auto pending_reason = impl_->stop_reason;
+  lock.unlock();
   if (!pending_reason.empty()) callback(pending_reason);
 }
 

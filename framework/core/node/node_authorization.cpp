@@ -31,7 +31,7 @@ std::shared_ptr<const security::authorization_policy> parse_policy(const trust_o
 }
 
 /// Returns the service or method name in `candidates` that a rule's `subject` was probably meant to be: the
-/// same name with a namespace, or a similar spelling. Returns an empty string if there is none.
+/// same name with a namespace, or a similar spelling. Returns an empty string without a match.
 std::string_view intended_subject(const std::string& subject, const std::vector<std::string>& candidates) {
   for (const auto& candidate : candidates)
     if (candidate.ends_with("." + subject)) return candidate;

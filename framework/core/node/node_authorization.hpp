@@ -20,7 +20,7 @@
 
 namespace troupe {
 
-/// Applies a node's authorization policy. The const methods may be called from any thread.
+/// The const methods may be called from any thread.
 class node_authorization {
  public:
   /// `certified` is the identity in the node's certificate, or nullopt if the node has no certificate. Throws

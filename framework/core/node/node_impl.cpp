@@ -72,14 +72,9 @@ node_id id_of(const node_options& options, const std::optional<security::credent
 
 /// Converts a gossip member to the router's view of a node, so that neither module depends on the other.
 router::node_change node_change_of(const membership::member& member) {
-  router::node_view view;
-  view.self = member.id;
-  view.name = member.name;
-  view.address = to_string(member.address);
-  view.zone = member.registration.zone;
+  router::node_view view{member.id, member.name, to_string(member.address), member.registration.zone};
   // A node that is only suspected of having failed still gets calls, so a false suspicion does little harm.
-  const auto is_gone = member.state == membership::state::dead || member.state == membership::state::left;
-  view.status = is_gone                                     ? router::node_status::gone
+  view.status = !membership::is_live(member.state)          ? router::node_status::gone
                 : member.mode == membership::mode::draining ? router::node_status::draining
                                                             : router::node_status::serving;
   view.suspected = member.state == membership::state::suspect;
@@ -324,12 +319,7 @@ void node_impl::create_server(net::owned_fd socket) {
       *shared, server::options{options.server, tuning_of(options).server}, std::move(socket),
       server::server_group::collaborators{
           .membership =
-              {.on_sync_message =
-                   [this](server::connection_id link, const std::optional<principal>& peer_principal,
-                          std::vector<std::byte> message,
-                          server::ingress::collaborators::sync_responder respond) {
-                     gossip().on_sync_message(link, peer_principal, std::move(message), std::move(respond));
-                   },
+              {.on_sync_message = [this](auto... parts) { gossip().on_sync_message(std::move(parts)...); },
                .on_sync_closed = [this](server::connection_id link) { gossip().on_sync_closed(link); }},
           .send_local =
               [channel = port](wire::frame response) { channel->post_local_response(std::move(response)); },
@@ -341,11 +331,9 @@ void node_impl::create_server(net::owned_fd socket) {
 }
 
 void node_impl::start_actors() {
-  for (const auto& actor : router().actors()) {
-    actor->serve_locally(server().actors()[actor->loop_index()]->local_requests());
-    actor->set_liveness_callback(
-        [this](std::vector<identity> peers) { gossip().report_alive(std::move(peers)); });
-  }
+  for (const auto& actor : router().actors())
+    actor->attach_to_node(server().actors()[actor->loop_index()]->local_requests(),
+                          [this](std::vector<identity> peers) { gossip().report_alive(std::move(peers)); });
   if (!options.version_label.empty()) gossip().set_version_label(options.version_label);
   if (!options.join.empty()) server().set_joining(true);
   router().start();
@@ -636,13 +624,11 @@ result<std::vector<std::shared_ptr<server_interceptor>>> node_impl::interceptors
 // --- Shutdown ------------------------------------------------------------------------------------------
 
 void node_impl::request_shutdown(const std::string& reason) {
-  std::function<void(const std::string&)> callback;
-  {
-    const std::lock_guard lock(mutex);
-    if (!stop_reason.empty()) return;
-    stop_reason = reason;
-    callback = on_stop_request;
-  }
+  std::unique_lock lock(mutex);
+  if (!stop_reason.empty()) return;
+  stop_reason = reason;
+  const auto callback = on_stop_request;
+  lock.unlock();
   // If this node is only a client of the cluster (an observer), `connect` already reports the reason as an
   // error, so log it only at info level.
   shared->log->log(options.role == node_role::observer ? spdlog::level::info : spdlog::level::warn,

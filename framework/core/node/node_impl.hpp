@@ -21,7 +21,6 @@
 #include "node/admin/managed_node.hpp"
 #include "node/admin/policy_manager.hpp"
 #include "node/certificate_watch.hpp"
-#include "node/logging/call_log_buffer.hpp"
 #include "node/node_authorization.hpp"
 #include "node/task_runner.hpp"
 #include "node/tls_contexts.hpp"

@@ -25,8 +25,7 @@ result<void> send_notification(std::string_view message) {
   const auto failure = [&path](const std::string& cause) {
     return error{code::unavailable, "cannot notify systemd at NOTIFY_SOCKET=" + path + ": " + cause};
   };
-  sockaddr_un address{};
-  address.sun_family = AF_UNIX;
+  sockaddr_un address{.sun_family = AF_UNIX};
   if (path.size() >= sizeof address.sun_path || !(path.starts_with('/') || path.starts_with('@')))
     return failure("not the address of a Unix socket");
   std::memcpy(address.sun_path, path.data(), path.size());

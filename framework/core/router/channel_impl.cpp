@@ -10,14 +10,6 @@
 
 namespace troupe::router {
 
-namespace {
-
-// Limits `delay` to 24 hours. Users pass `duration::max()` to mean "no limit", which would overflow when
-// added to a time point.
-duration clamp_delay(duration delay) { return std::clamp<duration>(delay, duration::zero(), 24h); }
-
-}  // namespace
-
 static_assert(runtime::max_event_loops <= call_slab::max_routers);
 
 channel_impl::channel_impl(std::vector<const net::event_loop*> loops)
@@ -43,7 +35,9 @@ std::size_t channel_impl::router_of(outgoing_call& call) const {
 
 void channel_impl::submit(call_ptr call) {
   call->started = runtime::now();
-  call->spec.deadline = std::min(call->started + clamp_delay(call->spec.traits.timeout), call->spec.deadline);
+  // Users pass `duration::max()` to mean "no limit", which would overflow when added to a time point.
+  const auto timeout = std::clamp<duration>(call->spec.traits.timeout, duration::zero(), 24h);
+  call->spec.deadline = std::min(call->started + timeout, call->spec.deadline);
   if (call->gate) return hold(std::move(call));
   if (auto* const hooks = interception_of(*call); hooks != nullptr && hooks->intercept(call)) return;
   enqueue(std::move(call));

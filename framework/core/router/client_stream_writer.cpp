@@ -31,12 +31,9 @@ void client_stream_writer::when_ready(std::function<void()> on_ready) {
 }
 
 void client_stream_writer::when_writable(std::function<void()> on_ready) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (!is_closed_ && sent_bytes_ >= credited_bytes_) {
-      on_ready_ = std::move(on_ready);
-      return;
-    }
+  if (const std::lock_guard lock(mutex_); !is_closed_ && sent_bytes_ >= credited_bytes_) {
+    on_ready_ = std::move(on_ready);
+    return;
   }
   on_ready();
 }
@@ -53,12 +50,10 @@ void client_stream_writer::write_end() {
 }
 
 void client_stream_writer::send(std::vector<std::byte> frame) {
-  attempt_id current_attempt;
-  {
-    const std::lock_guard lock(mutex_);
-    sent_bytes_ += frame.size();
-    current_attempt = attempt_;
-  }
+  std::unique_lock lock(mutex_);
+  sent_bytes_ += frame.size();
+  const auto current_attempt = attempt_;
+  lock.unlock();
   channel_->post_stream_command(
       {.attempt = current_attempt, .writer = shared_from_this(), .frame = std::move(frame)});
 }
@@ -86,19 +81,15 @@ void client_stream_writer::pause() {
 }
 
 void client_stream_writer::close(std::unique_ptr<call_error> call_failure) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (!std::exchange(is_closed_, true)) failure_ = std::move(call_failure);
-  }
+  if (const std::lock_guard lock(mutex_); !std::exchange(is_closed_, true))
+    failure_ = std::move(call_failure);
   notify_if_ready();
 }
 
 void client_stream_writer::notify_if_ready() {
   std::function<void()> on_ready;
-  {
-    const std::lock_guard lock(mutex_);
-    if (is_closed_ || sent_bytes_ < credited_bytes_) on_ready = std::exchange(on_ready_, nullptr);
-  }
+  if (const std::lock_guard lock(mutex_); is_closed_ || sent_bytes_ < credited_bytes_)
+    on_ready = std::exchange(on_ready_, nullptr);
   if (on_ready) on_ready();
 }
 

@@ -39,10 +39,9 @@ std::string explain_close(const net::connection& connection, const std::string& 
   if (remaining_validity(connection) <= 0s) return connection.auth_expiry_reason();
   if (connection.credentials() == net::credential_state::revoked)
     return reason + "; " + connection.auth_expiry_reason();
-  return is_outdated(connection) ? reason +
-                                       "; the connection used this node's previous key or certificate, which "
-                                       "the peer may have revoked"
-                                 : reason;
+  if (!is_outdated(connection)) return reason;
+  return reason +
+         "; the connection used this node's previous key or certificate, which the peer may have revoked";
 }
 
 /// Returns the maximum total size, in bytes, of the partly received messages that a well-behaved peer can
@@ -180,7 +179,7 @@ void connection_pool::on_closed(net::connection& connection, const std::string& 
     dial(remote.id, now);
   else
     listener_.on_connection_down(remote.id, explain_close(connection, reason), now);
-  listener_.on_batch_end(now);
+  listener_.on_batch_end();
 }
 
 void connection_pool::on_congestion(net::connection& connection, congestion state) {
@@ -205,7 +204,7 @@ void connection_pool::on_frames(net::connection& connection, std::vector<wire::f
     }
     if (connection.state() != net::connection::phase::open) break;
   }
-  listener_.on_batch_end(now);
+  listener_.on_batch_end();
 }
 
 void connection_pool::on_partial_input(net::connection& connection, std::size_t partial_bytes) {
@@ -220,7 +219,7 @@ void connection_pool::on_partial_input(net::connection& connection, std::size_t 
     const auto attempt = wire::peek_attempt(received);
     return !attempt || listener_.on_partial_message(node, *attempt, bytes, now);
   });
-  listener_.on_batch_end(now);
+  listener_.on_batch_end();
 }
 
 result<void> connection_pool::read_frame(peer& remote, wire::frame&& frame, time_point now) {
@@ -365,16 +364,15 @@ void connection_pool::on_secondary_closed(peer& remote, const net::connection& c
     context_.log->debug("could not replace the connection to {}: {}", remote.view.name, reason);
     return loop_.dispose(std::move(remote.replacement));
   }
-  const auto found =
-      std::find_if(remote.draining.begin(), remote.draining.end(),
-                   [&](const draining_connection& old) { return old.connection.get() == &connection; });
+  const auto found = std::ranges::find_if(
+      remote.draining, [&](const draining_connection& old) { return old.connection.get() == &connection; });
   if (found == remote.draining.end()) return;
   auto closed = std::move(*found);
   remote.draining.erase(found);
   loop_.dispose(std::move(closed.connection));
   if (closed.attempts.empty()) return;
   listener_.on_attempts_lost(remote.id, closed.attempts, explain_close(connection, reason), now);
-  listener_.on_batch_end(now);
+  listener_.on_batch_end();
 }
 
 // --- Periodic checks and keepalive ---------------------------------------------------------------------
@@ -409,8 +407,7 @@ void connection_pool::check(time_point now) {
     check_replacement(remote, now, to_close);
     check_draining(remote, local_pause, now, to_close);
     if (remote.health.update(*remote.connection, local_pause, now)) alive_peers.push_back(remote.instance);
-    if (const auto* reason = check_keepalive(remote, now))
-      to_close.emplace_back(remote.connection.get(), reason);
+    check_keepalive(remote, now, to_close);
   }
   for (const auto& [connection, reason] : to_close) connection->close(reason);
   if (on_peers_alive_ && !alive_peers.empty()) on_peers_alive_(std::move(alive_peers));
@@ -431,25 +428,19 @@ bool connection_pool::liveness::update(const net::connection& connection, durati
   return has_received && local_pause == duration::zero();
 }
 
-const char* connection_pool::check_keepalive(peer& remote, time_point now) {
-  switch (remote.health.keepalive.check(now, random_.between(.6, 1))) {
-    case keepalive_status::send_ping:
-      (void)remote.connection->send(wire::encode(wire::ping{to_micros(now.time_since_epoch())}),
-                                    when_full::append);
-      return nullptr;
-    case keepalive_status::became_unresponsive:
-      ++keepalive_timeouts_;
-      context_.log->warn("node {} at {} is unresponsive; routing calls to other replicas", remote.view.name,
-                         to_string(remote.address));
-      listener_.on_unresponsive(remote.id, now);
-      return nullptr;
-    case keepalive_status::dead:
-      return "the node was unresponsive for too long";
-    case keepalive_status::ok:
-    case keepalive_status::unresponsive:
-      return nullptr;
+void connection_pool::check_keepalive(peer& remote, time_point now, close_list& to_close) {
+  const auto status = remote.health.keepalive.check(now, random_.between(.6, 1));
+  if (status == keepalive_status::send_ping) {
+    (void)remote.connection->send(wire::encode(wire::ping{to_micros(now.time_since_epoch())}),
+                                  when_full::append);
+  } else if (status == keepalive_status::became_unresponsive) {
+    ++keepalive_timeouts_;
+    context_.log->warn("node {} at {} is unresponsive; routing calls to other replicas", remote.view.name,
+                       to_string(remote.address));
+    listener_.on_unresponsive(remote.id, now);
+  } else if (status == keepalive_status::dead) {
+    to_close.emplace_back(remote.connection.get(), "the node was unresponsive for too long");
   }
-  return nullptr;
 }
 
 // --- Statistics ----------------------------------------------------------------------------------------

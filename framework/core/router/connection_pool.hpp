@@ -69,7 +69,7 @@ class connection_pool final : public net::connection::owner {
     /// becomes unresponsive.
     virtual void on_unresponsive(node_id node, time_point now) = 0;
     /// Called after a group of related callbacks, such as those for the frames of one read.
-    virtual void on_batch_end(time_point now) = 0;
+    virtual void on_batch_end() = 0;
 
     // After the pool replaces a connection, it keeps the old one open until the attempts on it have
     // completed.
@@ -195,9 +195,7 @@ class connection_pool final : public net::connection::owner {
   /// Handles the closing of a replacement or draining connection, rather than the peer's current one.
   void on_secondary_closed(peer& remote, const net::connection& connection, const std::string& reason,
                            time_point now);
-  /// Sends a ping or reports an unresponsive peer if necessary. Returns the reason to close the connection,
-  /// or null to keep it open.
-  const char* check_keepalive(peer& remote, time_point now);
+  void check_keepalive(peer& remote, time_point now, close_list& to_close);
 
   const runtime::node_context& context_;
   net::event_loop& loop_;

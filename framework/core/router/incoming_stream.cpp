@@ -95,9 +95,7 @@ void incoming_stream::cancel() {
   const attempt_id attempt{attempt_};
   if (items_.stop_reading() && attempt) channel_->post_stream_command({.attempt = attempt});
   if (!is_end_observed_.exchange(false)) return;
-  call_error reason;
-  reason.code = code::cancelled;
-  reason.message = "the caller stopped reading the stream";
+  call_error reason{{code::cancelled, "the caller stopped reading the stream"}};
   end_observer_(&reason);
 }
 

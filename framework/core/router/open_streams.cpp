@@ -200,11 +200,8 @@ std::vector<attempt_id> open_streams::attempts_on(node_id node) const {
 
 bool open_streams::on_final_response(node_id node, const wire::reply& response, wire::message_ptr& message,
                                      time_point now) {
-  if (streams_.empty()) return false;
-  const auto found = streams_.find(response.attempt.value);
-  if (found == streams_.end() || found->second.node != node) return false;
-  auto entry = std::move(found->second);
-  streams_.erase(found);
+  if (streams_.empty() || !is_open(response.attempt, node)) return false;
+  auto entry = std::move(streams_.extract(response.attempt.value).mapped());
   if (!response.failed) {
     hooks_.on_end(response.attempt, {.load = &response.load, .stream_items = entry.attempt_items});
     entry.call->receive_final_metadata(response.metadata);

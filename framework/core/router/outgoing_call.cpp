@@ -104,9 +104,7 @@ void outgoing_call::succeed(wire::message_ptr message, capnp::AnyPointer::Reader
 }
 
 call_error outgoing_call::make_error(code code, std::string message) const {
-  call_error new_error;
-  new_error.code = code;
-  new_error.message = std::move(message);
+  call_error new_error{{code, std::move(message)}};
   new_error.may_have_executed = has_stream_started() || static_cast<bool>(id);
   new_error.target = std::string(spec.service_name) + "." + std::string(spec.method_name);
   return new_error;

@@ -60,16 +60,15 @@ attempt_response to_attempt_response(const wire::reply& reply, node_id node) {
 void summarize_failures(outgoing_call& broadcast, const connection_pool& connections) {
   const auto& calls = *broadcast.replica_calls;
   const auto has_failed = [](const call_ptr& call) { return call->failure() != nullptr; };
-  const auto first = std::find_if(calls.begin(), calls.end(), has_failed);
+  const auto first = std::ranges::find_if(calls, has_failed);
   if (first == calls.end()) return;
   auto summary = *(*first)->failure();
   summary.message = std::to_string(std::count_if(first, calls.end(), has_failed)) + " of " +
                     std::to_string(calls.size()) + " replicas failed, among them " +
                     connections.label_of((*first)->spec.pinned_node).name + ": " + summary.message;
   summary.is_message_public = false;  // It now names a node.
-  summary.may_have_executed = std::any_of(calls.begin(), calls.end(), [](const call_ptr& call) {
-    return !call->failure() || call->failure()->may_have_executed;
-  });
+  summary.may_have_executed = std::ranges::any_of(
+      calls, [](const call_ptr& call) { return !call->failure() || call->failure()->may_have_executed; });
   broadcast.fail(std::move(summary));
 }
 
@@ -160,14 +159,8 @@ open_streams::router_hooks router_actor::make_stream_hooks() {
             core_.on_stream_end(attempt, {.outcome = rpc::attempt_outcome::lost, .code = code::cancelled},
                                 runtime::now());
           },
-      .has_other_replica =
-          [this](node_id excluded, std::string_view service) {
-            return core_.peers().is_served_by_other(excluded, service);
-          },
-      .can_move_stream =
-          [this](node_id source, identity target, std::string_view service) {
-            return core_.peers().can_move_stream(source, target, service);
-          },
+      .has_other_replica = std::bind_front(&peer_manager::is_served_by_other, &core_.peers()),
+      .can_move_stream = std::bind_front(&peer_manager::can_move_stream, &core_.peers()),
       .describe_attempt =
           [this](attempt_id attempt, node_id node) {
             return "call " + call_name(node_context_.self, router_core::call_of(attempt)) + " from " +
@@ -212,7 +205,7 @@ void router_actor::turn() {
   }
   inbox_batch_.clear();
   streams_.flush();
-  end_batch();
+  on_batch_end();
   loop_.flush();
 }
 
@@ -518,12 +511,10 @@ void router_actor::deliver_to_caller(call_ptr call) {
 
 // --- Membership ------------------------------------------------------------------------------------
 
-void router_actor::serve_locally(std::shared_ptr<runtime::inbox<wire::frame>> requests) {
-  post([this, requests = std::move(requests)] { local_requests_ = requests; });
-}
-
-void router_actor::set_liveness_callback(std::function<void(std::vector<identity>)> on_peers_alive) {
-  post([this, on_peers_alive = std::move(on_peers_alive)] {
+void router_actor::attach_to_node(std::shared_ptr<runtime::inbox<wire::frame>> requests,
+                                  std::function<void(std::vector<identity>)> on_peers_alive) {
+  post([this, requests = std::move(requests), on_peers_alive = std::move(on_peers_alive)] {
+    local_requests_ = requests;
     connections_.set_liveness_callback(on_peers_alive);
   });
 }
@@ -558,10 +549,10 @@ void router_actor::on_timer() {
     for (const auto node : std::exchange(unresponsive_nodes_, {})) streams_.move_away_from(node);
   }
   if (now >= streams_.next_check()) streams_.check(now);
-  end_batch();
+  on_batch_end();
 }
 
-void router_actor::end_batch() {
+void router_actor::on_batch_end() {
   if (const auto count = streams_.count(); count != published_stream_count_)
     channel_->open_stream_count += count - std::exchange(published_stream_count_, count);
   if (!timer_) return;
@@ -607,13 +598,10 @@ void router_actor::on_node_change(const node_view& view, time_point now) {
   for (const auto service : added_services)
     if (core_.peers().is_served_by(view.self, service))
       streams_.on_replica_added(service, view.self, core_.peers().replica_count(service), now);
-  if (view.status == node_status::draining) move_streams_off_draining_node(view.self.node, now);
-}
-
-// Moves the streams that are open or opening now. A stream that starts after the drain has begun is not
-// moved: the router picks a draining node only if it has no alternative, so that stream would come straight
-// back.
-void router_actor::move_streams_off_draining_node(node_id node, time_point now) {
+  if (view.status != node_status::draining) return;
+  // Move the streams that are open or opening now. A later stream would come straight back, because the
+  // router picks a draining node only if it has no alternative.
+  const auto node = view.self.node;
   for (const auto attempt : attempts_on(node))
     when_stream_is_open(attempt, node, now,
                         [this, attempt](time_point) { streams_.move_to_other_replica(attempt); });
@@ -624,9 +612,7 @@ void router_actor::when_stream_is_open(attempt_id attempt, node_id node, time_po
   if (streams_.is_open(attempt, node)) return callback(now);
   if (!core_.is_in_flight(attempt, node)) return;
   if (!call_of(attempt)->response_stream) return;
-  const auto check_again = [this, attempt, node, callback] {
-    when_stream_is_open(attempt, node, runtime::now(), callback);
-  };
+  const auto check_again = [=, this] { when_stream_is_open(attempt, node, runtime::now(), callback); };
   run_at(now + open_streams::check_interval, check_again);
 }
 
@@ -666,9 +652,7 @@ void router_actor::on_load_response(node_id node, const wire::load_response& res
   core_.on_probe_response(node, static_cast<service_ref>(response.id), response.load, now);
 }
 
-// Called when a large response or stream item starts to arrive. Returns false, which discards the message, if
-// its attempt has completed or if it exceeds the call's memory limit. Discarding it instead of pausing the
-// connection leaves other calls and the keepalive unaffected.
+// Discarding a message instead of pausing the connection leaves other calls and the keepalive unaffected.
 bool router_actor::on_partial_message(node_id node, attempt_id attempt, std::size_t bytes, time_point now) {
   if (streams_.is_open(attempt, node)) return streams_.admit_partial(attempt, bytes, node_context_.memory);
   if (!core_.is_in_flight(attempt, node)) return false;

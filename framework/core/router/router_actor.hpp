@@ -39,15 +39,14 @@ class router_actor final : public runtime::pinned_actor, private connection_pool
   // The public functions are thread-safe unless noted otherwise. They take effect asynchronously, and their
   // callbacks run on the event loop.
 
-  /// Sets the inbox through which calls to this node's own services bypass the network. Must be called once,
-  /// before the first call is submitted.
-  void serve_locally(std::shared_ptr<runtime::inbox<wire::frame>> requests);
+  /// Calls to this node's own services bypass the network through `requests`. `on_peers_alive` periodically
+  /// receives the peers that have recently sent data. Must be called once, before the first call is
+  /// submitted.
+  void attach_to_node(std::shared_ptr<runtime::inbox<wire::frame>> requests,
+                      std::function<void(std::vector<identity>)> on_peers_alive);
   /// Also makes the router read the traffic policies from its channel, if they have changed.
   void update_nodes(std::vector<node_change> changes);
   std::size_t loop_index() const { return loop_.index(); }
-  /// Sets a callback that periodically receives the peers that have recently sent data. Must be called at
-  /// most once.
-  void set_liveness_callback(std::function<void(std::vector<identity>)> on_peers_alive);
 
   struct service_view {
     balancing::explanation replicas;
@@ -94,7 +93,8 @@ class router_actor final : public runtime::pinned_actor, private connection_pool
     core_.on_keepalive_timeout(node, now, actions_);
     unresponsive_nodes_.push_back(node);
   }
-  void on_batch_end(time_point) override { end_batch(); }
+  /// Arms the timer, and updates this router's part of `channel_impl::open_stream_count`.
+  void on_batch_end() override;
   std::vector<attempt_id> attempts_on(node_id node) const override;
   bool is_in_flight(attempt_id attempt, node_id node) const override;
   void on_connection_replaced(node_id node, const std::set<attempt_id>& attempts, duration time_left,
@@ -127,7 +127,6 @@ class router_actor final : public runtime::pinned_actor, private connection_pool
   /// Drops `callback` if the attempt ends without opening a stream.
   void when_stream_is_open(attempt_id attempt, node_id node, time_point now,
                            const std::function<void(time_point)>& callback);
-  void move_streams_off_draining_node(node_id node, time_point now);
   /// REQUIRES: the attempt's call has not been completed.
   const call_ptr& call_of(attempt_id attempt) const {
     return calls_[router_core::slot_of(router_core::call_of(attempt))];
@@ -140,8 +139,6 @@ class router_actor final : public runtime::pinned_actor, private connection_pool
   call_error build_call_error(const outgoing_call& call, error cause, rpc::retry_advice advice);
   void apply_node_changes();
   void on_timer();
-  /// Arms the timer, and updates this router's part of `channel_impl::open_stream_count`.
-  void end_batch();
 
   const runtime::node_context& node_context_;
   net::event_loop& loop_;

@@ -47,9 +47,7 @@ class arrival_times {
       return std::clamp(read_at_ - std::chrono::microseconds(age_micros), earliest_, latest_);
     }
     next_reference_ = {sent, latest_};
-    // Extrapolate from `reference_`, an earlier request with known send and arrival times. Do not use it if
-    // it was sent more than `max_extrapolation` earlier, because the sender's clock and this node's clock
-    // drift apart. The subtraction of the send times is modulo 2^32.
+    // An old reference is not used, because the two clocks drift apart. The subtraction is modulo 2^32.
     const auto offset = std::chrono::microseconds(static_cast<std::uint32_t>(sent - reference_.sent));
     if (frames_left_ == 0 || reference_.sent == 0 || offset > max_extrapolation) return latest_;
     return std::clamp(reference_.arrived + offset, earliest_, latest_);
@@ -66,9 +64,7 @@ class arrival_times {
   clocks clock_mode_ = clocks::separate;
   std::size_t frames_left_ = 0;  // Frames from the same read that follow the current frame.
   time_point read_at_{}, earliest_{}, latest_{};
-  /// The send and arrival times of the last request from an earlier socket read, from which arrival times are
-  /// extrapolated, and the same for the current read.
-  timestamps reference_, next_reference_;
+  timestamps reference_, next_reference_;  // Of the last request of an earlier batch, and of this batch.
 };
 
 }  // namespace troupe::server

@@ -44,7 +44,7 @@ class backpressure_queue {
 
   /// Returns the time at which `poll` should next be called, or `never` if the queue is empty.
   time_point next_poll() const { return next_poll_; }
-  /// Runs the waiting callbacks of each peer whose memory budget has room again. The callbacks may add to the
+  /// Runs the waiting callbacks of each peer that is within its budget again. The callbacks may add to the
   /// queue. Does nothing if `now` is before `next_poll()`.
   void poll(time_point now) {
     if (peers_.empty() || now < next_poll_) return;
@@ -75,8 +75,7 @@ class backpressure_queue {
     return peers_.emplace_back(waiters{budget, {}, {}});
   }
 
-  /// The paused work of each peer. This is a short vector rather than a map keyed by the pointer to the
-  /// peer's budget, because such a map's order would vary between runs and make simulations nondeterministic.
+  /// Not a map keyed by the budget's address, whose order would make simulations nondeterministic.
   std::vector<waiters> peers_;
   time_point next_poll_ = never;
 };

@@ -6,7 +6,6 @@
 #include <limits>
 #include <map>
 #include <memory>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -20,7 +19,13 @@
 
 namespace troupe::server {
 
-struct hosted_service;
+/// Cancels a request whose client has left, and keeps it in `orphans` until its handler finishes.
+inline void detach(incoming_request& request, request_list& orphans) {
+  request.cancel();
+  request.dispatch.session = nullptr;
+  request.dispatch.load.reset();
+  orphans.add(request);
+}
 
 struct client_session {
   std::shared_ptr<const sender> caller;   // Null until the handshake completes.
@@ -35,19 +40,39 @@ struct client_session {
   std::map<std::uint64_t, open_stream> streams;
 
   /// Returns the load that this session's requests put on `service`. Long polls are no load.
-  double load_of(const hosted_service* service) const;
+  double load_of(const hosted_service* service) const {
+    for (const auto& counter : counters_)
+      if (counter.service == service) return *counter.load;
+    return 0;
+  }
   /// Returns the total behind `load_of`, from which to make a `load_ticket`.
-  const std::shared_ptr<double>& load_total(const hosted_service* service);
+  const std::shared_ptr<double>& load_total(const hosted_service* service) {
+    for (const auto& counter : counters_)
+      if (counter.service == service) return counter.load;
+    return counters_.emplace_back(service_counter{service, std::make_shared<double>()}).load;
+  }
   /// Passes flow-control credit from the client to its stream. Does nothing if the stream has ended.
-  void add_credit(const wire::credit& credit) const;
+  void add_credit(const wire::credit& credit) const {
+    const auto found = streams.find(credit.attempt.value);
+    if (found != streams.end()) found->second.stream->on_credit(credit.bytes);
+  }
   /// Passes an uploaded item to the handler of its stream. Returns an error if the client violated the
   /// protocol; the connection must then be closed.
-  result<void> add_item(attempt_id attempt, wire::message_ptr item) const;
+  result<void> add_item(attempt_id attempt, wire::message_ptr item) const {
+    const auto found = streams.find(attempt.value);
+    auto* const params = found != streams.end() ? found->second.stream->params() : nullptr;
+    // The stream may have ended already.
+    return params != nullptr ? params->add(std::move(item)) : result<void>{};
+  }
   /// Cancels the request with this attempt id, if it is still in flight.
-  void cancel(attempt_id attempt) const;
+  void cancel(attempt_id attempt) const {
+    if (auto* const request = requests.find(attempt)) request->cancel();
+  }
   /// Applies `detach` to all `requests`. Call it after the connection has closed and its streams are
   /// cancelled.
-  void detach_all(request_list& orphans);
+  void detach_all(request_list& orphans) {
+    while (auto* const request = requests.pop_front()) detach(*request, orphans);
+  }
 
  private:
   struct service_counter {
@@ -57,8 +82,5 @@ struct client_session {
 
   std::vector<service_counter> counters_;  // Short enough for a linear search.
 };
-
-/// Cancels a request whose client has left, and keeps it in `orphans` until its handler finishes.
-void detach(incoming_request& request, request_list& orphans);
 
 }  // namespace troupe::server

@@ -7,19 +7,6 @@
 
 namespace troupe::server {
 
-namespace {
-
-/// The number of connections beyond `max_connections` that are accepted only to send them a rejection.
-/// Further connections are closed without one.
-constexpr std::size_t max_excess_connections = 64;
-/// A node with one event loop needs up to four connections to a peer: one for calls, one that replaces that
-/// connection when it is renewed, one for exchanging member lists, and one for a ping over TCP.
-constexpr std::size_t min_connections_per_peer = 4;
-/// An upper bound on a connection's fixed I/O buffers.
-constexpr std::size_t connection_overhead = 256u << 10;
-
-}  // namespace
-
 connection_registry::connection_registry(const server::options& options, std::size_t max_message_bytes,
                                          std::size_t loop_count, const memory_shares& memory)
     : options_(options),
@@ -38,6 +25,9 @@ std::string connection_registry::peer_name(const principal* certificate, node_id
 }
 
 std::optional<connection_registry::assignment> connection_registry::add(const endpoint& source) {
+  // The number of connections beyond `max_connections` that are accepted only to send them a rejection.
+  // Further connections are closed without one.
+  constexpr std::size_t max_excess_connections = 64;
   const std::lock_guard lock(mutex_);
   if (size_ >= options_.max_connections + max_excess_connections) return std::nullopt;
   const auto lowest = std::ranges::min(loops_);
@@ -60,6 +50,10 @@ result<std::shared_ptr<peer_budget>> connection_registry::complete_handshake(con
                                                " connections to this node; lower the callers' event_loops, "
                                                "or raise server.max_connections"};
   auto& state = peers_[peer];
+  // A node with one event loop needs up to four connections to a peer: one for calls, one that replaces that
+  // connection when it is renewed, one for exchanging member lists, and one for a ping over TCP.
+  constexpr std::size_t min_connections_per_peer = 4;
+  constexpr std::size_t connection_overhead = 256u << 10;  // An upper bound on the fixed I/O buffers.
   const auto memory_limit = max_peer_bytes_ / 2 / connection_overhead;
   const auto count_limit = options_.max_connections / 2;
   if (state.connections >= std::max(std::min(memory_limit, count_limit), min_connections_per_peer))

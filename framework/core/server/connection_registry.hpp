@@ -6,13 +6,16 @@
 // KiB arrives, but not for other calls.
 #pragma once
 
+#include <algorithm>
 #include <array>
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_set>
 #include <vector>
@@ -23,14 +26,92 @@
 #include <troupe/result.hpp>
 
 #include "server/options.hpp"
-#include "server/partial_messages.hpp"
 #include "server/peer_budget.hpp"
-#include "server/pending_handshakes.hpp"
 
 namespace troupe::server {
 
 /// Identifies an inbound connection and its event loop. Ids increase, and are never 0.
 using connection_id = std::uint64_t;
+
+/// Tracks the memory of partially received messages on a group of connections, and decides which of the
+/// connections may be read.
+///
+/// A partial message frees its memory only when it is complete, so pausing every connection at a limit would
+/// deadlock. The connection that holds the most bytes is therefore never paused, and the limit applies to the
+/// sum over the others. That sum does not grow when a different connection becomes the largest. Total memory
+/// is thus at most the limit, plus what one connection holds, plus one more read for each connection.
+/// Performs no I/O and is not thread-safe.
+class partial_messages {
+ public:
+  struct entry {
+    std::size_t bytes = 0;
+    connection_id connection = 0;
+
+    friend auto operator<=>(const entry&, const entry&) = default;
+  };
+
+  /// Records that the size of the partially received messages on `connection` changed from `before` to
+  /// `after` bytes.
+  void update(connection_id connection, std::size_t before, std::size_t after) {
+    entries_.erase({before, connection});
+    if (after > 0) entries_.insert({after, connection});
+    bytes_ = bytes_ - before + after;
+  }
+
+  std::size_t bytes() const { return bytes_; }
+  /// Returns the connection that holds the most bytes, or a zeroed entry if there are no partial messages.
+  entry largest() const { return entries_.empty() ? entry{} : *entries_.rbegin(); }
+  /// Returns true if reading from `candidate` must pause under the limit `max_bytes`. A connection without a
+  /// partial message never pauses, so small messages keep flowing.
+  bool must_wait(const entry& candidate, std::size_t max_bytes) const {
+    return candidate.bytes > 0 && candidate != largest() && bytes_ - largest().bytes > max_bytes;
+  }
+
+ private:
+  std::set<entry> entries_;
+  std::size_t bytes_ = 0;
+};
+
+/// Limits the number of connections that have not completed the handshake, as a defense against connection
+/// floods.
+///
+/// Each such connection costs a socket and a few kilobytes. The limit must allow for the burst of
+/// reconnections after a node restarts. Above the limit, the IP address with the most pending handshakes
+/// loses its oldest one. Not thread-safe.
+class pending_handshakes {
+ public:
+  explicit pending_handshakes(std::size_t max_size) : max_size_(max_size) {}
+
+  /// Adds a connection. Connection ids must increase. If the limit is now exceeded, removes one connection
+  /// and returns it. The caller must close it.
+  std::optional<connection_id> add(connection_id connection, const endpoint& source) {
+    size_ += by_host_[source.address].insert(connection).second ? 1 : 0;
+    if (size_ <= max_size_) return std::nullopt;
+    const auto busiest_host =
+        std::max_element(by_host_.begin(), by_host_.end(), [](const auto& left, const auto& right) {
+          if (left.second.size() != right.second.size()) return left.second.size() < right.second.size();
+          // On a tie, pick the host with the oldest connection.
+          return *left.second.begin() > *right.second.begin();
+        });
+    const auto evicted = *busiest_host->second.begin();
+    remove(evicted, {.address = busiest_host->first});
+    return evicted;
+  }
+  /// Removes a connection that has completed its handshake or closed. Does nothing if it is not in the set.
+  void remove(connection_id connection, const endpoint& source) {
+    const auto found = by_host_.find(source.address);
+    if (found == by_host_.end()) return;
+    size_ -= found->second.erase(connection);
+    if (found->second.empty()) by_host_.erase(found);
+  }
+
+  std::size_t size() const { return size_; }
+
+ private:
+  std::size_t max_size_;
+  std::size_t size_ = 0;
+  std::map<std::array<std::uint8_t, 16>, std::set<connection_id>> by_host_;
+};
 
 class connection_registry {
  public:
@@ -42,7 +123,7 @@ class connection_registry {
   struct assignment {
     connection_id id = 0;
     bool is_over_limit = false;            // If true, the connection must only be sent a rejection.
-    std::optional<connection_id> evicted;  // A pending handshake that must be closed to make room.
+    std::optional<connection_id> evicted;  // A pending handshake that must be closed for this one.
   };
   /// Assigns a new connection to the loop with the fewest connections; loops with equally few take turns.
   /// Returns nothing if there are too many connections even to send a rejection.

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -13,6 +14,7 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <troupe/options/service_config.hpp>
@@ -29,11 +31,10 @@
 #include "server/authorization/authorizer.hpp"
 #include "server/caller_metrics.hpp"
 #include "server/hosted_method.hpp"
+#include "server/options.hpp"
 #include "server/request_handler.hpp"
-#include "server/service_config.hpp"
 #include "server/service_queue.hpp"
 #include "server/service_shared_state.hpp"
-#include "server/timeout_warning.hpp"
 
 namespace troupe::server {
 
@@ -57,6 +58,35 @@ struct service_spec {
   service_tuning tuning{};
   std::vector<request_format> formats{};  // In the order of the authorizer's methods. May be empty.
   std::uint64_t methods_version = 0;      // Equal for equal values of `authorizer` and `formats`.
+};
+
+/// The warning that the log and the dashboard show if a service's handlers keep timing out, and overload
+/// control cannot stop that. Not thread-safe.
+class timeout_warning {
+ public:
+  /// Records another timeout of such a method. Returns true if the warning is new, and should be logged.
+  bool record(const std::string& method, time_point now) {
+    return now >= std::exchange(ends_[method], now + std::chrono::minutes(1));
+  }
+
+  /// Returns the methods and the remedy, or an empty string if the timeouts ended over a minute ago.
+  std::string text_at(time_point now, bool has_actors) const {
+    std::string methods;
+    for (const auto& [method, end] : ends_)
+      if (now < end) methods += (methods.empty() ? "" : ", ") + method;
+    if (methods.empty()) return {};
+    if (has_actors)
+      return "over 10% of the calls to " + methods +
+             " keep timing out. Run `troupe actor stats` to see whether the store is slow or an actor is "
+             "busy";
+    return "over 10% of the handlers of " + methods +
+           " keep timing out. If they wait for an overloaded dependency, set hosting.max_concurrency. If "
+           "they wait for events, declare $Troupe.longPoll. Otherwise, check their dependencies or raise "
+           "the timeout";
+  }
+
+ private:
+  std::map<std::string, time_point> ends_;
 };
 
 /// One instance of a service: an actor that runs the service's handlers, never more than one at a time.

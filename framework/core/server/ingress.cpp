@@ -35,6 +35,9 @@ sender make_sender(const identity& id, const std::string& name, const principal*
 constexpr std::size_t max_retired_key_bytes = 1u << 20;
 constexpr const char* retired_key_message =
     "the peer uses a retired cluster key, which only allows it to fetch the current key";
+constexpr const char* missing_key_message =
+    "this cluster requires a cluster key: set the 'keyring' option or TROUPE_KEYRING, or run the program "
+    "in the directory where troupe up was run";
 
 }  // namespace
 
@@ -77,13 +80,6 @@ void ingress::close(const std::string& reason) {
   for (auto& [id, peer] : connections_) open_connections.push_back(peer.connection.get());
   for (auto* connection : open_connections) connection->close(reason);
   for (auto& listener : std::exchange(listeners_, {})) loop_.dispose(std::move(listener));
-}
-
-error ingress::missing_key_error() {
-  return {
-      code::unauthenticated,
-      "this cluster requires a cluster key: set the 'keyring' option or TROUPE_KEYRING, or run the program "
-      "in the directory where troupe up was run"};
 }
 
 error ingress::connection_limit_error() const {
@@ -157,24 +153,23 @@ void ingress::close_expired_connections(time_point now) {
       log_error_("closed the connection from " + to_string(peer.address) +
                  ": the peer read none of its responses for " + format_duration(options_.write_timeout));
       expired.emplace_back(peer.connection.get(), "the write timeout expired");
-      continue;
-    }
-    if (peer.session.caller == nullptr && now - peer.accepted > options_.handshake_timeout)
+    } else if (peer.session.caller == nullptr && now - peer.accepted > options_.handshake_timeout) {
       expired.emplace_back(peer.connection.get(), "the handshake timed out");
-    else if (now - peer.last_activity > options_.idle_timeout)
+    } else if (now - peer.last_activity > options_.idle_timeout) {
       expired.emplace_back(peer.connection.get(),
                            "the idle timeout expired: nothing was received, not even a ping");
-    else if (peer.connection->auth_expiry() <= wall_now)
+    } else if (peer.connection->auth_expiry() <= wall_now) {
       expired.emplace_back(peer.connection.get(), peer.connection->auth_expiry_reason());
+    }
   }
   for (const auto& [connection, reason] : expired) connection->close(reason);
   close_blocking_connection();
 }
 
 void ingress::release_overdue_slots(time_point now) {
-  dispatcher_.release_overdue_slots(local_session_, now);
-  for (auto& [id, peer] : connections_) dispatcher_.release_overdue_slots(peer.session, now);
-  dispatcher_.release_overdue_slots(now);
+  dispatcher_.release_overdue_slots(local_session_.requests, now);
+  for (auto& [id, peer] : connections_) dispatcher_.release_overdue_slots(peer.session.requests, now);
+  dispatcher_.release_overdue_slots(dispatcher_.orphans(), now);
 }
 
 void ingress::send_go_away(const std::string& reason) {
@@ -184,10 +179,9 @@ void ingress::send_go_away(const std::string& reason) {
 }
 
 std::size_t ingress::count_unflushed_connections() const {
-  return static_cast<std::size_t>(
-      std::count_if(connections_.begin(), connections_.end(), [](const auto& entry) {
-        return entry.second.session.caller != nullptr && entry.second.connection->queued_bytes() > 0;
-      }));
+  return static_cast<std::size_t>(std::ranges::count_if(connections_, [](const auto& entry) {
+    return entry.second.session.caller != nullptr && entry.second.connection->queued_bytes() > 0;
+  }));
 }
 
 // --- Frames --------------------------------------------------------------------------------------------
@@ -282,8 +276,9 @@ result<void> ingress::read_hello(connection_id id, inbound_connection& peer, con
   auto& connection = *peer.connection;
   // An unauthenticated peer must not learn anything about the cluster, not even its name.
   const bool is_unauthenticated = shared_.is_encrypted && connection.authentication() == net::peer_auth::none;
-  const auto features = is_unauthenticated ? result<wire::feature_set>(missing_key_error())
-                                           : wire::negotiate(*hello, local_hello, connection.peer_identity());
+  const auto features = is_unauthenticated
+                            ? result<wire::feature_set>(code::unauthenticated, missing_key_message)
+                            : wire::negotiate(*hello, local_hello, connection.peer_identity());
   const auto budget = features ? add_peer(peer, hello->from.node) : features.error();
   if (!budget) {
     ++counters_.rejected_handshakes;
@@ -435,8 +430,7 @@ void ingress::adopt(net::owned_fd fd, const endpoint& address,
 void ingress::evict_handshake(inbound_connection& peer) {
   if (peer.session.caller != nullptr) return;  // The handshake has completed in the meantime.
   log_error_("closed the connection from " + to_string(peer.address) +
-             ": too many handshakes are pending, so this one was dropped to "
-             "make room");
+             ": too many handshakes are pending, so this one was dropped");
   peer.connection->close("too many handshakes are pending");
 }
 
@@ -488,7 +482,7 @@ void ingress::close_blocking_connection() {
   constexpr std::uint64_t min_progress_bytes = 4u << 20;
   const auto find_blocking = [this]() -> read_progress {
     const auto found = connections_.find(registry_.blocking_connection());
-    if (found == connections_.end()) return {};  // There is none, or it belongs to another loop.
+    if (found == connections_.end()) return {};  // No connection of this loop blocks the others.
     return {found->first, found->second.connection->received_bytes()};
   };
   if (const auto current = find_blocking();
@@ -535,8 +529,7 @@ void ingress::update_reading(inbound_connection& peer) {
   const bool pause = peer.usage.waits_for_budget || peer.connection->is_congested();
   if (pause)
     peer.connection->pause_reading();
-  else if (peer.usage.paused)  // Resume only if this function paused the connection. A pause by the fault
-                               // injector must stay.
+  else if (peer.usage.paused)  // A pause by the fault injector must stay.
     peer.connection->resume_reading();
   peer.usage.paused = pause;
 }

@@ -90,8 +90,7 @@ class ingress final : public net::connection::owner {
   /// limit. The caller's pings are not read on such a connection, so the caller would otherwise consider this
   /// node unresponsive. Call it after each `request_dispatcher::deliver_due`.
   void keep_paused_connections_alive(time_point now);
-  /// Finds the requests that are past their deadline, and stops counting them toward the in-flight limits.
-  /// Call it once a second.
+  /// Calls `request_dispatcher::release_overdue_slots` for all sessions. Call it once a second.
   void release_overdue_slots(time_point now);
 
   void collect_stats(std::vector<runtime::connection_stats>& stats, runtime::counters& counters) const;
@@ -139,20 +138,16 @@ class ingress final : public net::connection::owner {
   void on_output_held(net::connection& connection, std::size_t bytes) override;
 
   // Per-peer limits (see connection_registry.hpp and peer_budget.hpp).
-  /// Registers a connection as belonging to its peer during the handshake, and returns the peer's memory
-  /// budget. Fails if the peer or its IP address has too many connections.
+  /// See `connection_registry::complete_handshake`.
   result<std::shared_ptr<peer_budget>> add_peer(inbound_connection& peer, node_id node);
   /// Pauses or resumes reading, depending on the connection's output queue and the peer's memory budget.
   void apply_backpressure(inbound_connection& peer);
   static void update_reading(inbound_connection& peer);
   /// Returns the result of `connection_registry::update_partial`.
   std::array<connection_id, 2> set_partial_bytes(inbound_connection& peer, std::size_t bytes);
-  /// Returns true if reading from `peer` must pause because partially received messages exceed the memory
-  /// limit of that peer or of this node. The pause lets another connection finish receiving its message.
+  /// See `connection_registry::must_wait`.
   bool waits_for_other_connection(const inbound_connection& peer) const;
-  /// Closes the connection that holds up the others, if it receives its message too slowly. While partially
-  /// received messages exceed the node's memory limit, only the connection with the largest such message is
-  /// read, and the others wait for it. Called about once a second.
+  /// Closes `connection_registry::blocking_connection` if it receives too slowly. Called about once a second.
   void close_blocking_connection();
   /// Records the connection's write progress. Returns true if queued output has made no progress for
   /// `tuning::write_timeout`.
@@ -170,8 +165,6 @@ class ingress final : public net::connection::owner {
   void run_on_connection(connection_id id, std::function<void(ingress&, inbound_connection&)> action);
   /// Sends `reason` to the peer and closes the connection.
   static void reject(net::connection& connection, const error& reason);
-  // The reasons that are sent to rejected peers.
-  static error missing_key_error();
   error connection_limit_error() const;
   // Frame handlers. An error means that the peer violated the protocol and its connection must be closed.
   result<void> read_frame(connection_id id, inbound_connection& peer, wire::frame&& frame);
@@ -195,9 +188,7 @@ class ingress final : public net::connection::owner {
   bool accepting_ = true;
 
   std::unordered_map<connection_id, inbound_connection> connections_;
-  /// The connection, if any, whose large partially received message made other connections wait for memory at
-  /// the last check.
-  read_progress blocking_;
+  read_progress blocking_;  // As of the last `close_blocking_connection`.
   time_point next_keepalive_{};
   client_session local_session_;  // The session of callers in this process. It has no connection.
   std::shared_ptr<runtime::inbox<wire::frame>> local_requests_;

@@ -1,13 +1,16 @@
-// The limits and timeouts of a node's RPC server.
+// The option tables and the internal parameters of a node's RPC server and of its hosted services.
 #pragma once
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include <troupe/options/network.hpp>
+#include <troupe/options/service_config.hpp>
 #include <troupe/time.hpp>
 
+#include "admission/options.hpp"
 #include "base/option_list.hpp"
 
 namespace troupe::server {
@@ -37,6 +40,17 @@ struct options : server_options, tuning {
   std::size_t max_connections_per_address() const { return std::max<std::size_t>(max_connections / 2, 100); }
 };
 
+inline constexpr option_bounds rate_limit_bounds = between(0, 1'000'000).with_unit("requests per second");
+inline constexpr option_bounds burst_bounds = between(0, 1'000'000).with_unit("requests");
+
+/// The parameters of a hosted service that are not options. Only tests change them.
+struct service_tuning {
+  std::optional<std::uint32_t> max_queue_size;  // by default, derived from `service_config::max_in_flight`
+};
+
+admission::options admission_options_of(const service_config& config, const service_tuning& tuning);
+
+option_list<service_config> hosting_option_list();
 option_list<server_options> server_option_list();
 
 }  // namespace troupe::server

@@ -48,8 +48,7 @@ class outbox {
   /// `requests`. If a finished streaming request is in `requests`, all events of its stream are in `parts` or
   /// were taken earlier.
   void take(std::vector<stream_part>& parts, std::vector<owned_request>& requests) {
-    // Take the finished requests before the stream events. A stream's events are posted before its request
-    // finishes, so this order never returns a finished request without all of its events.
+    // The order matters, because a stream's events are posted before its request finishes.
     responses_.take(requests);
     parts_.take(parts);
   }

@@ -15,7 +15,7 @@
 // against the node's `memory_shares`, with the same actions.
 //
 // These rules cannot deadlock. A paused handler waits only for the peer to read its responses, never for
-// another handler. Requests and partial messages alone stay below L (partial_messages.hpp), so they cannot
+// another handler. Requests and partial messages alone stay below L (`partial_messages`), so they cannot
 // stop the reads that would complete them.
 #pragma once
 
@@ -28,7 +28,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "actors/budget.hpp"
 #include "admission/admission_decision.hpp"

@@ -8,12 +8,52 @@
 
 #include "actors/clock.hpp"
 #include "base/admin_services.hpp"
-#include "server/delegation.hpp"
 #include "wire/layout.hpp"
 
 namespace troupe::server {
 
 namespace {
+
+/// If this node has made `request` to deliver a durable message, makes the message's sender the caller.
+void restore_stored_sender(incoming_request& request, std::string_view cluster) {
+  const auto& self = *request.head.caller;
+  if (!self.peer.is_local) return;  // No peer may name another as its sender.
+  const auto fields = wire::read_deduplication(request.message);
+  if (!fields || fields->delivery == 0) return;
+  sender stored{.id = self.id, .name = std::string(fields->sender_node), .is_stored = true};
+  stored.peer = {security::peer::authentication::shared_key, std::string(fields->sender_principal),
+                 stored.name == self.name};
+  if (!fields->sender_principal.empty()) {
+    stored.peer_identity = principal_from_short_name(cluster, fields->sender_principal);
+    stored.peer.authenticated_by = security::peer::authentication::certified;
+  }
+  request.head.caller = std::make_shared<const sender>(std::move(stored));
+}
+
+/// Checks that the caller may make `request` for the principal and the end user that it names. If so, records
+/// them in the request, where the handler's context finds them. Errors: `permission_denied`;
+/// `invalid_argument` if the end user is malformed.
+result<void> authorize_delegated(incoming_request& request, const security::authorizer& authorizer,
+                                 std::string_view cluster) {
+  const auto& caller = *request.head.caller;
+  auto delegate = std::make_shared<sender>(caller);
+  if (request.head.has_user) {
+    auto user = wire::read_user(request.message);
+    if (!user) return user.error();
+    delegate->user = *std::move(user);
+  }
+  const auto principal = request.head.on_behalf_of;
+  const auto* const user = delegate->user ? &*delegate->user : nullptr;
+  if (auto allowed = authorizer.authorize(*request.head.method, caller.peer, principal, user); !allowed)
+    return allowed;
+  if (!principal.empty()) {
+    delegate->name = principal;
+    delegate->peer_identity = principal_from_short_name(cluster, principal);
+    delegate->forwarded_by = caller.name;
+  }
+  request.head.caller = std::move(delegate);
+  return {};
+}
 
 /// Returns the name under which the rate limit counts an authorized request from `connection_peer`. That is
 /// the end user, or else the principal for which a gateway calls, or else the principal in the peer's
@@ -168,7 +208,7 @@ std::optional<failure> request_dispatcher::charge_memory(incoming_request& reque
     charge = charge_peer(peer, &peer_budget::streams);
     if (const auto client = request.head.on_behalf_of; peer && !client.empty()) {
       // A gateway in this process has already admitted the stream within its client's share of the same
-      // budget. Unlike the server, it also tells anonymous clients apart.
+      // budget. Unlike the server, it also distinguishes anonymous clients.
       if (request.dispatch.session->caller->peer.is_local)
         charge.resize(bytes);
       else
@@ -268,7 +308,12 @@ void request_dispatcher::process_outbox() {
 }
 
 void request_dispatcher::on_stream_part(stream_part part) {
-  if (part.stalled) return defer_stream(part);
+  if (part.stalled) {
+    backpressure_.add_producer(
+        part.request->head.caller->budget, part.stalled->stalled_since(),
+        [stream = part.stalled] { stream->resume(); }, runtime::now());
+    return wake_by_(backpressure_.next_poll());
+  }
   if (!part.opened) return streams_.forward(std::move(part));
   record_completion(*part.request);
   streams_.open(part);
@@ -329,14 +374,6 @@ void request_dispatcher::write_load(incoming_request& request) const {
   request.response.envelope.set_load(load);
 }
 
-void request_dispatcher::release_overdue_slots(const client_session& session, time_point now) const {
-  session.requests.for_each([&](incoming_request& request) { release_if_overdue(request, now); });
-}
-
-void request_dispatcher::release_overdue_slots(time_point now) const {
-  orphans_.for_each([&](incoming_request& request) { release_if_overdue(request, now); });
-}
-
 void request_dispatcher::release_if_overdue(incoming_request& request, time_point now) const {
   constexpr duration grace_period = 1s;  // Gives a handler that polls `ctx.cancelled()` time to return.
   auto& state = request.dispatch;
@@ -391,13 +428,6 @@ void request_dispatcher::resume(std::unique_ptr<incoming_request> request) {
   request->head.reset_arrival(now);
   request->admit(service.shared_state, outbox_);
   deliver(std::move(request));
-}
-
-void request_dispatcher::defer_stream(const stream_part& part) {
-  backpressure_.add_producer(
-      part.request->head.caller->budget, part.stalled->stalled_since(),
-      [stream = part.stalled] { stream->resume(); }, runtime::now());
-  wake_by_(backpressure_.next_poll());
 }
 
 void request_dispatcher::when_readable(const std::shared_ptr<peer_budget>& budget,

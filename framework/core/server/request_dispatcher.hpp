@@ -24,7 +24,6 @@
 #include "actors/node_context.hpp"
 #include "actors/rate_limited_logger.hpp"
 #include "admission/admission_controller.hpp"
-#include "base/rpc/load_report.hpp"
 #include "server/backpressure_queue.hpp"
 #include "server/client_session.hpp"
 #include "server/hosted_service.hpp"
@@ -73,11 +72,12 @@ class request_dispatcher {
     session.cancel(attempt);
     streams_.cancel(session, attempt);
   }
-  /// Stops counting the session's requests that are past their deadline against the in-flight limit, even
-  /// though their handlers have not finished. Call it about once a second.
-  void release_overdue_slots(const client_session& session, time_point now) const;
-  /// Stops counting overdue requests whose session has closed against the in-flight limit.
-  void release_overdue_slots(time_point now) const;
+  /// Stops counting those `requests` that are past their deadline against the in-flight limit, even though
+  /// their handlers have not finished. Call it about once a second for each session, and for `orphans()`.
+  void release_overdue_slots(const request_list& requests, time_point now) const {
+    requests.for_each([&](incoming_request& request) { release_if_overdue(request, now); });
+  }
+  const request_list& orphans() const { return orphans_; }
 
   /// Forwards the stream events and sends the responses that other threads have put into the outbox.
   void process_outbox();
@@ -130,7 +130,6 @@ class request_dispatcher {
   /// Holds a request until its caller has read enough of its earlier responses.
   void defer(std::unique_ptr<incoming_request> request);
   void resume(std::unique_ptr<incoming_request> request);
-  void defer_stream(const stream_part& part);
 
   const runtime::node_context& shared_;
   std::function<void(time_point)> wake_by_;

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -15,10 +14,12 @@
 #include <troupe/trace_context.hpp>
 
 #include "actors/batch_signal.hpp"
+#include "base/escape.hpp"
 #include "base/ring_buffer.hpp"
 #include "base/rpc/load_report.hpp"
 #include "base/rpc/span_attributes.hpp"
 #include "server/incoming_request.hpp"
+#include "wire/call.hpp"
 
 namespace troupe::server {
 
@@ -45,7 +46,27 @@ class request_log {
       : export_signal_(std::move(export_signal)) {}
 
   /// Must be called before the response is sent.
-  void on_request_completed(incoming_request& request, code status);
+  void on_request_completed(incoming_request& request, code status) {
+    // Closing a stream is how the reader normally ends a subscription.
+    if (status == code::cancelled && request.response.has_stream()) status = code::ok;
+    const auto& trace = request.head.trace;
+    if (!trace || (status == code::ok && !trace.is_sampled())) return;
+    auto& entry = entries_.add();
+    entry.trace = trace;
+    entry.service = request.head.method->service;
+    entry.method = request.head.method->number;
+    entry.caller = request.head.caller->name;
+    entry.attributes =
+        request.execution.span_attributes ? *request.execution.span_attributes : rpc::span_attributes();
+    entry.arrived = request.head.arrived;
+    entry.completed = request.execution.completed_at();
+    entry.timings = request.execution.timings();
+    entry.code = status;
+    const auto failure = status != code::ok ? request.response.envelope.failed() : std::nullopt;
+    entry.message = failure ? summarize_message(failure->message) : std::string();
+    entry.sequence = ++last_sequence_;
+    export_signal_->count_entry();
+  }
   /// Returns up to `limit` requests whose sequence number is greater than `sequence`, oldest first.
   std::vector<served_request> since(std::uint64_t sequence, std::size_t limit) const {
     return entries_.since(sequence, limit);

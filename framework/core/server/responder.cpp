@@ -29,8 +29,8 @@ void record_metrics(const incoming_request& request, hosted_service& service, co
   caller.failed += status != code::ok;
   caller.cancelled += status == code::cancelled;
   if (!request.execution.is_complete()) return;
-  const auto elapsed =
-      request.execution.completed_at() - request.head.arrived;  // For a stream, the time until it opened.
+  // For a stream, this is the time until it opened.
+  const auto elapsed = request.execution.completed_at() - request.head.arrived;
   method.record_duration(elapsed);
   caller.total_duration += elapsed;
   if (!request.head.background_caller.empty()) caller.background_duration += elapsed;

@@ -2,7 +2,7 @@
 
 #include <troupe/detail/pool_allocator.hpp>
 
-#include "admission/admission_controller.hpp"
+#include "admission/admission_decision.hpp"
 
 namespace troupe::server {
 

@@ -38,8 +38,7 @@ class result_stream final : public std::enable_shared_from_this<result_stream> {
   explicit result_stream(incoming_request& request);
   ~result_stream();
 
-  /// Returns the attempt id of the request that this stream belongs to. REQUIRES: `close` has not been
-  /// called.
+  /// REQUIRES: `close` has not been called.
   attempt_id attempt() const;
   /// Returns true once the stream has been opened or has finished.
   bool has_started() const { return phase_ != phase::not_started; }
@@ -98,8 +97,7 @@ class result_stream final : public std::enable_shared_from_this<result_stream> {
   /// Returns the time at which the stream was paused because the client has too many unread responses. Valid
   /// after a `stream_part::stalled` event.
   time_point stalled_since() const { return stalled_since_.load(std::memory_order_relaxed); }
-  /// Resumes a stream that paused because its client had too many unread responses (`stream_part::stalled`).
-  /// Call it once the client has caught up.
+  /// Resumes a stalled stream. Call it once the client has caught up.
   void resume();
   /// Returns true if the results are sent at the end of the stream rather than in its initial response.
   bool sends_results_last() const { return !sends_items_; }
@@ -127,9 +125,7 @@ class result_stream final : public std::enable_shared_from_this<result_stream> {
   std::function<void()> on_ready_;
   std::vector<std::byte> frames_;  // Encoded stream items waiting to be sent together.
   runtime::permit unsent_;         // Counts `frames_` against the calling peer's memory budget.
-  /// When the stream was paused because the caller has too many unread responses. Reset to `never` when an
-  /// item is added.
-  std::atomic<time_point> stalled_since_{never};
+  std::atomic<time_point> stalled_since_{never};  // Reset when an item is added.
   std::uint32_t last_item_words_ = 0;
   std::uint16_t last_batch_bytes_ = 0;  // An allocation hint for the next batch.
   phase phase_ = phase::not_started;

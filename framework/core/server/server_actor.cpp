@@ -7,14 +7,6 @@
 
 namespace troupe::server {
 
-namespace {
-
-constexpr duration check_interval = admission::stuck_detector::interval;
-// Connections do not signal when their output has been written, so graceful shutdown polls at this interval.
-constexpr duration flush_poll_interval = 2ms;
-
-}  // namespace
-
 server_actor::server_actor(const runtime::node_context& shared, net::event_loop& loop,
                            const server::options& options, connection_registry& registry, node_usage& usage,
                            collaborators callbacks)
@@ -88,6 +80,7 @@ void server_actor::drain(std::string reason, duration timeout, std::function<voi
 }
 
 void server_actor::check_drained() {
+  constexpr duration flush_poll_interval = 2ms;  // Connections do not signal when their output is written.
   if (!on_drained_) return;
   const auto now = runtime::now();
   if (!dispatcher_.is_drained(now)) return;

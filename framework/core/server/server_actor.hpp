@@ -16,7 +16,6 @@
 #include <string>
 #include <vector>
 
-#include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
 #include "actors/connection_stats.hpp"
@@ -92,6 +91,7 @@ class server_actor final : public runtime::pinned_actor {
   void turn() override;
 
  private:
+  static constexpr duration check_interval = admission::stuck_detector::interval;
   enum class deadline { periodic_check, end_drain, count };
 
   void on_timer();

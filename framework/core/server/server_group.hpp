@@ -118,7 +118,7 @@ class server_group {
   std::mutex health_mutex_;  // Guards the members below.
   std::map<std::string, std::vector<service_health>> health_by_loop_;
   supervisor::health_listener health_listener_;
-  std::string blocked_loop_;  // Describes the blocked event loop. Empty if there is none.
+  std::string blocked_loop_;  // Describes the blocked event loop. Empty if all loops run.
   time_point last_check_{};
 };
 

@@ -9,14 +9,6 @@
 
 namespace troupe::server {
 
-namespace {
-
-// After starting requests for this long, the actor yields, so that other actors on the thread can run and
-// newly arrived requests can enter the request queue.
-constexpr duration max_turn_duration = 1ms;
-
-}  // namespace
-
 service_actor::service_actor(handler_factory make_handler, queue_consumer requests,
                              std::shared_ptr<runtime::run_queue> queue, net::event_loop* loop)
     : make_handler_(std::move(make_handler)),
@@ -70,6 +62,9 @@ void service_actor::on_request(std::unique_ptr<runtime::queued_request, runtime:
 }
 
 bool service_actor::start_requests() {
+  // After starting requests for this long, the actor yields, so that other actors on the thread can run and
+  // newly arrived requests can enter the request queue.
+  constexpr duration max_turn_duration = 1ms;
   for (const auto turn_end = now_ + max_turn_duration; now_ < turn_end || requests_.empty();) {
     auto [request, retry_at] = requests_.pop(index_, now_, dropped_);
     if (!dropped_.empty()) queue_->count_step();

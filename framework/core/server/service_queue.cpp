@@ -62,10 +62,6 @@ void service_queue::set_busy(std::size_t instance) {
   wake_instance();
 }
 
-bool service_queue::has_running_instance() const {
-  return std::ranges::any_of(instances_, &instance_state::is_up);
-}
-
 bool service_queue::may_take_requests(const instance_state& instance) const {
   return instance.is_ready() ||
          (instance.is_up() && std::ranges::none_of(instances_, &instance_state::is_ready));

@@ -7,6 +7,7 @@
 // handlers can take all that wait. That keeps the load even if each instance has its own database connection.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -80,7 +81,7 @@ class service_queue {
   [[nodiscard]] std::unique_lock<runtime::adaptive_mutex> lock() const {
     return is_shared() ? std::unique_lock(mutex_) : std::unique_lock<runtime::adaptive_mutex>();
   }
-  bool has_running_instance() const;
+  bool has_running_instance() const { return std::ranges::any_of(instances_, &instance_state::is_up); }
   bool may_take_requests(const instance_state& instance) const;
   /// Returns true if `instance` should leave the waiting requests to other instances.
   bool should_leave_requests(const instance_state& instance) const;

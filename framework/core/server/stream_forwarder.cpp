@@ -86,21 +86,20 @@ std::string stream_forwarder::describe_memory_limit() const {
 void stream_forwarder::forward(stream_part part) {
   auto* const session = part.request->dispatch.session;
   if (session == nullptr) return;
-  if (part.credit > 0) return send_credit(part, *session);
+  const auto attempt = part.request->attempt();
+  if (part.credit > 0) {
+    const auto found = session->streams.find(attempt.value);
+    if (found == session->streams.end()) return;
+    found->second.stream->params()->on_credit_sent(part.credit);
+    const wire::credit grant{attempt, static_cast<std::uint32_t>(part.credit)};
+    return responder_.send(wire::encode(grant), *session);
+  }
   // The part may hold several items, so examine them only if their total is too large.
   if (responder_.check_size({}, part.frames.size() / sizeof(capnp::word), *session))
     for (const auto& item : wire::frames_in(part.frames))
       if (const auto oversize = responder_.check_size("the stream item size is", item.words.size(), *session))
         return abort_stream(*part.request, *oversize, *session);
-  responder_.send_on_stream(part.request->attempt(), std::move(part.frames), *session);
-}
-
-void stream_forwarder::send_credit(const stream_part& part, const client_session& session) const {
-  const auto attempt = part.request->attempt();
-  const auto found = session.streams.find(attempt.value);
-  if (found == session.streams.end()) return;
-  found->second.stream->params()->on_credit_sent(part.credit);
-  responder_.send(wire::encode(wire::credit{attempt, static_cast<std::uint32_t>(part.credit)}), session);
+  responder_.send_on_stream(attempt, std::move(part.frames), *session);
 }
 
 void stream_forwarder::cancel(client_session& session, attempt_id attempt) {

@@ -39,7 +39,6 @@ class stream_forwarder {
                                       std::size_t head_bytes) const;
   /// Ends an open stream with `cause`, and cancels its handler.
   void abort_stream(incoming_request& request, const failure& cause, client_session& session);
-  void send_credit(const stream_part& part, const client_session& session) const;
   /// The request's metadata may be read only after its handler has finished.
   enum class with_metadata : bool { no, yes };
   void send_end(const incoming_request& request, const std::optional<wire::failure>& failure,

@@ -55,9 +55,9 @@ void supervisor::host(const std::shared_ptr<hosted_service>& service,
 void supervisor::launch(hosted_service& service, service_instance& instance) {
   instance.backoff.on_launch(runtime::now());
   instance.handler = nullptr;
-  const auto queue =
-      shared_.engine.make_run_queue(is_event_loop(service.spec.config.runs_on) ? &loop_ : nullptr);
-  auto* const loop = loop_for(service, *queue);
+  auto* loop = is_event_loop(service.spec.config.runs_on) ? &loop_ : nullptr;
+  const auto queue = shared_.engine.make_run_queue(loop);
+  if (loop == nullptr && !shared_.engine.has_threads()) loop = &shared_.engine.loop(queue->loop_index());
   os::executor* executor = loop;
   if (loop == nullptr && service.spec.config.runs_on == placement::thread) {
     try {
@@ -81,11 +81,6 @@ void supervisor::launch(hosted_service& service, service_instance& instance) {
   };
   if (executor == nullptr) return shared_.engine.start_on_pool(instance.actor, *queue, on_exited);
   shared_.engine.start(instance.actor, *executor, on_exited);
-}
-
-net::event_loop* supervisor::loop_for(const hosted_service& service, const runtime::run_queue& queue) const {
-  if (is_event_loop(service.spec.config.runs_on)) return &loop_;
-  return shared_.engine.has_threads() ? nullptr : &shared_.engine.loop(queue.loop_index());
 }
 
 service_actor::handler_factory supervisor::make_factory(hosted_service& service, service_instance& instance) {
@@ -229,10 +224,9 @@ void supervisor::update_health(hosted_service& service, time_point now) {
       health.status = service.reported.status;
     } else {
       service.next_report_at = now + min_report_interval;
-      if (health.status.state == ready_state::not_ready)
-        shared_.log->warn("service {} is {}", log_name(service), health.status.describe());
-      else
-        shared_.log->info("service {} is {}", log_name(service), health.status.describe());
+      shared_.log->log(
+          health.status.state == ready_state::not_ready ? spdlog::level::warn : spdlog::level::info,
+          "service {} is {}", log_name(service), health.status.describe());
     }
   }
   if (health == service.reported) return;

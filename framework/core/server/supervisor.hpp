@@ -19,7 +19,7 @@
 
 #include "actors/node_context.hpp"
 #include "actors/pinned_actor.hpp"
-#include "admission/injected_fault.hpp"
+#include "admission/service_admission.hpp"
 #include "server/hosted_service.hpp"
 #include "server/service_actor.hpp"
 
@@ -87,8 +87,6 @@ class supervisor {
   void collect_stats(std::vector<service_report>& services, time_point now) const;
 
  private:
-  /// Returns the event loop on which an instance with `queue` runs, or null if it runs on another thread.
-  net::event_loop* loop_for(const hosted_service& service, const runtime::run_queue& queue) const;
   service_actor::handler_factory make_factory(hosted_service& service, service_instance& instance);
   /// Returns the service's name for the log, with the loop's index if each loop has its own instance.
   std::string log_name(const hosted_service& service) const;

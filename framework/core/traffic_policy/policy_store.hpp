@@ -16,7 +16,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -65,7 +64,7 @@ result<policy_revision> decode_revision(std::string_view entry);
 /// later revision was not based on it, and so has no higher version.
 std::vector<bool> find_lost_revisions(const std::vector<policy_revision>& history);
 /// Returns the newest revision of `history` that is below `version` and has not lost a conflict. An empty one
-/// precedes version 1. Returns nullopt if there is none, or if it may have been dropped from the history.
+/// precedes version 1. Returns nullopt without a match, or if it may have been dropped from the history.
 std::optional<policy_revision> revision_before(const std::vector<policy_revision>& history,
                                                std::uint64_t version);
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <initializer_list>
-#include <utility>
 
 #include "base/rpc/annotation_table.hpp"
 #include "wire/text.hpp"

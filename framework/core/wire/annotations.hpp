@@ -4,6 +4,7 @@
 // The functions throw `kj::Exception` only if the schema message is malformed.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -18,6 +19,10 @@
 namespace troupe::wire {
 
 using annotation_list = capnp::List<capnp::schema::Annotation>::Reader;
+
+struct schema_hash {
+  std::size_t operator()(capnp::Schema type) const { return type.hashCode(); }
+};
 
 /// The name and id of an annotation. Annotations that set a method's call behavior, such as its timeout, are
 /// described by `rpc::method_traits` instead.
@@ -61,7 +66,7 @@ inline constexpr std::uint64_t error_id = 0xc35d7a91e4b2f608;
 /// The ids of the marker interfaces `Troupe.StateMap` and `Troupe.StateLog`.
 inline constexpr std::uint64_t state_map_id = 0xa6f30d8c5e217b94, state_log_id = 0xf85c19e2b7d04a63;
 
-/// Returns the value of the first annotation with this id, or nullopt if there is none.
+/// Returns the value of the first annotation with this id, or nullopt if it is absent.
 std::optional<capnp::schema::Value::Reader> find_annotation(annotation_list annotations, std::uint64_t id);
 /// Returns the annotation's string value, or nullopt if it is absent or not a string. The view points into
 /// the schema.
@@ -108,7 +113,7 @@ struct map_fields {
 /// allowed, and for a struct that has only the id of `Troupe.Map`.
 std::optional<map_fields> map_of(capnp::Type type);
 
-/// Returns the id of the declaration named `State` in a virtual actor's interface, or 0 if there is none.
+/// Returns the id of the declaration named `State` in a virtual actor's interface, or 0 if it is absent.
 std::uint64_t state_id_of(capnp::schema::Node::Reader interface);
 /// Returns the `$Troupe.version` of an actor's state, or 0.
 std::uint32_t state_version(const std::optional<capnp::StructSchema>& state);

@@ -172,9 +172,7 @@ void request_envelope::set_waiting_turns(std::span<const waiting_turn> turns) {
 
 void request_envelope::set_cost(float cost) { edit(extension_).setCost(cost); }
 
-void request_envelope::set_layout(std::string_view layout) {
-  edit(extension_).setLayout(kj::arrayPtr(layout.data(), layout.size()).asBytes());
-}
+void request_envelope::set_layout(std::string_view layout) { edit(extension_).setLayout(data_of(layout)); }
 
 void request_envelope::set_client_timeout(duration remaining) {
   edit(extension_).setClientTimeoutMicros(std::max<std::uint64_t>(to_micros(remaining), 1));

@@ -190,7 +190,7 @@ std::string_view read_origin_identity(const message& source);
 std::optional<deduplication> read_deduplication(const message& source);
 /// Returns the turns of virtual actors that are waiting for the request, as claimed by the sender.
 std::vector<waiting_turn> read_waiting_turns(const message& source);
-/// Returns the first metadata value for `key`, or an empty string if there is none.
+/// Returns the first metadata value for `key`, or an empty string if it has none.
 std::string_view read_metadata(const message& source, std::string_view key);
 /// Returns all metadata values for `key`, in order.
 std::vector<std::string_view> read_metadata_values(const message& source, std::string_view key);

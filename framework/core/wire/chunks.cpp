@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <string>
 #include <utility>
 
 #include "wire/receive_buffer.hpp"
@@ -35,15 +34,14 @@ void chunk_writer::add(const outgoing_message& message, std::shared_ptr<const vo
 }
 
 bool chunk_writer::cancel(std::uint64_t tag, std::vector<std::byte>& output) {
-  const auto waiting = std::find_if(waiting_.begin(), waiting_.end(),
-                                    [tag](const auto& queued) { return queued.second->tag == tag; });
+  const auto waiting =
+      std::ranges::find_if(waiting_, [tag](const auto& queued) { return queued.second->tag == tag; });
   if (waiting != waiting_.end()) {
     bytes_ -= waiting->second->bytes;
     waiting_.erase(waiting);
     return true;
   }
-  const auto found = std::find_if(started_.begin(), started_.end(),
-                                  [tag](const queued_ptr& queued) { return queued->tag == tag; });
+  const auto found = std::ranges::find(started_, tag, &queued_message::tag);
   if (found == started_.end()) return false;
   const auto cancelled = std::move(*found);
   started_.erase(found);
@@ -94,9 +92,7 @@ void chunk_writer::consume(const write_batch& batch) {
 // --- Reading -------------------------------------------------------------------------------------------
 
 result<std::size_t> chunk_reader::begin(const chunk_header& header) {
-  const auto found = std::find_if(messages_.begin(), messages_.end(), [&](const partial_message& message) {
-    return message.number == header.number;
-  });
+  const auto found = std::ranges::find(messages_, header.number, &partial_message::number);
   if (header.message_words == 0 && header.words == 1) {
     if (found == messages_.end()) return std::size_t{0};
     if (!found->is_discarded) bytes_ -= found->received_bytes;

@@ -44,7 +44,7 @@ inline constexpr std::size_t max_chunked_messages = 8;
 /// How many of the `max_chunked_messages` are reserved for large stream items (stream_scheduler.hpp).
 inline constexpr std::size_t max_chunked_items = 1;
 
-/// Appends a chunk that tells the peer to discard the part of message `number` that it has received.
+/// Appends a chunk that makes the peer discard the part of message `number` that it has received.
 void append_abort_chunk(std::vector<std::byte>& output, std::uint32_t number);
 
 /// Queues outgoing large messages and splits them into chunks.
@@ -54,7 +54,7 @@ class chunk_writer {
   /// `cancel`. The payload is sent in place and must not change. The other parts are copied.
   void add(const outgoing_message& message, std::shared_ptr<const void> keepalive, std::uint64_t tag);
   /// Discards the unsent part of a message. If part of it was already sent, appends a chunk to `output` that
-  /// tells the peer to discard that part. Returns false if the message is no longer queued.
+  /// makes the peer discard that part. Returns false if the message is no longer queued.
   bool cancel(std::uint64_t tag, std::vector<std::byte>& output);
 
   bool empty() const { return started_.empty() && waiting_.empty(); }

@@ -58,9 +58,7 @@ inline cancel read_cancel(const message& source) { return {attempt_id{source.com
 inline ping read_ping(const message& source) { return {source.common().id}; }
 inline pong read_pong(const message& source) { return {source.common().id}; }
 go_away read_go_away(const message& source);
-inline load_query read_load_query(const message& source) {
-  return {source.text(), source.header<common_header>().id};
-}
+inline load_query read_load_query(const message& source) { return {source.text(), source.common().id}; }
 load_response read_load_response(const message& source);
 inline std::span<const std::byte> read_sync(const message& source) {
   return std::as_bytes(std::span(source.text().data(), source.text().size()));

@@ -56,17 +56,14 @@ result<error_details> error_details::decode(std::uint64_t type_id, std::span<con
     return error{code::invalid_argument, "malformed error details: the type or the message is incomplete"};
   auto words = kj::heapArray<capnp::word>(encoded.size() / sizeof(capnp::word));
   std::memcpy(words.asBytes().begin(), encoded.data(), encoded.size());
-  error_details details;
-  auto defect = wire::message_defect::none;
-  const auto opened = wire::catch_kj_errors("malformed error details", [&] {
-    defect = wire::validate(std::span(words.begin(), words.size()), details_reader_options.nestingLimit);
-    if (defect == wire::message_defect::none)
-      details.storage_ = std::make_shared<storage>(type_id, std::move(words));
+  return wire::try_read<error_details>("malformed error details", [&]() -> result<error_details> {
+    const auto defect = wire::validate({words.begin(), words.size()}, details_reader_options.nestingLimit);
+    if (defect != wire::message_defect::none)
+      return error{code::invalid_argument, "malformed error details: " + std::string(wire::describe(defect))};
+    error_details details;
+    details.storage_ = std::make_shared<storage>(type_id, std::move(words));
+    return details;
   });
-  if (!opened) return opened.error();
-  if (!details)
-    return error{code::invalid_argument, "malformed error details: " + std::string(wire::describe(defect))};
-  return details;
 }
 
 std::uint64_t error_details::type_id() const { return storage_ ? storage_->type_id : 0; }

@@ -1,7 +1,6 @@
 #include "wire/frame.hpp"
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <cstring>
 #include <string>

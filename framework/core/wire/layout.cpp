@@ -10,7 +10,7 @@
 
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
-#include "wire/varint.hpp"
+#include "wire/protobuf_record.hpp"
 
 namespace troupe::wire {
 
@@ -56,10 +56,6 @@ class layout_writer {
   struct pending_type {
     capnp::StructSchema schema;
     std::optional<schema_field> map{};  // if the type is the entry of this field
-  };
-
-  struct schema_hash {
-    std::size_t operator()(capnp::Schema type) const { return type.hashCode(); }
   };
 
   std::uint32_t add_type(const pending_type& type) {

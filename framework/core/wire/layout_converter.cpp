@@ -12,7 +12,6 @@
 #include "wire/protobuf_record.hpp"
 #include "wire/stream.hpp"
 #include "wire/text.hpp"
-#include "wire/varint.hpp"
 
 namespace troupe::wire {
 

@@ -55,10 +55,8 @@ class struct_traversal {
 
 std::string marked_field::name() const {
   std::string text;
-  for (const auto member : path) {
-    if (!text.empty()) text += ".";
-    text += member.getProto().getName().cStr();
-  }
+  for (const auto member : path)
+    text.append(text.empty() ? "" : ".").append(member.getProto().getName().cStr());
   return text;
 }
 

@@ -42,8 +42,7 @@ class item_envelope final : private capnp::MessageBuilder {
   /// only for a large item that fit into the buffer sized by `expected_words`. Otherwise returns an empty
   /// vector and leaves the envelope intact.
   std::vector<std::byte> take_frame();
-  /// Returns the serialized frame. Like `take_frame`, it avoids a copy if possible, but otherwise it copies
-  /// the item into a new frame.
+  /// Like `take_frame`, but copies the item into a new frame if necessary.
   std::vector<std::byte> take_or_copy_frame();
 
  private:

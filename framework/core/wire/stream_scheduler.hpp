@@ -23,8 +23,8 @@ class stream_scheduler {
   /// Appends complete frames to a stream's queue. REQUIRES: `frames` is either a single frame or no larger
   /// than a chunk.
   void add(std::uint64_t stream, std::vector<std::byte> frames);
-  /// Discards a stream's queued frames. If one was partially sent, appends a chunk to `output` that tells the
-  /// peer to discard the part that it has received.
+  /// Discards a stream's queued frames. If one was partially sent, appends a chunk to `output` that makes the
+  /// peer discard the part that it has received.
   void drop(std::uint64_t stream, std::vector<std::byte>& output);
 
   bool empty() const { return rotation_.empty(); }
@@ -58,8 +58,7 @@ class stream_scheduler {
   // An ordered map, because the peer chooses the stream ids and could flood a hash table with collisions.
   std::map<std::uint64_t, stream_queue> queues_;  // Only streams that have data to send.
   std::list<std::uint64_t> rotation_;             // The keys of `queues_`, in round-robin order.
-  std::optional<std::uint64_t>
-      chunking_stream_;  // The stream whose item is being chunked. There is at most one.
+  std::optional<std::uint64_t> chunking_stream_;  // The only stream whose item is being chunked.
   std::uint32_t last_number_ = 0;
   std::size_t bytes_ = 0;
 };

@@ -52,7 +52,7 @@ class response : public detail::finished_call {
   /// Returns the node that responded or, if none did, the node of the last attempt. Returns an empty id if no
   /// attempt was sent.
   using finished_call::replica;
-  /// Returns the size in bytes of the message that holds the results, or 0 if there is none.
+  /// Returns the size in bytes of the message that holds the results, or 0 without such a message.
   using finished_call::message_bytes;
 
   /// Returns the result. Throws `call_failed`, which carries the call's error, if the call failed. A handler

@@ -98,13 +98,13 @@ class context {
   /// certificate. For a call through a gateway, returns the identity of the gateway's client, which may be
   /// "anonymous".
   const principal* peer_identity() const;
-  /// Returns the end user of the whole call chain, or null if there is none. Calls made with this
+  /// Returns the end user of the whole call chain, or null if it has no user. Calls made with this
   /// context inherit the user. Only gateways and trusted nodes can set it, so use it for access decisions.
   const end_user* user() const;
   /// Returns the name of the gateway node that forwarded this call, or an empty string for a direct call.
   const std::string& forwarded_by() const;
   /// Returns the principal that started the call chain, such as "spiffe://shop/client/ann" or "anonymous", or
-  /// an empty string if there is none. Any node in the chain could have changed it, so use it for logging and
+  /// an empty string if it is unknown. Any node in the chain could have changed it, so use it for logging and
   /// not for access decisions.
   std::string origin_identity() const;
   /// Returns the request's W3C trace context, which calls made with this context inherit.
@@ -115,7 +115,7 @@ class context {
   /// Returns the time since the first call in `call_chain` started. A service that is not congested uses this
   /// age to order its queue, oldest first.
   duration chain_age() const;
-  /// Returns the first metadata value for `key`, or an empty string if there is none. Calls made with this
+  /// Returns the first metadata value for `key`, or an empty string if it is missing. Calls made with this
   /// context inherit the keys that the option `inherited_metadata` lists.
   std::string_view metadata(std::string_view key) const;
   /// Returns all metadata values for `key`, in the order in which the caller sent them.

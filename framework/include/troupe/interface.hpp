@@ -80,7 +80,7 @@ struct interface_descriptor {
   /// each method. Such a descriptor lives as long as the node that hosts it.
   const loaded_interface* loaded = nullptr;
 
-  /// Returns the method with the given ids, or null if there is none.
+  /// Returns the method with the given ids, or null.
   const method_descriptor* find(std::uint64_t interface_id, std::uint16_t ordinal) const {
     for (const auto& method : methods)
       if (method.interface_id == interface_id && method.ordinal == ordinal) return &method;

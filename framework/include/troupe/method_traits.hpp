@@ -85,9 +85,7 @@ inline constexpr std::string_view owner_policy = "owner";
 
 struct method_traits {
   rpc::idempotency idempotency = rpc::idempotency::none;
-  /// Whether the router may send a second attempt if the first exceeds the method's p95 latency. Ignored for
-  /// non-idempotent methods.
-  hedging hedge = hedging::off;
+  hedging hedge = hedging::off;                      // ignored for non-idempotent methods
   stall_hedging hedge_on_stall = stall_hedging::on;  // ignored for non-idempotent methods
   /// True if the method mostly waits for an event. Its calls then do not count as load, and are not hedged.
   bool is_long_poll = false;

@@ -41,7 +41,7 @@ namespace troupe {
 class node_impl;
 class virtual_actor;
 
-/// Thrown if a node or a service cannot be started. `what()` says what failed and what to do.
+/// Thrown if a node or a service cannot be started. `what()` describes what failed and what to do.
 class start_error : public std::runtime_error {
  public:
   explicit start_error(const error& failure) : std::runtime_error(failure.message), code_(failure.code) {}

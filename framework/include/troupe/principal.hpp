@@ -71,7 +71,7 @@ class end_user {
   std::string principal_name() const;
 
   const claim_list& claims() const { return claims_; }
-  /// Returns the first value of a claim, or an empty string if there is none. A nested claim of a JWT has a
+  /// Returns the first value of a claim, or an empty string if it is missing. A nested claim of a JWT has a
   /// dotted name, such as "realm_access.roles".
   std::string_view claim(std::string_view name) const;
   /// Returns true if the claim `name` equals `value`, or is a list that contains `value`.

@@ -1,5 +1,5 @@
 // Errors as values. A `result<T>` holds either a `T` or an `error`, like `absl::StatusOr<T>`. An `error` is a
-// gRPC status code with a message that says what failed and what to do.
+// gRPC status code with a message that describes what failed and what to do.
 //
 //   const auto address = troupe::parse_endpoint(text);
 //   if (!address) return address.error();

@@ -10,7 +10,6 @@
 // whole struct, so keep data that grows in a `state_map` or a `state_log`.
 #pragma once
 
-#include <memory>
 #include <utility>
 
 #include <troupe/detail/api/collection.hpp>

@@ -13,8 +13,6 @@
 #include <concepts>
 #include <memory>
 #include <optional>
-#include <stdexcept>
-#include <type_traits>
 #include <utility>
 
 #include <troupe/client.hpp>

@@ -95,7 +95,7 @@ class permit_pool {
   void set_unlimited(bool unlimited);
   bool is_unlimited() const { return unlimited_; }
 
-  /// Wakes the first waiter without handing it a permit. Returns false if there is none.
+  /// Wakes the first waiter without handing it a permit. Returns false if the queue is empty.
   bool wake_one();
   void wake_all();
   /// Wakes the waiters that can share a resource; see `wakeup_awaiter`. Returns their number.

@@ -52,11 +52,8 @@ class handler_scope {
   const context* previous_;
 };
 
-class task_promise_base {
+class task_promise_base : public pool_allocated {
  public:
-  static void* operator new(std::size_t size) { return block_pool::allocate(size); }
-  static void operator delete(void* frame, std::size_t size) noexcept { block_pool::deallocate(frame, size); }
-
   std::suspend_always initial_suspend() noexcept { return {}; }
 
   auto final_suspend() noexcept {

@@ -119,7 +119,7 @@ class [[nodiscard]] subscription : private stream_response<void, topics::Message
 /// It is cheap to copy and thread-safe. The overloads with a context pass on its deadline, user and trace.
 template <class T>
 class topic {
-  // All instances of a generic struct have the same id, so the topic could not tell them apart.
+  // All instances of a generic struct have the same id, so the topic could not distinguish them.
   static_assert(detail::non_generic_struct<T> || std::same_as<T, std::string>,
                 "the messages of a topic must be std::string, or a struct from a schema that is not generic");
   static_assert(

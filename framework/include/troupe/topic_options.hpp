@@ -12,7 +12,7 @@ namespace troupe {
 struct topic_options {
   /// The limit on the number of messages; at least 1.
   std::uint64_t max_messages = 100'000;
-  /// The limit on the total size of the stored messages, each of which has about 70 bytes besides its text
+  /// The limit on the total size of the stored messages, each of which has about 70 bytes plus its text
   /// and data; at least 1. The text and data of one message may exceed neither this limit nor 8 MiB.
   std::uint64_t max_bytes = 64 << 20;
   /// A message is dropped at this age, or up to an eighth later. At least 1 s.

@@ -82,7 +82,7 @@ class opaque_value {
   static opaque_value of(const T& value);
 
   explicit operator bool() const { return words_ != nullptr; }
-  /// Decodes the value. Returns a default `T` if there is none. The encoding does not name its type, so a
+  /// Decodes the value. Returns a default `T` if it is empty. The encoding does not name its type, so a
   /// wrong `T` either throws `kj::Exception` or gives meaningless fields. It also throws if the value would
   /// grow by more than 64 MiB.
   template <class T>

@@ -90,8 +90,8 @@ void host_singleton_job(node& host, const std::string& name, const std::shared_p
                         duration period, task_function work, const job_options& options = {});
 
 /// Hosts the publish/subscribe service "troupe.Topic", whose topics are virtual actors in `store`. Use them
-/// through `topic`. `Messages` are the structs that may be published besides strings. The store keeps their
-/// schemas. See framework/docs/guides/topics.md.
+/// through `topic`. `Messages` are the structs that may be published in addition to strings. The store keeps
+/// their schemas. See framework/docs/guides/topics.md.
 ///
 /// Throws `start_error` as `host_virtual` does, or if an option is out of range.
 template <detail::non_generic_struct... Messages>

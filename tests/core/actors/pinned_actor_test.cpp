@@ -80,11 +80,11 @@ TEST_CASE("posted commands run in order on the actor's thread and never after th
   for (int i = 0; i < 100; ++i) CHECK(ran[static_cast<std::size_t>(i)] == i);
   CHECK(actor_thread != std::this_thread::get_id());
 
-  const auto commands = actor.commands();
+  const auto post_command = actor.make_poster();
   actor.request_exit();
   actor.wait_for_exit();
   bool ran_after_exit = false;
-  commands->post([&ran_after_exit] { ran_after_exit = true; });
+  post_command([&ran_after_exit] { ran_after_exit = true; });
   CHECK_FALSE(ran_after_exit);
 }
 

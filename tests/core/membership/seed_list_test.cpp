@@ -25,7 +25,7 @@ struct fake_owner {
       posted.push_back(std::move(callback));
     };
   }
-  /// Runs the oldest posted function. Returns false if there is none.
+  /// Runs the oldest posted function. Returns false if none is queued.
   bool run_next() {
     std::function<void()> next;
     {

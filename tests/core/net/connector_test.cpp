@@ -7,7 +7,7 @@
 
 namespace troupe::net {
 
-TEST_CASE("a dialed connection opens and a refused one closes with the reason") {
+TEST_CASE("a dialed connection opens and a rejected one closes with the reason") {
   loop_fixture fixture;
   auto listening = listen_on(*parse_endpoint("127.0.0.1:0"));
   REQUIRE(listening);
@@ -38,7 +38,7 @@ TEST_CASE("a dialed connection opens and a refused one closes with the reason") 
   });
   REQUIRE(fixture.eventually([&] { return first_events.closed; }));
   // A stopped listener keeps its socket until it is destroyed. Shut the socket down so that the kernel
-  // refuses new connections.
+  // rejects new connections.
   fixture.on_loop([&] { ::shutdown(acceptor.fd(), SHUT_RDWR); });
   connection_recorder second_events;
   auto second_conn = dial(second_events);

@@ -50,7 +50,7 @@ struct fake_router : connection_pool::listener {
   void on_connection_replaced(node_id, const std::set<attempt_id>&, duration, time_point) override {}
   void on_attempts_stranded(node_id, const std::set<attempt_id>&, time_point) override {}
   void on_attempts_lost(node_id, const std::set<attempt_id>&, const std::string&, time_point) override {}
-  void on_batch_end(time_point) override {}
+  void on_batch_end() override {}
 
   std::vector<router::node_view> views;
   std::vector<node_id> connected;

@@ -1,7 +1,7 @@
 // Tests of which connection is evicted if too many have not completed the handshake.
-#include "server/pending_handshakes.hpp"
-
 #include <doctest/doctest.h>
+
+#include "server/connection_registry.hpp"
 
 using namespace troupe;
 using troupe::server::pending_handshakes;

@@ -221,9 +221,9 @@ TEST_CASE("a handler that overruns its deadline releases its in-flight slot and 
   CHECK(requests.at(0)->try_start({}, runtime::now()));
   CHECK(is_full());
   // The first request is 500 ms past its deadline. It counts against `max_in_flight` until it is 1 s past.
-  fixture.dispatcher.release_overdue_slots(fixture.local, runtime::now() + 1500ms);
+  fixture.dispatcher.release_overdue_slots(fixture.local.requests, runtime::now() + 1500ms);
   CHECK(is_full());
-  fixture.dispatcher.release_overdue_slots(fixture.local, runtime::now() + 3s);
+  fixture.dispatcher.release_overdue_slots(fixture.local.requests, runtime::now() + 3s);
   CHECK(make_report(fixture.echo, runtime::now()).overdue == 1);
   CHECK(make_report(fixture.echo, runtime::now()).in_flight == 1);
   CHECK_FALSE(is_full());

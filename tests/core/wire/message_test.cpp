@@ -255,11 +255,11 @@ TEST_CASE("a truncated header is an error") {
   }
 }
 
-TEST_CASE("a header or a text that reaches beyond its frame is an error") {
+TEST_CASE("a header or text that reaches beyond its frame is an error") {
   raw_message raw(encode(go_away{"it stops"}));
   REQUIRE(raw.parse());
   SUBCASE("the header is too long") { raw.set<uint8_t>(1, 255); }
-  SUBCASE("the header leaves no room for the text") { raw.set<uint8_t>(1, 3); }
+  SUBCASE("the header leaves no space for the text") { raw.set<uint8_t>(1, 3); }
   SUBCASE("the text is one byte too long") { raw.set<uint32_t>(4, 9); }
   SUBCASE("the text has the largest length") { raw.set(4, ~uint32_t{0}); }
   CHECK(is_malformed(raw));

@@ -11,7 +11,7 @@
 #include "base/did_you_mean.hpp"
 #include "base/name_validation.hpp"
 #include "free_ports.hpp"
-#include "node/config/options_file.hpp"
+#include "node/config/toml.hpp"
 #include "secrets.hpp"
 
 namespace troupe::local {

@@ -1,7 +1,7 @@
-// Fatal error reporting: writes one line to stderr and terminates the process.
+// Reports fatal errors and crashes on stderr before the process ends.
 //
-// These functions bypass the node's log, whose thread may be the one that failed. They do not allocate, and
-// they drop the line if stderr does not accept it within 100 ms. All are thread-safe.
+// The messages bypass the node's log, whose thread may be the one that failed. Writing one does not allocate,
+// and drops it if stderr does not accept it within 100 ms. All functions are thread-safe.
 #pragma once
 
 #include <exception>
@@ -28,5 +28,19 @@ decltype(auto) abort_on_exception(const char* component, Body&& body) noexcept {
     abort_with(component, std::current_exception());
   }
 }
+
+/// Handles SIGABRT, SIGBUS, SIGFPE, SIGILL and SIGSEGV while any instance exists. After the report, the
+/// signal goes to the previous handler, such as that of a sanitizer, or has its default action.
+class crash_handler {
+ public:
+  /// `report` runs once, in the signal handler of the first thread that crashes. If it takes over ten
+  /// seconds, the process exits with status 142. Only the latest instance's `report` is used.
+  explicit crash_handler(void (*report)(int signal_number));
+  crash_handler(const crash_handler&) = delete;
+  ~crash_handler();
+};
+
+/// Gives this thread a stack for signal handlers unless it has one, so that a stack overflow can be reported.
+void ensure_signal_stack();
 
 }  // namespace troupe::os

@@ -17,7 +17,7 @@ std::size_t usable_cores();
 std::uint64_t usable_memory();
 
 /// Returns the lowest CPU limit of the process's cgroup (v1 or v2) and its ancestors, rounded up to whole
-/// cores, or nothing if there is none. `root` is the directory that contains `proc` and `sys`.
+/// cores, or nothing without a limit. `root` is the directory that contains `proc` and `sys`.
 std::optional<std::size_t> cgroup_cpu_limit(const std::filesystem::path& root = "/");
 
 /// Returns the CPU time of all threads since the process started, in user and kernel mode.

@@ -7,7 +7,6 @@
 #include <thread>
 #include <utility>
 
-#include "base/os/crash_handler.hpp"
 #include "base/os/fatal.hpp"
 
 namespace troupe::os {

@@ -10,8 +10,8 @@
 
 namespace troupe::os {
 
-/// A bounded thread pool for jobs that block. A new thread is started only if no thread is idle, and it lives
-/// until the pool is destroyed. Jobs start in FIFO order, and the caller limits their number. Thread-safe.
+/// A new thread is started only if no thread is idle, and it lives until the pool is destroyed. Jobs start
+/// in FIFO order, and the caller limits their number. Thread-safe.
 class thread_pool {
  public:
   struct options {

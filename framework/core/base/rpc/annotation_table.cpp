@@ -95,11 +95,10 @@ result<void> read_idle_timeout(const annotation_value& value, method_traits& tra
   if (text == nullptr) return wrong_type_error();
   const auto parsed = parse_duration(*text);
   if (!parsed) return parsed.error();
-  if (*parsed < std::chrono::seconds(1) || *parsed > idle_duration::max() ||
-      *parsed % std::chrono::seconds(1) != duration(0))
+  if (*parsed < 1s || *parsed > idle_duration::max() || *parsed % 1s != 0s)
     return error{code::invalid_argument,
                  "'" + std::string(*text) + "' must be a whole number of seconds from 1s to 18h"};
-  traits.stream_idle_timeout = idle_duration(static_cast<std::uint16_t>(*parsed / std::chrono::seconds(1)));
+  traits.stream_idle_timeout = idle_duration(static_cast<std::uint16_t>(*parsed / 1s));
   return {};
 }
 

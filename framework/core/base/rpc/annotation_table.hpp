@@ -13,7 +13,7 @@
 
 namespace troupe::rpc {
 
-/// The value of an annotation: a Bool, an integer or enumerant number, or a Text.
+/// The value of an annotation: a boolean, an integer or enumerant number, or a string.
 using annotation_value = std::variant<bool, std::int64_t, std::string_view>;
 
 /// The id of `$Troupe.streamIdleTimeout`, which is valid only on streaming methods.

@@ -1,5 +1,5 @@
-// How far one attempt of a call got, and so whether it was executed. Whether it may be retried is a separate
-// question, which `retry::decide` answers. See framework/docs/guides/retries.md.
+// How far one attempt of a call got, and so whether it was executed. `retry::decide` determines whether it
+// may be retried. See framework/docs/guides/retries.md.
 #pragma once
 
 #include <cstdint>

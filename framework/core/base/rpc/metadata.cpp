@@ -12,48 +12,24 @@ namespace troupe::rpc {
 
 namespace {
 
-/// The headers that frame a response, manage a connection, instruct a reverse proxy, or enforce the gateway's
-/// security policy. In Connect, the prefix "trailer-" marks a trailer.
-constexpr std::array<std::string_view, 20> reserved_response_keys = {"access-control-*",
-                                                                     "alt-svc",
-                                                                     "connect-*",
-                                                                     "connection",
-                                                                     "content-encoding",
-                                                                     "content-length",
-                                                                     "content-security-policy*",
-                                                                     "content-type",
-                                                                     "grpc-*",
-                                                                     "keep-alive",
-                                                                     "proxy-*",
-                                                                     "te",
-                                                                     "trailer",
-                                                                     "trailer-*",
-                                                                     "transfer-encoding",
-                                                                     "troupe-*",
-                                                                     "upgrade",
-                                                                     "x-accel-*",
-                                                                     "x-content-type-options",
-                                                                     "x-sendfile"};
+/// The headers that frame a message or manage a connection, in requests and in responses.
+constexpr auto framing_headers = std::to_array<std::string_view>(
+    {"connect-*", "connection", "content-encoding", "content-length", "content-type", "grpc-*", "keep-alive",
+     "te", "trailer", "transfer-encoding", "upgrade"});
 
-constexpr std::array<std::string_view, 19> protocol_headers = {"accept-encoding",
-                                                               "connect-*",
-                                                               "connection",
-                                                               "content-encoding",
-                                                               "content-length",
-                                                               "content-type",
-                                                               "expect",
-                                                               "grpc-*",
-                                                               "host",
-                                                               "http2-settings",
-                                                               "keep-alive",
-                                                               "proxy-connection",
-                                                               "te",
-                                                               "traceparent",
-                                                               "trailer",
-                                                               "transfer-encoding",
-                                                               "upgrade",
-                                                               "user-agent",
-                                                               "x-grpc-web"};
+/// The response headers that instruct a reverse proxy, or enforce the gateway's security policy. In Connect,
+/// the prefix "trailer-" marks a trailer.
+constexpr auto reserved_response_keys = std::to_array<std::string_view>(
+    {"access-control-*", "alt-svc", "content-security-policy*", "proxy-*", "trailer-*", "troupe-*",
+     "x-accel-*", "x-content-type-options", "x-sendfile"});
+
+constexpr auto request_hop_headers =
+    std::to_array<std::string_view>({"accept-encoding", "expect", "host", "http2-settings",
+                                     "proxy-connection", "traceparent", "user-agent", "x-grpc-web"});
+
+bool matches_any_pattern(const auto& patterns, std::string_view key) {
+  return std::ranges::any_of(patterns, [key](auto pattern) { return glob_matches(pattern, key); });
+}
 
 error invalid_entry(std::string_view side, std::string_view key, const char* problem) {
   return {code::invalid_argument,
@@ -73,7 +49,7 @@ const metadata_list& no_metadata() {
 }
 
 bool is_protocol_header(std::string_view key) {
-  return std::ranges::any_of(protocol_headers, [key](auto pattern) { return glob_matches(pattern, key); });
+  return matches_any_pattern(framing_headers, key) || matches_any_pattern(request_hop_headers, key);
 }
 
 result<void> check_entry_syntax(std::string_view side, std::string_view key, std::string_view value) {
@@ -87,7 +63,7 @@ result<void> check_entry_syntax(std::string_view side, std::string_view key, std
 
 result<void> check_response_entry(std::string_view key, std::string_view value) {
   if (key != status_details_trailer && key != "grpc-retry-pushback-ms" &&
-      std::ranges::any_of(reserved_response_keys, [key](auto pattern) { return glob_matches(pattern, key); }))
+      (matches_any_pattern(framing_headers, key) || matches_any_pattern(reserved_response_keys, key)))
     return invalid_entry("response", key, " is reserved for HTTP, gRPC or the gateway; use another key");
   return check_entry_syntax("response", key, value);
 }

@@ -1,7 +1,6 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
-#include <system_error>
 
 #include <troupe/ids.hpp>
 #include <troupe/trace_context.hpp>

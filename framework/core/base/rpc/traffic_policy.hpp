@@ -43,7 +43,12 @@ struct method_policy {
   std::optional<stall_hedging> hedge_on_stall;
 
   /// Overrides the settings that the IDL has declared. Hedging stays off for a method that does not allow it.
-  void apply_to(method_traits& traits) const;
+  void apply_to(method_traits& traits) const {
+    traits.timeout = timeout.value_or(traits.timeout);
+    traits.hedge_on_stall = hedge_on_stall.value_or(traits.hedge_on_stall);
+    traits.hedge = hedge.value_or(traits.hedge);
+    if (!validate(traits)) traits.hedge = hedging::off;
+  }
   friend bool operator==(const method_policy&, const method_policy&) = default;
 };
 
@@ -87,7 +92,16 @@ struct traffic_policy {
   std::map<std::string, method_policy, std::less<>> methods;  // by unqualified name, such as "get"
 
   /// Returns the method's own settings, with the unset ones taken from `all_methods`.
-  method_policy for_method(std::string_view method) const;
+  method_policy for_method(std::string_view method) const {
+    const auto found = methods.find(method);
+    if (found == methods.end()) return all_methods;
+    const auto either = [&](auto setting) {
+      return found->second.*setting ? found->second.*setting : all_methods.*setting;
+    };
+    return {either(&method_policy::timeout), either(&method_policy::max_attempts),
+            either(&method_policy::retry_on), either(&method_policy::hedge),
+            either(&method_policy::hedge_on_stall)};
+  }
 };
 
 /// The policies of all services that have one, by service name.

@@ -4,7 +4,6 @@
 #include <cstring>
 #include <memory>
 #include <string>
-#include <utility>
 
 #include <capnp/message.h>
 #include <capnp/serialize.h>
@@ -39,8 +38,7 @@ std::uint64_t address_half(const endpoint& socket_address, std::size_t start) {
 }
 
 endpoint make_endpoint(std::uint64_t high, std::uint64_t low, std::uint16_t port) {
-  endpoint socket_address;
-  socket_address.port = port;
+  endpoint socket_address{.port = port};
   for (std::size_t i = 8; i-- > 0; high >>= 8) socket_address.address[i] = static_cast<std::uint8_t>(high);
   for (std::size_t i = 16; i-- > 8; low >>= 8) socket_address.address[i] = static_cast<std::uint8_t>(low);
   return socket_address;
@@ -266,19 +264,6 @@ sync_message read(idl::Sync::Reader reader, std::size_t bytes) {
   return message;
 }
 
-/// Rejects a message that uses another protocol version or belongs to another cluster.
-result<void> check_header(std::uint16_t protocol, std::uint64_t message_cluster,
-                          std::uint64_t local_cluster) {
-  if (protocol != idl::GOSSIP_PROTOCOL)
-    return error{code::unimplemented, "unsupported gossip protocol version " + std::to_string(protocol) +
-                                          "; this node uses version " + std::to_string(idl::GOSSIP_PROTOCOL)};
-  if (message_cluster != local_cluster)
-    return error{code::permission_denied, "gossip from another cluster (cluster hash " +
-                                              to_hex(message_cluster) + ", expected " +
-                                              to_hex(local_cluster) + ")"};
-  return {};
-}
-
 /// Copies `bytes` to an aligned buffer and parses them as `Struct`, with a traversal limit proportional to
 /// their size. `description` names the message in errors.
 template <class Value, class Struct>
@@ -298,8 +283,14 @@ result<Value> decode(std::span<const std::byte> bytes, std::size_t max_bytes, st
   return wire::try_read<Value>(description, [&]() -> result<Value> {
     capnp::FlatArrayMessageReader message(words, limits);
     const auto root = message.getRoot<Struct>();
-    if (auto status = check_header(root.getProtocol(), root.getCluster(), cluster); !status)
-      return status.error();
+    if (root.getProtocol() != idl::GOSSIP_PROTOCOL)
+      return error{code::unimplemented, "unsupported gossip protocol version " +
+                                            std::to_string(root.getProtocol()) + "; this node uses version " +
+                                            std::to_string(idl::GOSSIP_PROTOCOL)};
+    if (root.getCluster() != cluster)
+      return error{code::permission_denied, "gossip from another cluster (cluster hash " +
+                                                to_hex(root.getCluster()) + ", expected " + to_hex(cluster) +
+                                                ")"};
     return read(root, bytes.size());
   });
 }

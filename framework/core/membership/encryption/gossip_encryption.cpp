@@ -1,7 +1,6 @@
 #include "membership/encryption/gossip_encryption.hpp"
 
 #include <algorithm>
-#include <cstring>
 #include <utility>
 
 namespace troupe::security {
@@ -15,8 +14,7 @@ constexpr std::uint32_t max_keyring_updates = 20;
 constexpr duration keyring_update_window = std::chrono::seconds(1);
 /// Minimum interval between reports of a sender that uses an unknown key.
 constexpr duration unknown_key_report_interval = std::chrono::milliseconds(100);
-/// Maximum number of peers for which this node counts unanswered encrypted streams. The count determines
-/// which key it tries next with that peer.
+/// Maximum number of entries in `failed_streams_`.
 constexpr std::size_t max_tracked_peers = 256;
 /// Size of the sender's identity (node id and start timestamp), which precedes the keyring in a keyring
 /// update packet.
@@ -287,9 +285,8 @@ bool gossip_encryption::finish_stream(const stream_state& stream) {
   if (failed_streams_.size() >= max_tracked_peers && !failed_streams_.contains(stream.peer.node))
     return false;
   const auto attempt = ++failed_streams_[stream.peer.node];
-  const auto& entries = keyring_.entries();
-  const auto key_count = std::count_if(entries.begin(), entries.end(),
-                                       [](const auto& entry) { return entry.secret.has_value(); });
+  const auto key_count =
+      std::ranges::count_if(keyring_.entries(), [](const auto& entry) { return entry.secret.has_value(); });
   return key_count > 0 && attempt % static_cast<std::size_t>(key_count) != 0;
 }
 

@@ -20,7 +20,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -65,8 +64,7 @@ class gossip_encryption {
   /// Stops sending keyrings to peers and accepting keyrings from them.
   void disable_keyring_exchange() { exchanges_keyrings_ = false; }
   bool exchanges_keyrings() const { return exchanges_keyrings_; }
-  /// Updates this process's identity after its epoch (the number that tells the runs of a node apart) has
-  /// changed.
+  /// Call it when this node has switched to a new epoch.
   void set_identity(const identity& self) { self_ = self; }
 
   // --- Packets ---

@@ -40,10 +40,9 @@ void write_header(const packet_header& fields, std::byte* output) {
 std::optional<packet_header> read_header(const std::byte* input) {
   const auto type = std::to_integer<unsigned>(input[2]);
   if (input[1] != format_version || type < 1 || type > 4 || input[3] != std::byte{0}) return std::nullopt;
-  packet_header fields;
-  fields.type = static_cast<content_type>(type);
-  fields.used_key = {load_le<std::uint32_t>(input + 4)};
-  fields.instance = load_le<std::uint64_t>(input + 8);
+  packet_header fields{.type = static_cast<content_type>(type),
+                       .used_key = {load_le<std::uint32_t>(input + 4)},
+                       .instance = load_le<std::uint64_t>(input + 8)};
   std::copy_n(input + 16, fields.id.salt.size(), fields.id.salt.begin());
   fields.id.sequence = load_le<std::uint64_t>(input + 32);
   return fields;

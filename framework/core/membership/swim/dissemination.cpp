@@ -1,7 +1,6 @@
 #include "membership/swim/dissemination.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace troupe::membership {
@@ -41,7 +40,7 @@ void dissemination::enqueue(update payload, broadcast_priority priority, int tra
   entries_.emplace(subject, entry{std::move(payload), bytes, transmit_limit, transmit_limit, position});
   if (entries_.size() <= max_entries_) return;
   ++dropped_;
-  remove(std::prev(order_.end())->subject);
+  remove(order_.rbegin()->subject);
 }
 
 void dissemination::append_pending(std::size_t available_bytes, node_id receiver,
@@ -74,8 +73,7 @@ void dissemination::append_pending(std::size_t available_bytes, node_id receiver
       order_.insert(sent.position);
       continue;
     }
-    // The update has reached its retransmit limit. Keep it so that it can be sent again to peers whose member
-    // list hash differs from this node's. Suspicions are not kept, because they do not affect that hash.
+    // A suspicion is not kept for `append_retired`, because it does not affect the member list hash.
     bytes_ -= sent.bytes;
     sent.transmits_left = sent.transmit_limit;
     if (sent.payload.state != state::suspect) retired_.push_front(std::move(sent));

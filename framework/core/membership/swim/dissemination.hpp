@@ -42,7 +42,7 @@ class dissemination {
 
   /// Appends as many queued updates to `updates` as fit in `available_bytes` (measured by `size_bound`), and
   /// counts one transmission for each. Skips an update if `updates` already has one about the same member, or
-  /// if it only tells `receiver` that `receiver` is alive.
+  /// if it only reports that `receiver` is alive.
   void append_pending(std::size_t available_bytes, node_id receiver, std::vector<update>& updates);
 
   /// Appends updates that recently reached their retransmit limit ("retired"), newest first. Use it for a
@@ -57,8 +57,7 @@ class dissemination {
   /// Returns true if some queued update has been sent fewer than `count` times. A low-priority update counts
   /// as having been sent a few times from the start.
   bool has_count_below(int count) const { return !order_.empty() && order_.begin()->transmit_count < count; }
-  /// An upper bound on the total encoded size of the queued updates, in bytes (the sum of their
-  /// `size_bound`).
+  /// The sum of the `size_bound` of the queued updates.
   std::size_t bytes() const { return bytes_; }
   std::size_t size() const { return entries_.size(); }
   std::uint64_t dropped() const { return dropped_; }

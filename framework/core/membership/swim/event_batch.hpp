@@ -6,6 +6,9 @@
 // while further deaths are likely, so that ten simultaneous crashes reach the router as one or two changes.
 #pragma once
 
+#include <algorithm>
+#include <iterator>
+#include <utility>
 #include <vector>
 
 #include <troupe/time.hpp>
@@ -25,14 +28,35 @@ class event_batch {
 
   /// Queues an event. If `release_timing` is `immediate`, the next call to `release` delivers all queued
   /// events without further delay.
-  void add(event new_event, release_mode release_timing, const options& settings);
-  /// Moves the pending events to `events` if they are due. If all of them are deaths and a further death is
-  /// likely, because a peer has confirmed the suspicion of another member, waits up to `death_batch_window`
-  /// to report the deaths together.
+  void add(event new_event, release_mode release_timing, const options& settings) {
+    pending_.push_back(std::move(new_event));
+    if (release_timing == release_mode::immediate)
+      next_release_ = time_point::min();
+    else if (next_release_ == never)
+      next_release_ = last_release_ + settings.event_interval;
+  }
+  /// Moves the pending events to `events` if they are due. A confirmed suspicion counts as a likely death.
   void release(const options& settings, const open_suspicions& suspicions, time_point now,
-               std::vector<event>& events);
+               std::vector<event>& events) {
+    if (pending_.empty() || now < next_release_) return;
+    const auto is_death = [](const event& pending) { return pending.kind == event_kind::died; };
+    if (settings.event_interval > 0s && suspicions.has_confirmed() &&
+        std::ranges::all_of(pending_, is_death)) {
+      if (death_batch_deadline_ == never) death_batch_deadline_ = now + settings.death_batch_window;
+      next_release_ = std::min(now + settings.event_interval, death_batch_deadline_);
+      if (now < death_batch_deadline_) return;
+    }
+    release_all(now, events);
+  }
   /// Appends all pending events to `events`, whether or not they are due.
-  void release_all(time_point now, std::vector<event>& events);
+  void release_all(time_point now, std::vector<event>& events) {
+    if (pending_.empty()) return;
+    death_batch_deadline_ = never;
+    next_release_ = never;
+    last_release_ = now;
+    std::ranges::move(pending_, std::back_inserter(events));
+    pending_.clear();
+  }
   time_point next_deadline() const { return next_release_; }
 
  private:

@@ -2,10 +2,12 @@
 // review them afterwards.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <troupe/time.hpp>
@@ -27,12 +29,32 @@ class event_history {
  public:
   static constexpr std::size_t max_events = 256;  // older events are dropped
 
-  void record(const event& new_event, std::string reporter_name, time_point now);
+  void record(const event& new_event, std::string reporter_name, time_point now) {
+    const auto service_count = new_event.subject.registration.services.size();
+    past_event entry{++last_number_,    now,           new_event.kind,
+                     new_event.subject, service_count, std::move(reporter_name)};
+    entry.subject.registration.services.clear();
+    if (events_.size() == max_events) events_.pop_front();
+    events_.push_back(std::move(entry));
+  }
   /// Records that an observer has seen `changed` change at `now`. An observer gets member records instead of
   /// events, so the kind of event is inferred.
-  void record_observed(const member& changed, std::string reporter_name, time_point now);
+  void record_observed(const member& changed, std::string reporter_name, time_point now) {
+    const auto kind = [&] {
+      if (changed.state_since != now) return event_kind::changed;
+      if (changed.state == state::suspect) return event_kind::suspected;
+      if (changed.state == state::dead) return event_kind::died;
+      if (changed.state == state::left) return event_kind::left;
+      const bool is_known = std::ranges::any_of(
+          events_, [&](const past_event& entry) { return entry.subject.id == changed.id; });
+      return is_known ? event_kind::refuted : event_kind::joined;
+    }();
+    record({kind, changed}, std::move(reporter_name), now);
+  }
   /// Returns the retained events whose number is greater than `number`, oldest first.
-  std::vector<past_event> events_after(std::uint64_t number) const;
+  std::vector<past_event> events_after(std::uint64_t number) const {
+    return {std::ranges::upper_bound(events_, number, {}, &past_event::number), events_.end()};
+  }
   std::uint64_t last_number() const { return last_number_; }
 
  private:

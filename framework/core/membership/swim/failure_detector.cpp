@@ -1,16 +1,13 @@
 #include "membership/swim/failure_detector.hpp"
 
-#include <utility>
-
 #include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {
 
 namespace {
 
-/// A member that did not answer when this node pinged all members is assumed to be down only while this node
-/// can reach others. The finding is discarded if none of this node's probes has succeeded for this many probe
-/// intervals.
+/// A member that did not respond to a partition check is assumed to be down only while this node can reach
+/// others. The finding is discarded if no probe has succeeded for this many probe intervals.
 constexpr int verification_lifetime_periods = 3;
 
 suspicion_report own_report(const swim_context& context) {
@@ -83,14 +80,11 @@ void failure_detector::confirm(member_record& record, const suspicion_report& re
   if (propagation == propagation_mode::rebroadcast) context.broadcast(record, broadcast_priority::failure);
 }
 
-/// Records that the `unresponsive` members did not answer when this node pinged all members (a partition
-/// check). Only a node that reached few members (`was_isolated`) raises new suspicions here, because it has
-/// no other evidence. Any other node hears about failures from its peers, so a member that no peer suspects
-/// is probably reachable through them.
+/// Only an isolated node raises new suspicions here, because it has no other evidence. Any other node hears
+/// about failures from its peers, so a member that no peer suspects is probably reachable through them.
 ///
-/// The new suspicions are not broadcast: other members run their own checks, and so many reports could exceed
-/// `options::max_suspicions_per_reporter`. Each suspect is still notified directly before it is declared
-/// dead.
+/// The new suspicions are not broadcast: other members run their own checks, and the reports could exceed
+/// `options::max_suspicions_per_reporter`. Each suspect is still notified before it is declared dead.
 void failure_detector::mark_unresponsive(const std::vector<identity>& unresponsive, bool was_isolated,
                                          const swim_context& context) {
   for (const auto peer : unresponsive) {
@@ -139,7 +133,7 @@ bool failure_detector::can_declare_dead(const suspicion& suspicion_state, const 
          !context.probes.is_cut_off_since(suspicion_state.started(), context.settings.isolation_percent);
 }
 
-/// Tells the suspect again that it is suspected, because it may have missed the original broadcast. Also
+/// Notifies the suspect again that it is suspected, because it may have missed the original broadcast. Also
 /// requests a full state exchange with a random member, which may already know that the suspect is dead or
 /// has refuted the suspicion.
 void failure_detector::recheck_suspect(const member_record& suspect, const swim_context& context) {
@@ -157,9 +151,8 @@ void failure_detector::declare_dead(member_record& subject, const swim_context& 
   context.notify_subject(context.table.to_update(record), piggyback::none);
 }
 
-/// Decides whether to wait, notify the suspect again or declare it dead, now that the suspicion of `node` has
-/// expired. Many suspects may need a notification after this node has pinged all members to check for a
-/// partition. `recheck_count` counts those notifications during one `tick`, to limit their rate.
+/// Many suspects may need a notification after a partition check. `recheck_count` counts those notifications
+/// during one `tick`, to limit their rate.
 failure_detector::expiry_action failure_detector::decide_on_expiry(node_id node, std::size_t& recheck_count,
                                                                    const isolation& isolation_state,
                                                                    const swim_context& context) {
@@ -168,8 +161,6 @@ failure_detector::expiry_action failure_detector::decide_on_expiry(node_id node,
   if (context.table.contact_of(node).last_heard > context.now - context.settings.probe_interval)
     return expiry_action::wait;
   if (suspicions_.is_verified(node)) {
-    // The suspect did not respond when this node pinged all members to check for a partition. That evidence
-    // holds only while this node can still reach other peers.
     if (!context.probes.has_reached_since(context.now -
                                           verification_lifetime_periods * context.settings.probe_interval)) {
       suspicions_.set_verified(node, false);

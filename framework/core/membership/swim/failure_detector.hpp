@@ -24,7 +24,6 @@
 #include "membership/swim/open_suspicions.hpp"
 #include "membership/swim/options.hpp"
 #include "membership/swim/suspicion_rate_limiter.hpp"
-#include "membership/swim/update_source.hpp"
 
 namespace troupe::membership {
 
@@ -37,8 +36,7 @@ class failure_detector {
 
   /// Contains one entry for each member in state `suspect`.
   open_suspicions& suspicions() { return suspicions_; }
-  /// Returns true if so many members are suspected that this node should ping all members to check for a
-  /// network partition.
+  /// Returns true if the number of suspects calls for a partition check.
   bool has_many_suspects(const swim_context& context) const;
 
   /// Changes a member's state, and updates the member table and the suspicions to match. All state changes
@@ -50,9 +48,8 @@ class failure_detector {
   /// with most of its peers within the last maximum suspicion timeout, because its own network is then the
   /// likely cause.
   void suspect(member_record& subject, const isolation& isolation_state, const swim_context& context);
-  /// Handles the members that did not respond when this node pinged all members to check for a partition.
-  /// Such a member can be declared dead without a second member also reporting it. Members that are not yet
-  /// suspected become suspects only if `was_isolated` is true.
+  /// Marks the suspicions of the members that did not respond to a partition check as verified. Members that
+  /// are not yet suspected become suspects only if `was_isolated` is true.
   void mark_unresponsive(const std::vector<identity>& unresponsive, bool was_isolated,
                          const swim_context& context);
 
@@ -61,9 +58,7 @@ class failure_detector {
   static reporter_trust trust_of(const suspicion_report& report, const options& settings);
   /// Counts a new suspicion from `reporter`. Returns false if the reporter has exceeded its rate limit.
   bool admit_report(node_id reporter, time_point now) { return rate_limiter_.admit(reporter, now); }
-  /// Records that another member also suspects the member `record` of having failed, which may shorten the
-  /// suspicion timeout.
-  /// REQUIRES: `record` is in state `suspect`.
+  /// Records a further report, which may shorten the timeout. REQUIRES: `record` is in state `suspect`.
   void confirm(member_record& record, const suspicion_report& report, propagation_mode propagation,
                const swim_context& context);
 

@@ -12,7 +12,7 @@ namespace {
 /// A leaving node announces its departure with pings. It draws this many random members per ping and picks
 /// the longest-running ones, because they are the most likely to stay and spread the announcement.
 constexpr std::size_t candidates_per_ping = 3;
-/// Besides the pings that announce its departure, a leaving node sends gossip packets, which need no ack.
+/// In addition to those pings, a leaving node sends gossip packets, which need no ack.
 /// They go to at most this many live members, and to at most this many members that have just left.
 constexpr std::size_t max_gossip_recipients = 64;
 /// A peer that has not acknowledged this many pings has probably failed, and is not pinged again.
@@ -86,8 +86,7 @@ void graceful_leave::receive_ack(const packet& ack, const swim_context& context)
 }
 
 std::ptrdiff_t graceful_leave::unacked_ping_count(node_id node) const {
-  return std::count_if(unacked_pings_.begin(), unacked_pings_.end(),
-                       [&](const auto& ping) { return ping.second == node; });
+  return std::ranges::count_if(unacked_pings_, [&](const auto& ping) { return ping.second == node; });
 }
 
 std::size_t graceful_leave::required_acks(const swim_context& context) const {
@@ -110,7 +109,7 @@ void graceful_leave::receive_packet(const packet& incoming, const endpoint& repl
   stop_waiting_for_departed(incoming, context);
   if (incoming.kind != packet_kind::ping || !departed_peers_.contains(incoming.from.node)) return;
   packet ack = context.make_packet(packet_kind::ack, context.table.self_identity(), incoming.sequence);
-  // The sender is leaving the cluster. Tell it that this node has left too, so that it announces its
+  // The sender is leaving the cluster. Notify it that this node has left too, so that it announces its
   // departure to a member that is staying.
   ack.updates.push_back(context.table.to_update(context.table.self()));
   context.send(reply_to, std::move(ack));

@@ -21,9 +21,7 @@ class graceful_leave {
   /// The maximum time to wait for acknowledgements.
   static constexpr duration leave_timeout = 2s;
 
-  /// Starts announcing that this node is leaving the cluster. The announcement is repeated until
-  /// `options::leave_fanout` peers acknowledge it or `leave_timeout` expires. REQUIRES: this node is in state
-  /// `left`.
+  /// Announces the leave to `options::leave_fanout` peers. REQUIRES: this node is in state `left`.
   void begin(const swim_context& context);
   void receive_ack(const packet& ack, const swim_context& context);
   /// Handles any packet other than an ack while this node is leaving. If the packet shows that a peer has

@@ -41,8 +41,7 @@ class indirect_probes {
     identity requester;
     endpoint requester_address;
     std::uint64_t requester_sequence = 0;
-    // When to tell the requester that the target has not answered (a nack). `never` if the nack was sent.
-    time_point nack_at;
+    time_point nack_at;  // `never` once the nack has been sent
     time_point deadline;
   };
 

@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "membership/swim/suspicion.hpp"
 #include "membership/swim/swim_context.hpp"
 
 namespace troupe::membership {

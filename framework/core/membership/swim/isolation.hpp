@@ -42,29 +42,23 @@ class isolation {
   void begin(time_point now) { since_ = now; }
   void end() { since_ = never; }
 
-  /// Records that a message arrived. If this node considers itself cut off from the cluster (isolated),
-  /// starts pinging all members to find out which are reachable.
+  /// Records that a message arrived, and starts a partition check if this node is isolated.
   ///
   /// Returns true if the node is isolated and had received nothing for the maximum suspicion timeout. Its
   /// network has probably just recovered, so the caller should retract this node's suspicions before they
   /// spread and force every member to refute them.
   bool on_contact(const swim_context& context);
 
-  /// Starts pinging all live members to find out which are unreachable (a partition check), unless a check is
-  /// in progress or ended recently.
+  /// Does nothing if a check is in progress or ended recently.
   void start_partition_check(const swim_context& context);
   bool is_partition_check_due(time_point now) const { return partition_check_.next_deadline() <= now; }
-  /// Checks whether this node's network has recovered. The partition check first pings a sample of the
-  /// members. If this node considers itself cut off (isolated) and at least `options::isolation_percent`
-  /// percent of that sample responded, records the responses as successful probes and returns true. Call it
-  /// whenever `is_partition_check_due` returns true.
+  /// If this node is isolated and at least `options::isolation_percent` percent of the check's initial sample
+  /// responded, its network has recovered. Then records the responses as successful probes and returns true.
+  /// Call it whenever `is_partition_check_due` returns true.
   bool record_sample_acks(const swim_context& context) const;
-  /// Sends the next batch of pings of the partition check, which pings all live members to find the
-  /// unreachable ones. When the check ends conclusively, returns the members that have failed or are
-  /// partitioned away; otherwise returns an empty list.
-  ///
-  /// `still_needed` is true if this node seems cut off from the network or suspects many members. If it is
-  /// false, the check stops after pinging an initial sample of the members.
+  /// Sends the next batch of pings. When the check ends conclusively, returns the members that have failed or
+  /// are partitioned away; otherwise returns an empty list. `still_needed` is true if this node is isolated
+  /// or suspects many members. If it is false, the check stops after its initial sample.
   std::vector<identity> run_partition_check(bool still_needed, const swim_context& context);
   void receive_ack(identity peer, std::uint64_t sequence) { partition_check_.receive_ack(peer, sequence); }
   void cancel_partition_check() { partition_check_.reset(); }

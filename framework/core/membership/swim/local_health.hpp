@@ -13,12 +13,9 @@ namespace troupe::membership {
 
 class local_health {
  public:
-  /// Creates this node's Lifeguard health score, which ranges from 0 (healthy) to `max_score`. Pass
-  /// `options::max_local_health_multiplier` as `max_score`.
+  /// The score ranges from 0 (healthy) to `max_score`; see `options::max_local_health_multiplier`.
   explicit local_health(int max_score) : max_score_(max_score) {}
 
-  /// Adds `delta` to this node's health score, and clamps the result to [0, `max_score_`]. A higher score
-  /// means less healthy.
   void adjust(int delta) { value_ = std::clamp(value_ + delta, 0, max_score_); }
   void reset() { value_ = 0; }
   int value() const { return value_; }

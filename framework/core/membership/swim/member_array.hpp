@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include <troupe/ids.hpp>
@@ -56,10 +57,7 @@ class member_array {
     const auto index = position_of(node);
     return index == no_position ? nullptr : &records_[index];
   }
-  member_record* find(node_id node) {
-    const auto index = position_of(node);
-    return index == no_position ? nullptr : &records_[index];
-  }
+  member_record* find(node_id node) { return const_cast<member_record*>(std::as_const(*this).find(node)); }
   bool contains(node_id node) const { return position_of(node) != no_position; }
   std::size_t size() const { return records_.size(); }
   std::size_t live_count() const { return live_count_; }
@@ -80,10 +78,8 @@ class member_array {
   /// is returned once per round, and each round has a new random order.
   const member_record* next_probe_target(node_id local_node, random_source& random);
 
-  /// Returns up to `count` distinct, randomly chosen live members for which `filter(const member_record&)` is
-  /// true.
-  template <class Filter>
-  std::vector<node_id> pick_live(std::size_t count, random_source& random, Filter&& filter) const {
+  /// Returns up to `count` distinct, random live members whose record passes `filter`.
+  std::vector<node_id> pick_live(std::size_t count, random_source& random, auto&& filter) const {
     std::vector<node_id> picked;
     if (live_count_ == 0 || count == 0) return picked;
     const auto size = static_cast<std::uint32_t>(live_count_);

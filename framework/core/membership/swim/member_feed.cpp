@@ -56,8 +56,7 @@ std::optional<member_feed::response> member_feed::take_due(bool has_joined, time
 /// Builds a message from as many unsent changes as fit. A subscriber that has missed the last change of a
 /// removed member gets the full list again, which shows that the member is gone.
 sync_message member_feed::compose(position& reader) const {
-  sync_message message;
-  message.kind = sync_kind::changes;
+  sync_message message{.kind = sync_kind::changes};
   if (reader.needs_list || last_removed_ > std::max(reader.sent, reader.listed_at)) {
     message.kind = sync_kind::list;
     reader = {.needs_list = false, .listed_at = last_change_};

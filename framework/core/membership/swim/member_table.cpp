@@ -46,8 +46,7 @@ member_record& member_table::set_state(member_record& record, membership::state 
 }
 
 void member_table::forget(node_id node) {
-  const auto& record = *member_array_.find(node);
-  tombstones_.add(node, claim_of(record));
+  tombstones_.add(node, claim_of(*find(node)));
   contacts_.erase(node);
   reports_.erase(node);
   member_array_.erase(node);

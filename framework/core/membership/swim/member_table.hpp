@@ -28,8 +28,7 @@ namespace troupe::membership {
 struct suspicion_report {
   node_id reporter{};
   std::uint8_t reporter_health = 0;
-  /// The node that told this node that the member is dead, if this node treated that claim as only a
-  /// suspicion.
+  /// The node that relayed the death of the member, if this node treated that claim as only a suspicion.
   node_id death_sender{};
 };
 
@@ -73,10 +72,8 @@ class member_table {
 
   /// Adds a member and removes its tombstone, if any. REQUIRES: the member is not in the table.
   member_record& insert(member_record record, random_source& random);
-  /// Calls `edit(record)` and keeps the hash of the member list up to date. Use `set_state` to change the
-  /// state.
-  template <class Edit>
-  void modify(member_record& record, Edit&& edit) {
+  /// Calls `edit(record)` and keeps the digest up to date. Use `set_state` to change the state.
+  void modify(member_record& record, auto&& edit) {
     digest_.remove(digest_of(record));
     edit(record);
     digest_.add(digest_of(record));

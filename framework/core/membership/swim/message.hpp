@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include <troupe/detail/method_set.hpp>
@@ -74,6 +73,20 @@ struct update {
 
   /// Compares `attributes` and `registration` by value.
   friend bool operator==(const update& lhs, const update& rhs);
+};
+
+/// How an update arrived: in a UDP `packet`, or on the TCP `stream` of a full state exchange with a peer
+/// (sync). A sync may carry stale state, so a death received that way is first treated as a suspicion.
+enum class channel : std::uint8_t { packet, stream };
+
+enum class propagation_mode : std::uint8_t { rebroadcast, local_only };
+
+/// The origin of an update, and whether it should be rebroadcast.
+struct update_source {
+  channel transport = channel::packet;
+  propagation_mode propagation = propagation_mode::rebroadcast;
+  identity sender;
+  endpoint sender_address;
 };
 
 enum class packet_kind : std::uint8_t { ping = 0, ping_request = 1, ack = 2, nack = 3, gossip = 4 };

@@ -1,7 +1,5 @@
 #include "membership/swim/partition_check.hpp"
 
-#include <algorithm>
-
 namespace troupe::membership {
 
 void partition_check::begin(const std::vector<identity>& targets, duration ack_timeout, time_point now) {
@@ -34,8 +32,7 @@ std::vector<identity> partition_check::next_batch(std::size_t batch_size, std::u
   return batch;
 }
 
-/// Advances to the next round of pings, and adds a control group to `batch`. The control group consists of
-/// members that have already responded, which are pinged again to measure packet loss.
+/// Advances to the next round of pings, and adds a control group to `batch`.
 void partition_check::begin_round(std::uint64_t first_sequence, std::vector<identity>& batch) {
   stage_ = stage_ == stage::first_round    ? stage::second_round
            : stage_ == stage::second_round ? stage::third_round

@@ -30,8 +30,7 @@ namespace troupe::membership {
 
 class partition_check {
  public:
-  /// The maximum number of members pinged in the initial sample, and in each control group (members that have
-  /// already responded and are pinged again to detect packet loss).
+  /// The maximum number of members in the initial sample, and in each control group.
   static constexpr std::size_t sample_size = 16;
 
   /// Returns true if there are too many suspects to be explained by independent crashes. `live_count`
@@ -48,10 +47,8 @@ class partition_check {
 
   /// Returns the time at which `next_batch` is due, or `never` if no check is active.
   time_point next_deadline() const { return next_deadline_; }
-  /// Returns the members to ping now, or an empty list once the check has finished. The first batch is a
-  /// small sample of the members. Later batches have at most `batch_size` members that have not responded
-  /// yet. If the unresponsive members are pinged a second or third time, some members that did respond are
-  /// pinged with them, to detect packet loss.
+  /// Returns the members to ping now, or an empty list once the check has finished. `batch_size` limits
+  /// neither the sample nor a control group.
   ///
   /// The caller must number the pings from `first_sequence`. The next batch is due after `batch_interval`, or
   /// after the ack timeout at the end of a round.
@@ -65,8 +62,7 @@ class partition_check {
   bool is_sampling() const { return stage_ == stage::sampling; }
   std::size_t sample_count() const { return std::min(sample_size, targets_.size()); }
   std::vector<node_id> sample_responders() const;
-  /// Returns true if at least three quarters of the members that were pinged first, as a sample, responded.
-  /// Pinging the remaining members is then unnecessary.
+  /// Returns true if enough of the sample responded that pinging the remaining members is unnecessary.
   bool is_sample_healthy() const { return 4 * sample_responders().size() >= 3 * sample_count(); }
 
   /// Returns true once the last round of pings is over. `is_conclusive`, `responder_count` and `unresponsive`

@@ -5,7 +5,6 @@
 // the same view (SWIM, section 4.2, extended with epochs).
 #pragma once
 
-#include <compare>
 #include <cstdint>
 
 #include "membership/swim/message.hpp"
@@ -24,7 +23,7 @@ inline claim claim_of(const update& member_update) {
 }
 
 /// Returns true if `incoming` replaces `current` as a member's state. The first rule that applies decides:
-/// 1. The higher epoch (the number that tells a member's restarts apart) wins.
+/// 1. The higher epoch (a later run of the member's process) wins.
 /// 2. `left` wins regardless of the incarnation, and is never replaced within the same epoch.
 /// 3. The higher SWIM incarnation number wins. Only the member itself increments it.
 /// 4. `dead` beats `suspect`, which beats `alive`.

@@ -45,8 +45,8 @@ class probe_history {
   /// Returns true if this node reached fewer than `percent` percent of the peers that it has probed since
   /// `start`. Like `is_cut_off`, but the window is those peers, or the last three if that is more.
   bool is_cut_off_since(time_point start, int percent) const {
-    const auto probe_count = std::count_if(entries_.begin(), entries_.end(),
-                                           [&](const entry& probe) { return probe.time >= start; });
+    const auto probe_count =
+        std::ranges::count_if(entries_, [&](const entry& probe) { return probe.time >= start; });
     return is_reach_below(std::max<std::size_t>(3, static_cast<std::size_t>(probe_count)), percent);
   }
 
@@ -65,17 +65,14 @@ class probe_history {
   }
   bool has_baseline_loss() const { return sample_count_ >= min_baseline_samples; }
   /// Returns true if the direct ping was lost in at least two of the last 16 probes that eventually
-  /// succeeded. Also returns true if there are too few probes to tell.
+  /// succeeded. Also returns true if there are too few probes to decide.
   bool has_frequent_loss() const { return !has_baseline_loss() || std::popcount(loss_bits_ & 0xffff) >= 2; }
 
   /// How many of the most recently probed peers were reached, and how many were probed. Used in log messages.
-  std::size_t recent_reached_count() const {
-    return count_reached(std::min(isolation_window, entries_.size()));
-  }
+  std::size_t recent_reached_count() const { return count_reached(recent_target_count()); }
   std::size_t recent_target_count() const { return std::min(isolation_window, entries_.size()); }
 
-  /// Forgets the recent probe outcome of each peer, but keeps the samples from which `baseline_loss` computes
-  /// this node's overall packet loss.
+  /// Forgets each peer's last outcome, but keeps the samples for `baseline_loss`.
   void clear_targets() { entries_.clear(); }
   /// Removes `target`. A departed member is no longer probed, so its last outcome would become stale.
   void forget(node_id target) {

@@ -33,7 +33,7 @@ void prober::start_next_probe(const open_suspicions& suspicions, const swim_cont
   send_ping(probe_->sequence, context);
 }
 
-/// Returns the next member to probe, or null if there is none. Skips members that a partition check found
+/// Returns the next member to probe, or null if it finds none. Skips members that a partition check found
 /// unresponsive, because this node must keep probing reachable members to verify that its own network works.
 const member_record* prober::next_target(const open_suspicions& suspicions, const swim_context& context) {
   const auto* suspect = context.table.find(std::exchange(suspect_to_witness_, {}));

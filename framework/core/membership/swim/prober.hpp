@@ -41,8 +41,7 @@ class prober {
   /// Handles the timeouts of the current probe. Returns its result if the probe has ended.
   std::optional<probe_result> tick(const swim_context& context);
   /// Starts the next probe if it is due. The target is the suspect chosen by `consider_witnessing`, if any,
-  /// or else the next member in the probe order. Skips members that were already found unresponsive when this
-  /// node pinged all members to detect a partition.
+  /// or else the next member in the probe order that a partition check has not found unresponsive.
   void start_next_probe(const open_suspicions& suspicions, const swim_context& context);
   /// Randomly decides whether this node probes `suspect` next. The probability is chosen so that about
   /// `options::suspicion_witnesses` members of the cluster probe it, which confirms or clears the suspicion

@@ -10,10 +10,8 @@
 
 #include <troupe/time.hpp>
 
-#include "membership/swim/member_table.hpp"
 #include "membership/swim/options.hpp"
 #include "membership/swim/sync.hpp"
-#include "membership/swim/update_source.hpp"
 
 namespace troupe::membership {
 
@@ -23,26 +21,24 @@ class push_pull_sessions {
  public:
   push_pull_sessions(const options& settings, time_point now);
 
-  /// Ends the session of a state exchange (sync), so that it no longer counts toward
-  /// `options::max_concurrent_syncs`. Call it once per session, however the session ended. Returns false if
-  /// this node initiated the sync and the sync failed or was rejected.
+  /// Call it once per session, however the session ended. Returns false if this node initiated the sync and
+  /// the sync failed or was rejected.
   bool end(sync_session& session);
 
-  /// Accepts a peer's request for a state exchange (sync), and counts it toward the limits on concurrent
-  /// syncs. Returns false if this node is too busy or has left the cluster.
+  /// Counts a peer's sync toward `options::max_concurrent_syncs` until `end`. Returns false instead if this
+  /// node is too busy or has left the cluster.
   bool admit(sync_session& session, const swim_context& context);
 
   /// Returns which node sent the membership updates in `message`, and whether this node should gossip them
   /// on.
   static update_source source_of(const sync_session& session, const sync_message& message,
                                  const swim_context& context);
-  /// Checks whether a peer's `member_update` says that a member is live although this node has declared that
-  /// same process dead. If so, returns an update that states the death, and otherwise nullopt. The caller
-  /// must send that update to the member, because only the member itself can refute its death.
+  /// Checks whether a peer's `member_update` states that a member is live although this node has declared
+  /// that same process dead. If so, returns an update that states the death, and otherwise nullopt. The
+  /// caller must send that update to the member, because only the member itself can refute its death.
   static std::optional<update> death_notice_for(const update& member_update, const swim_context& context);
-  /// Tells each member in `notices` that this node considers it dead, so that the member can refute the
-  /// claim. If there are too many for one state exchange (`session`), notifies a random subset and leaves the
-  /// rest to later exchanges.
+  /// Notifies each member in `notices` that this node considers it dead, so that it can refute the claim. If
+  /// there are too many for one `session`, notifies a random subset and leaves the rest to later syncs.
   static void send_death_notices(sync_session& session, std::vector<update> notices,
                                  const swim_context& context);
 
@@ -53,8 +49,7 @@ class push_pull_sessions {
   bool is_busy(const swim_context& context);
 
   int active_count_ = 0;  // member list exchanges in progress that peers started
-  /// A token bucket that limits the bytes sent in replies. While it is negative, new state exchanges (syncs)
-  /// are rejected.
+  /// A token bucket that limits the bytes sent in replies. While it is negative, new syncs are rejected.
   double bytes_left_;
   time_point last_refill_;
 };

@@ -89,8 +89,8 @@ struct update_merger {
         context.broadcast(local, broadcast_priority::refutation, update_content::full);
       return {};
     }
-    // The update wrongly says that this node has left. `left` cannot be refuted, so this node must switch to
-    // a later start timestamp (epoch), as if it had restarted. The same applies to versions that this node
+    // The update wrongly states that this node has left. `left` cannot be refuted, so this node must switch
+    // to a later start timestamp (epoch), as if it had restarted. The same applies to versions that this node
     // has not issued, and that it could not exceed for long.
     if (incoming.state == state::left || incoming.incarnation > max_incarnation / 2 ||
         incoming.registration_version > local.registration_version())

@@ -10,7 +10,6 @@
 #include "membership/swim/failure_detector.hpp"
 #include "membership/swim/member_table.hpp"
 #include "membership/swim/message.hpp"
-#include "membership/swim/update_source.hpp"
 
 namespace troupe::membership {
 

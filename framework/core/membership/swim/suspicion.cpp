@@ -20,11 +20,10 @@ suspicion_bounds suspicion_bounds_for(const options& settings, std::size_t live_
   const double size_factor =
       std::max(1.0, std::log10(static_cast<double>(std::max<std::size_t>(live_count, 1))));
   const auto required = settings.suspicion_confirmations;
-  suspicion_bounds bounds;
-  bounds.min_timeout = scaled(settings.probe_interval, settings.suspicion_multiplier * size_factor);
-  bounds.max_timeout = scaled(bounds.min_timeout, settings.suspicion_max_timeout_multiplier);
-  bounds.confirmations = live_count >= static_cast<std::size_t>(required) + 2 ? required : 0;
-  return bounds;
+  const auto min_timeout = scaled(settings.probe_interval, settings.suspicion_multiplier * size_factor);
+  return {.min_timeout = min_timeout,
+          .max_timeout = scaled(min_timeout, settings.suspicion_max_timeout_multiplier),
+          .confirmations = live_count >= static_cast<std::size_t>(required) + 2 ? required : 0};
 }
 
 suspicion::suspicion(node_id reporter, reporter_trust trust, suspicion_bounds bounds, time_point now)
@@ -38,9 +37,7 @@ bool suspicion::confirm(node_id reporter, reporter_trust trust, time_point now) 
   const bool is_full = trust == reporter_trust::untrusted ? untrusted_count >= max_untrusted_reports
                                                           : trusted_count_ > bounds_.confirmations;
   if (is_full && !has_single_reporter()) return false;
-  if (std::any_of(reports_.begin(), reports_.end(),
-                  [&](const report& entry) { return entry.reporter == reporter; }))
-    return false;
+  if (std::ranges::find(reports_, reporter, &report::reporter) != reports_.end()) return false;
   reports_.push_back({reporter, now});
   return trust == reporter_trust::trusted && ++trusted_count_ > 1 && bounds_.confirmations > 0;
 }

@@ -25,7 +25,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <troupe/random.hpp>
@@ -168,8 +167,7 @@ class swim {
   /// registration if the member is live.
   std::optional<update> update_of(node_id node) const;
   /// Calls `visit(member)` with a snapshot of each member, in no particular order.
-  template <class Visit>
-  void for_each(Visit&& visit) const {
+  void for_each(auto&& visit) const {
     for (const auto& record : table_.members()) visit(table_.to_member(record));
   }
   counters stats() const;

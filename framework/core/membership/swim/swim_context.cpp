@@ -56,8 +56,7 @@ void swim_context::broadcast(const member_record& subject, broadcast_priority pr
   gossip.broadcast(table.to_update(subject, content), priority, *this);
 }
 
-/// Queues an event for the router. `joined` and `changed` events bypass batching, because application code
-/// may call a member as soon as it appears in the member list, and the router must know it by then.
+/// event_batch.hpp explains why some events bypass batching.
 void swim_context::emit_event(event_kind kind, const member_record& subject) const {
   const bool is_immediate =
       kind == event_kind::joined || kind == event_kind::changed || subject.id.node == table.self_id();

@@ -78,11 +78,11 @@ struct swim_context {
   void send(const endpoint& destination, packet&& outgoing) const {
     out.packets.push_back({destination, std::move(outgoing)});
   }
-  /// Sends `notice`, which says that a member is suspect or dead, to that member so that it can refute it.
+  /// Sends `notice`, which states that a member is suspect or dead, to that member so that it can refute it.
   /// The notice travels in an extra ping whose ack is not awaited.
   void notify_subject(update notice, piggyback extra) const;
   /// Returns true if this node considers `receiver` suspect or dead, or knows of a later run of that node (a
-  /// higher epoch). Packets to `receiver` must then say so.
+  /// higher epoch). Packets to `receiver` must then state that.
   bool must_notify(const identity& receiver) const;
 
   // Broadcasts.

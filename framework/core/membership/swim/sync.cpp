@@ -34,8 +34,7 @@ error malformed(std::string description) { return {code::invalid_argument, std::
 error out_of_order(std::string description) { return {code::failed_precondition, std::move(description)}; }
 
 /// Returns true if the range indexes in `list` are strictly ascending and below 2^level.
-template <class List, class RangeOf>
-bool has_valid_ranges(const List& list, int level, RangeOf&& range_of) {
+bool has_valid_ranges(const auto& list, int level, auto range_of) {
   std::size_t min_range = 0;
   for (const auto& entry : list) {
     const std::size_t range = range_of(entry);
@@ -126,8 +125,7 @@ result<void> sync_session::check_digests(const sync_message& message) const {
   if (!std::all_of(message.digests.begin(), message.digests.end(), has_identity) ||
       !std::all_of(message.tombstones.begin(), message.tombstones.end(), has_identity))
     return malformed("membership sync message has a digest without a node id or epoch");
-  if (std::any_of(message.tombstones.begin(), message.tombstones.end(),
-                  [](const auto& tombstone) { return is_live(tombstone.state); }))
+  if (std::ranges::any_of(message.tombstones, is_live, &sync_digest::state))
     return malformed("membership sync message has a tombstone whose state is alive or suspect");
   return {};
 }
@@ -153,13 +151,13 @@ sync_message sync_session::open(const member_table& table, std::uint64_t value_d
   TROUPE_INVARIANT(side_ == side::initiator && phase_ == phase::unopened);
   phase_ = phase::opened;
   log2_buckets_ = view_digest::bits_for(table.members().size());
-  sync_message opening;
-  opening.kind = sync_kind::open;
-  opening.from = self_;
-  opening.log2_buckets = static_cast<std::uint8_t>(log2_buckets_);
-  opening.member_count = static_cast<std::uint32_t>(table.members().size());
-  opening.digest = table.digest().total();
-  opening.value_digest = value_digest_ = value_digest;
+  value_digest_ = value_digest;
+  sync_message opening{.kind = sync_kind::open,
+                       .from = self_,
+                       .log2_buckets = static_cast<std::uint8_t>(log2_buckets_),
+                       .member_count = static_cast<std::uint32_t>(table.members().size()),
+                       .digest = table.digest().total(),
+                       .value_digest = value_digest};
   if (table.members().size() <= max_opening_digests) {
     opening.covered.push_back(0);
     for (const auto& local : table.members()) opening.digests.push_back(digest_of(local));
@@ -221,8 +219,7 @@ void sync_session::compare_sums(const sync_message& message, const member_table&
   const bool digests_are_cheaper = extra_bits > 0
                                        ? differing_members * sums_per_digest <= ranges.size() << extra_bits
                                        : differing_members <= 2 * std::size_t{peer_member_count_};
-  const bool send_digests = side_ == side::initiator || digests_are_cheaper;
-  if (send_digests) {
+  if (side_ == side::initiator || digests_are_cheaper) {
     digest_level_ = level;
     digest_ranges_.assign(ranges.rbegin(), ranges.rend());
     return;
@@ -322,8 +319,7 @@ bool sync_session::has_more() const {
 /// updates are added last, because the peer needs the checksums, update requests and digests to continue
 /// comparing the lists.
 sync_message sync_session::compose(const member_table& table) {
-  sync_message reply;
-  reply.from = self_;
+  sync_message reply{.from = self_};
   reply.sums_level = static_cast<std::uint8_t>(sums_.empty() ? 0 : log2_buckets_);
   reply.sums = std::exchange(sums_, {});
   auto available_bytes = max_sync_message_bytes - size_bound(reply);

@@ -53,7 +53,6 @@
 
 #include "membership/swim/member_table.hpp"
 #include "membership/swim/sync_message.hpp"
-#include "membership/swim/update_source.hpp"
 #include "membership/swim/value_exchange.hpp"
 
 namespace troupe::membership {
@@ -61,7 +60,7 @@ namespace troupe::membership {
 /// The time after which either side aborts a sync.
 inline constexpr duration sync_timeout = std::chrono::seconds(10);
 
-/// The result of handling one message of a state exchange with a peer (`sync_session::respond`).
+/// The result of `sync_session::respond`.
 struct sync_outcome {
   std::optional<sync_message> reply;
   std::vector<node_id> disputed_deaths;  // members dead on this node but live on the peer
@@ -76,8 +75,7 @@ class sync_session {
   /// `max_members` bounds the number of entries that the peer may send.
   sync_session(side local_side, const member_table& table, endpoint peer_address, std::size_t max_members);
 
-  /// Returns the first message of this state exchange. Called on the node that initiates the exchange.
-  /// `value_digest` is its `replicated_value::digest`.
+  /// Returns the initiator's first message. `value_digest` is its `replicated_value::digest`.
   sync_message open(const member_table& table, std::uint64_t value_digest);
 
   /// Validates a received message. Call it for every message before any other processing. Returns
@@ -107,8 +105,7 @@ class sync_session {
   void reject() { done_ = rejected_ = true; }
 
   side local_side() const { return side_; }
-  /// Returns the peer's address if this node started the state exchange (sync), or an empty address if the
-  /// peer started it.
+  /// Returns the peer's address on the initiator, and an empty address on the responder.
   const endpoint& peer_address() const { return peer_address_; }
   /// Returns the peer's identity. It is empty before the peer's first message.
   const identity& peer() const { return peer_; }

@@ -52,8 +52,8 @@ struct sync_message {
   /// In an `open` message, log2 of the number of buckets into which members are hashed to compare the member
   /// lists.
   std::uint8_t log2_buckets = 0;
-  /// In an `open` message, the size of the sender's member list. In `list` and `changes`, the number of live
-  /// members, or 0 if the sender's list may be incomplete.
+  /// In an `open` message, the size of the sender's member list. In `list`, `changes` and a responder's
+  /// `turn`, the number of live members, or 0 if the sender's list may be incomplete.
   std::uint32_t member_count = 0;
   std::uint64_t digest = 0;        // in an `open` message, the hash of the initiator's whole member list
   std::uint64_t value_digest = 0;  // in an `open` message, the initiator's `replicated_value::digest`
@@ -69,7 +69,7 @@ struct sync_message {
   std::uint8_t sums_level = 0;
   std::vector<range_sum> sums;
 
-  /// `digests` holds one summary per member, and `covered` says where that list is complete. Members are
+  /// `digests` holds one summary per member, and `covered` shows where that list is complete. Members are
   /// hashed into buckets, which are divided into 2^`covered_level` equal ranges. For each range in `covered`,
   /// `digests` lists every member that the sender knows. It may also list members of other ranges.
   std::uint8_t covered_level = 0;
@@ -106,7 +106,19 @@ inline constexpr std::size_t sync_address_bytes = 24;
 inline constexpr std::size_t sync_value_bytes = 40;  // a `value_message` without its list entries
 inline constexpr std::size_t sync_entry_bytes = 16;  // the pointer and the padding of an entry
 /// Returns an upper bound on the encoded size, in bytes.
-std::size_t size_bound(const sync_message& message);
+inline std::size_t size_bound(const sync_message& message) {
+  std::size_t bytes = sync_message_overhead_bytes + message.sums.size() * sync_sum_bytes +
+                      message.covered.size() * sync_range_bytes +
+                      (message.digests.size() + message.tombstones.size()) * sync_digest_bytes +
+                      message.wants.size() * sync_want_bytes +
+                      message.alternatives.size() * sync_address_bytes;
+  for (const auto& member_update : message.updates) bytes += size_bound(member_update);
+  const auto& value = message.value;
+  if (value.empty()) return bytes;
+  bytes += sync_value_bytes + (value.sums.size() + value.hashes.size()) * sizeof(std::uint64_t);
+  for (const auto& entry : value.entries) bytes += sync_entry_bytes + entry.size();
+  return bytes;
+}
 
 inline constexpr std::size_t max_sync_message_bytes = 256 << 10;
 inline constexpr std::size_t max_sync_alternatives = 8;

@@ -28,8 +28,7 @@ sync_schedule::sync_schedule(time_point first_sync, time_point now) : next_reque
   alarms_.set(alarm::periodic, first_sync);
 }
 
-/// Starts a full state exchange (sync) with a random live member and schedules the next one. The interval
-/// does not grow with the cluster size, because a sync between identical member lists is cheap.
+/// The interval does not grow with the cluster size, because a sync between identical lists is cheap.
 void sync_schedule::begin_periodic(const swim_context& context) {
   const auto period =
       fast_syncs_left_ > 0 ? context.settings.probe_interval : context.settings.push_pull_interval;
@@ -56,9 +55,8 @@ void sync_schedule::compare_digest(std::uint64_t digest, const endpoint& peer_ad
     fast_syncs_left_ = 0;
     return;
   }
-  // Start a full state exchange after several consecutive mismatches of the member list hash. Mismatches are
-  // expected while this node still has updates to gossip, so twice as many are required then. They cannot be
-  // ignored entirely, because the gossip queue is rarely empty in a large or lossy cluster.
+  // Mismatches are expected while this node still has updates to gossip, so twice as many are required then.
+  // They cannot be ignored entirely, because the gossip queue is rarely empty in a large or lossy cluster.
   if (++mismatches_ < (context.gossip.broadcasts().empty() ? mismatch_threshold : 2 * mismatch_threshold))
     return;
   mismatches_ = 0;

@@ -16,18 +16,15 @@ struct swim_context;
 
 class sync_schedule {
  public:
-  /// `first_sync` is the time of the first periodic full state exchange (sync) with a peer.
+  /// `first_sync` is the time of the first periodic sync.
   sync_schedule(time_point first_sync, time_point now);
 
-  /// Requests a full state exchange (sync) with `peer_address`, in addition to the periodic ones. At most one
-  /// such extra sync starts per probe interval. Further requests are deferred, and only the latest one is
-  /// kept.
+  /// Requests a sync with `peer_address`, in addition to the periodic ones. At most one such extra sync
+  /// starts per probe interval. Further requests are deferred, and only the latest one is kept.
   void request(const endpoint& peer_address, const swim_context& context);
-  /// Compares a peer's `swim_context::digest` with the local one. After several consecutive mismatches,
-  /// requests a full state exchange (sync) with that peer.
+  /// Requests a sync with the peer after several consecutive mismatches of `swim_context::digest`.
   void compare_digest(std::uint64_t digest, const endpoint& peer_address, const swim_context& context);
-  /// Schedules the next few full state exchanges (syncs) one probe interval apart, to discover nodes that
-  /// joined at the same time as this node.
+  /// Schedules the next few syncs one probe interval apart, to discover nodes that joined at the same time.
   void on_joined(const swim_context& context);
   /// Spreads a change of the replicated value like gossip, but over TCP. Syncs with `gossip_fanout` random
   /// members at once, and repeats that every `gossip_interval` until `retransmit_limit` syncs have started.
@@ -35,12 +32,10 @@ class sync_schedule {
   void push_value(const swim_context& context);
   /// Resets the count of member list hash mismatches, because the lists agree after a full state exchange.
   void on_sync_completed() { mismatches_ = 0; }
-  /// Arranges to retry a failed exchange of member lists (a sync). The next ping or ack whose member list
-  /// hash differs from this node's starts a new sync, unless this node still has updates to gossip. Failed
+  /// Makes the next digest mismatch start a new sync, unless this node still has updates to gossip. Failed
   /// joins are retried separately, by the `seeds` class.
   void on_sync_failed();
 
-  /// Starts the full state exchanges with peers (syncs) that are due.
   void tick(const swim_context& context);
   time_point next_deadline() const { return alarms_.next(); }
   time_point next_periodic() const { return alarms_.at(alarm::periodic); }

@@ -18,19 +18,30 @@ class tombstones {
  public:
   explicit tombstones(std::size_t max_entries) : max_entries_(max_entries) {}
 
-  /// Stores `last_claim` as the last known state of the removed member `node`, unless the state already
-  /// stored for it is at least as new.
-  void add(node_id node, const claim& last_claim);
+  /// Does nothing if the tombstone of `node` is at least as new as `last_claim`.
+  void add(node_id node, const claim& last_claim) {
+    if (is_stale(node, last_claim)) return;
+    remove(node);
+    entries_.emplace(node, entry{last_claim, next_sequence_});
+    by_age_.emplace(next_sequence_++, node);
+    if (entries_.size() > max_entries_) remove(by_age_.begin()->second);
+  }
 
-  /// Returns true if `node` was removed from the member list and `incoming` is no newer than its last known
-  /// state (its tombstone).
-  bool is_stale(node_id node, const claim& incoming) const;
+  /// Returns true if `node` has a tombstone, and `incoming` is no newer than it.
+  bool is_stale(node_id node, const claim& incoming) const {
+    const auto stored = find(node);
+    return stored && !supersedes(incoming, *stored);
+  }
 
-  /// Returns the last known start timestamp (epoch), SWIM incarnation number and state of the removed member
-  /// `node`, or `std::nullopt` if no record of it (tombstone) is kept.
-  std::optional<claim> find(node_id node) const;
+  std::optional<claim> find(node_id node) const {
+    const auto found = entries_.find(node);
+    if (found == entries_.end()) return std::nullopt;
+    return found->second.last_claim;
+  }
 
-  void remove(node_id node);
+  void remove(node_id node) {
+    if (const auto removed = entries_.extract(node)) by_age_.erase(removed.mapped().sequence);
+  }
   std::size_t size() const { return entries_.size(); }
 
  private:

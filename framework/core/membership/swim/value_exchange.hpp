@@ -16,7 +16,6 @@
 // Each message is merged on arrival, so an interrupted exchange is not repeated from the start.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <vector>
 

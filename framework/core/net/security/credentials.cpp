@@ -18,10 +18,13 @@ namespace troupe::security {
 
 namespace {
 
-using bio_ptr = std::unique_ptr<BIO, decltype(&BIO_free)>;
+template <class Object>
+auto take_ownership(Object* object, auto* release) {
+  return std::unique_ptr<Object, decltype(release)>(object, release);
+}
 
-bio_ptr make_memory_bio(std::string_view text) {
-  return {BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), &BIO_free};
+auto make_memory_bio(std::string_view text) {
+  return take_ownership(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), BIO_free);
 }
 
 std::int64_t to_unix_seconds(const ASN1_TIME* asn1_time) {
@@ -32,9 +35,9 @@ std::int64_t to_unix_seconds(const ASN1_TIME* asn1_time) {
 /// Returns the URI in the subject alternative name, or an empty string if it has no URI. Returns nullopt if
 /// there are several, because the identity would be ambiguous.
 std::optional<std::string> uri_of(const x509_st& cert) {
-  const std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)> names(
+  const auto names = take_ownership(
       static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(&cert, NID_subject_alt_name, nullptr, nullptr)),
-      &GENERAL_NAMES_free);
+      GENERAL_NAMES_free);
   std::optional<std::string> uri;
   for (int i = 0; names && i < sk_GENERAL_NAME_num(names.get()); ++i) {
     const auto* const name = sk_GENERAL_NAME_value(names.get(), i);
@@ -74,8 +77,7 @@ result<key_pair> match_key(private_key key, std::vector<certificate> certificate
 std::int64_t chain_expiry(const credentials& chain) {
   auto issuers = chain.intermediates;
   issuers.insert(issuers.end(), chain.roots.begin(), chain.roots.end());
-  std::sort(issuers.begin(), issuers.end(),
-            [](const auto& a, const auto& b) { return expiry_of(*a) > expiry_of(*b); });
+  std::ranges::sort(issuers, [](const auto& a, const auto& b) { return expiry_of(*a) > expiry_of(*b); });
   auto expiry = expiry_of(*chain.leaf);
   for (auto subject = chain.leaf; !is_root(subject);) {
     const auto issuer = std::find_if(issuers.begin(), issuers.end(), [&](const certificate& candidate) {
@@ -96,15 +98,12 @@ result<credentials> make_credentials(key_pair pair, std::vector<certificate> aut
     return error{code::failed_precondition,
                  "this is the cluster's CA certificate, which a node must not use as its own; issue a node "
                  "certificate with 'troupe certs issue NAME'"};
-  if (authorities.empty())
-    std::copy_if(pair.intermediates.begin(), pair.intermediates.end(), std::back_inserter(authorities),
-                 is_root);
+  if (authorities.empty()) std::ranges::copy_if(pair.intermediates, std::back_inserter(authorities), is_root);
   std::erase_if(pair.intermediates, is_root);
   if (authorities.empty())
     return error{code::invalid_argument,
                  "no self-signed CA certificate was found; append it to the certificate file, or name its "
-                 "file in the option "
-                 "certificate_authority"};
+                 "file in the option certificate_authority"};
   auto subject = principal_of(*pair.leaf);
   if (!subject) return subject.error();
   credentials loaded{std::move(pair), std::move(*subject), 0, 0, std::move(authorities), {}};
@@ -186,7 +185,7 @@ result<credentials> parse_credentials(std::string_view pem) {
 }
 
 std::string to_pem(const private_key& key, const std::vector<certificate>& certificates) {
-  const std::unique_ptr<BIO, decltype(&BIO_free)> output(BIO_new(BIO_s_secmem()), &BIO_free);
+  const auto output = take_ownership(BIO_new(BIO_s_secmem()), BIO_free);
   TROUPE_INVARIANT(output != nullptr);
   if (key)
     TROUPE_INVARIANT(
@@ -198,17 +197,15 @@ std::string to_pem(const private_key& key, const std::vector<certificate>& certi
 }
 
 result<void> verify_chain(const credentials& chain, std::int64_t now) {
-  const std::unique_ptr<X509_STORE, decltype(&X509_STORE_free)> trust_store(X509_STORE_new(),
-                                                                            &X509_STORE_free);
-  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> context(X509_STORE_CTX_new(),
-                                                                                &X509_STORE_CTX_free);
+  const auto trust_store = take_ownership(X509_STORE_new(), X509_STORE_free);
+  const auto context = take_ownership(X509_STORE_CTX_new(), X509_STORE_CTX_free);
   auto* const intermediates = sk_X509_new_null();
   for (const auto& cert : chain.roots) X509_STORE_add_cert(trust_store.get(), cert.get());
   for (const auto& cert : chain.intermediates) sk_X509_push(intermediates, cert.get());
   bool is_valid = X509_STORE_CTX_init(context.get(), trust_store.get(), chain.leaf.get(), intermediates) == 1;
   X509_STORE_CTX_set_time(context.get(), 0, now);
-  X509_STORE_CTX_set_flags(context.get(),
-                           X509_V_FLAG_PARTIAL_CHAIN);  // A trust anchor need not be self-signed.
+  // A trust anchor need not be self-signed.
+  X509_STORE_CTX_set_flags(context.get(), X509_V_FLAG_PARTIAL_CHAIN);
   // Match the default security level of OpenSSL's TLS, which rejects weaker keys and signatures.
   X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(context.get()), 2);
   is_valid = is_valid && X509_verify_cert(context.get()) == 1;

@@ -44,8 +44,8 @@ result<key_id> keyring::install(const key& new_key) {
                  existing->state == key_state::held
                      ? "key " + to_string(id) + " is already installed"
                      : "key " + to_string(id) + " was retired and cannot be reinstalled; install a new key"};
-  const auto key_count = std::count_if(entries_.begin(), entries_.end(),
-                                       [](const auto& entry) { return entry.state != key_state::forgotten; });
+  const auto key_count =
+      std::ranges::count_if(entries_, [](const auto& entry) { return entry.state != key_state::forgotten; });
   if (static_cast<std::size_t>(key_count) >= max_keys)
     return error{code::resource_exhausted,
                  "the keyring is full (" + std::to_string(max_keys) +
@@ -154,9 +154,8 @@ void keyring::normalize() {
   std::size_t held = 0;
   std::size_t forgotten = 0;
   std::erase_if(entries_, [&](const keyring_entry& entry) {
-    return entry.state == key_state::held        ? ++held > max_keys
-           : entry.state == key_state::forgotten ? ++forgotten > max_forgotten_keys
-                                                 : false;
+    if (entry.state == key_state::held) return ++held > max_keys;
+    return entry.state == key_state::forgotten && ++forgotten > max_forgotten_keys;
   });
 }
 
@@ -165,8 +164,7 @@ const keyring_entry* keyring::primary() const {
 }
 
 const keyring_entry* keyring::find(key_id id) const {
-  const auto found =
-      std::find_if(entries_.begin(), entries_.end(), [&](const auto& entry) { return entry.id == id; });
+  const auto found = std::ranges::find(entries_, id, &keyring_entry::id);
   return found == entries_.end() ? nullptr : &*found;
 }
 
@@ -271,16 +269,15 @@ result<keyring> parse_keyring(std::string_view text) {
       return keyring_entry{bare_key->id(), key_state::held, ++bare_key_count == 1 ? std::uint64_t{1} : 0, 0,
                            *bare_key};
     }();
-    if (!entry) return parse_error("line " + std::to_string(line_number) + ": " + entry.error().message);
+    const auto place = "line " + std::to_string(line_number) + ": ";
+    if (!entry) return parse_error(place + entry.error().message);
     if (keys.find(entry->id) != nullptr)
-      return parse_error("line " + std::to_string(line_number) + ": key " + to_string(entry->id) +
-                         " is listed twice");
+      return parse_error(place + "key " + to_string(entry->id) + " is listed twice");
     keys.entries_.push_back(std::move(*entry));
     if (keys.entries_.size() > keyring::max_keys + keyring::max_forgotten_keys)
-      return parse_error("line " + std::to_string(line_number) +
-                         ": too many entries; a keyring holds at most " + std::to_string(keyring::max_keys) +
-                         " keys and the ids of " + std::to_string(keyring::max_forgotten_keys) +
-                         " forgotten keys");
+      return parse_error(place + "too many entries; a keyring holds at most " +
+                         std::to_string(keyring::max_keys) + " keys and the ids of " +
+                         std::to_string(keyring::max_forgotten_keys) + " forgotten keys");
   }
   keys.normalize();
   return keys;

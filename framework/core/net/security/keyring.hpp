@@ -43,8 +43,7 @@ namespace troupe::security {
 /// Unix time in seconds. Clock skew between nodes affects only when a retired key is forgotten.
 using wall_seconds = std::uint64_t;
 
-/// The states of a cluster key, in lifecycle order. A `held` key is in normal use. A `retired` key is used
-/// only to update nodes that missed a key rotation. Of a `forgotten` key, only the id remains.
+/// In lifecycle order; see the top of this file.
 enum class key_state : std::uint8_t { held = 0, retired = 1, forgotten = 2 };
 std::string_view to_string(key_state value);
 
@@ -81,9 +80,8 @@ class keyring {
   /// Makes key `id` the primary key, which encrypts all messages. Errors: not_found; failed_precondition if
   /// the key has been retired.
   result<void> use(key_id id);
-  /// Retires a key, so that it is used only to send the current keyring to nodes that missed the rotation. If
-  /// `reason` is `compromised`, the key's secret is erased immediately, even if the key was already retired.
-  /// Errors: not_found; failed_precondition if the key is the primary key.
+  /// Retires a key. If `reason` is `compromised`, its secret is erased immediately, even if the key was
+  /// already retired. Errors: not_found; failed_precondition if the key is the primary key.
   result<void> retire(key_id id, retirement reason, wall_seconds now);
 
   /// Merges `other` into this keyring. Returns true if this keyring changed.

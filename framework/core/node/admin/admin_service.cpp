@@ -105,13 +105,11 @@ task<> admin_service::members(context&, MembersParams::Reader, MembersResults::B
     if (member.getId() == node_.shared->self.node().value)
       for (auto unready : member.getUnreadyServices())
         unready.setReason(node_.health.get(unready.getName().cStr()).status.reason);
-  auto seeds = results.initSeeds(count_of(report.seed_failures));
-  capnp::uint index = 0;
-  for (const auto& [address, failure] : report.seed_failures) {
-    auto builder = seeds[index++];
-    builder.setAddress(to_string(address));
-    builder.setError(failure.message);
-  }
+  const auto& failures = report.seed_failures;
+  write_list(results.initSeeds(count_of(failures)), failures, [](auto seed, const auto& failure) {
+    seed.setAddress(to_string(failure.first));
+    seed.setError(failure.second.message);
+  });
 }
 
 task<> admin_service::services(context& ctx, ServicesParams::Reader, ServicesResults::Builder results) {
@@ -172,9 +170,7 @@ task<> admin_service::calls(context&, CallsParams::Reader params, CallsResults::
   const auto limit = std::min(params.getLimit(), max_calls);
   const router::call_filter filter{text_of(params.getService()), params.getFailedOnly(),
                                    params.getRetriedOnly()};
-  const auto select_calls = [filter, limit](const router::recent_calls& history) {
-    return history.list(filter, limit);
-  };
+  const auto select_calls = [filter, limit](const auto& history) { return history.list(filter, limit); };
   auto recent = co_await await_calls(node_, select_calls);
   std::ranges::reverse(recent);
   if (recent.size() > limit) recent.resize(limit);
@@ -187,9 +183,7 @@ task<> admin_service::trace(context& ctx, TraceParams::Reader params, TraceResul
   if (!trace_id)
     co_return ctx.fail(code::invalid_argument,
                        "'" + id + "' is not a valid trace id; expected 32 hexadecimal digits");
-  const auto select_calls = [trace_id](const router::recent_calls& history) {
-    return history.find_by_trace(*trace_id);
-  };
+  const auto select_calls = [trace_id](const auto& history) { return history.find_by_trace(*trace_id); };
   const auto recent = co_await await_calls(node_, select_calls);
   write_list(results.initCalls(count_of(recent)), recent, write_call, node_.shared->self, runtime::now());
   const auto lines = node_.call_logs->find_by_trace(*trace_id);
@@ -241,14 +235,12 @@ task<> admin_service::keyring(context&, KeyringParams::Reader, KeyringResults::B
   results.setEncrypted(!report.keys.empty());
   results.setFile(report.path);
   results.setError(report.write_error);
-  auto list = results.initKeys(count_of(report.keys));
-  for (capnp::uint i = 0; i < list.size(); ++i) {
-    const auto& key = report.keys[i];
-    list[i].setId(security::to_string(key.id));
-    list[i].setState(std::string(security::to_string(key.state)));
-    list[i].setPrimary(report.primary == key.id);
-    list[i].setRetiredAt(key.retired_at);
-  }
+  write_list(results.initKeys(count_of(report.keys)), report.keys, [&](auto builder, const auto& key) {
+    builder.setId(security::to_string(key.id));
+    builder.setState(std::string(security::to_string(key.state)));
+    builder.setPrimary(report.primary == key.id);
+    builder.setRetiredAt(key.retired_at);
+  });
 }
 
 task<> admin_service::mayCall(context& ctx, MayCallParams::Reader params, MayCallResults::Builder results) {

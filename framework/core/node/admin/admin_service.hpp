@@ -46,10 +46,8 @@ class admin_service final : public admin::AdminService {
   task<> join(context& ctx, JoinParams::Reader params, JoinResults::Builder results) override;
   task<> mayCall(context& ctx, MayCallParams::Reader params, MayCallResults::Builder results) override;
 
-  // The dashboard's data.
   task<> status(context& ctx, StatusParams::Reader params, StatusResults::Builder results) override;
 
-  // Traffic policies.
   task<> trafficPolicies(context& ctx, TrafficPoliciesParams::Reader params,
                          TrafficPoliciesResults::Builder results) override;
   task<> applyTrafficPolicies(context& ctx, ApplyTrafficPoliciesParams::Reader params,

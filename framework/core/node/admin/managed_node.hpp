@@ -4,11 +4,15 @@
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include <spdlog/logger.h>
 
 #include <troupe/interface.hpp>
 #include <troupe/options/node_options.hpp>
@@ -16,10 +20,10 @@
 
 #include "actors/node_context.hpp"
 #include "api/tracer.hpp"
+#include "base/escape.hpp"
 #include "membership/gossip_actor.hpp"
+#include "net/security/validity_period.hpp"
 #include "node/admin/audit.hpp"
-#include "node/admin/certificate_table.hpp"
-#include "node/admin/disagreement_table.hpp"
 #include "node/admin/node_extension.hpp"
 #include "node/admin/replica_table.hpp"
 #include "node/logging/call_log_buffer.hpp"
@@ -38,6 +42,49 @@ inline capnp::InterfaceSchema schema_of(const interface_descriptor& interface) {
 struct access_explanation {
   bool allowed = false;
   std::string reason;
+};
+
+/// The validity periods of the certificates in use, by the option that names the file. Thread-safe.
+class certificate_table {
+ public:
+  void set(const std::string& option, security::validity_period validity) {
+    const std::lock_guard lock(mutex_);
+    by_option_[option] = validity;
+  }
+  std::map<std::string, security::validity_period> list() const {
+    const std::lock_guard lock(mutex_);
+    return by_option_;
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  std::map<std::string, security::validity_period> by_option_;
+};
+
+/// The disagreements between the replicas of a service, or between the sources of its configuration. Each is
+/// logged once, and `Admin.status` reports it to the dashboard for as long as it lasts. Thread-safe.
+class disagreement_table {
+ public:
+  /// A service, and what differs: "access rules", "schemas" or "traffic policies".
+  using subject = std::pair<std::string, std::string>;
+
+  /// `description` states the consequence and the remedy. An empty one ends the disagreement.
+  void set(const subject& key, const std::string& description, spdlog::logger& log) {
+    const std::lock_guard lock(mutex_);
+    if (description.empty()) {
+      if (entries_.erase(key) > 0) log.info("the {} of {} agree again", key.second, key.first);
+    } else if (const auto text = summarize_message(description); std::exchange(entries_[key], text) != text) {
+      log.warn("the {} of {} differ: {}", key.second, key.first, text);
+    }
+  }
+  std::map<subject, std::string> list() const {
+    const std::lock_guard lock(mutex_);
+    return entries_;
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  std::map<subject, std::string> entries_;
 };
 
 /// All functions are thread-safe unless noted otherwise.

@@ -17,11 +17,13 @@
 #include <string>
 #include <vector>
 
+#include <spdlog/logger.h>
+
 #include "actors/rate_limited_logger.hpp"
 #include "base/os/background_writer.hpp"
+#include "base/rpc/traffic_policy.hpp"
 #include "net/security/signature.hpp"
 #include "net/timer.hpp"
-#include "node/admin/traffic_policy_loader.hpp"
 #include "traffic_policy/policy_store.hpp"
 
 namespace troupe {
@@ -32,6 +34,24 @@ class managed_node;
 /// `cluster`.
 result<void> check_policy_signature(const policy_revision& revision, const std::string& cluster,
                                     security::signature_verifier& verifier);
+
+/// Turns the texts of revisions into the policies that a node's routers and servers use. Not thread-safe.
+class traffic_policy_loader {
+ public:
+  /// Returns the policies in `current`, which has the newest revision of each service. Parses and logs only
+  /// the revisions that have changed, so an unchanged policy keeps its address. An invalid revision counts as
+  /// no policy.
+  std::shared_ptr<const rpc::traffic_policies> update(const std::vector<policy_revision>& current,
+                                                      spdlog::logger& log);
+
+ private:
+  struct loaded_revision {
+    policy_revision revision;
+    std::shared_ptr<const rpc::traffic_policy> policy;  // null if the revision is empty or invalid
+  };
+
+  std::map<std::string, loaded_revision> loaded_;
+};
 
 /// Once the node has started, only its first event loop may call the functions, unless noted otherwise.
 class policy_manager {

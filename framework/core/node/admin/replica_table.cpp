@@ -1,7 +1,5 @@
 #include "node/admin/replica_table.hpp"
 
-#include <algorithm>
-
 #include "base/admin_services.hpp"
 #include "membership/swim/precedence.hpp"
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <functional>
-#include <map>
 #include <utility>
 #include <vector>
 
@@ -86,7 +85,8 @@ void write_attempt(admin::Attempt::Builder builder, const router::recent_call& c
   builder.setSuspendedMicros(to_micros(attempt.time_at_replica.suspended));
 }
 
-void write_series(admin::Metric::Series::Builder builder, const label_list& labels, const metric& series) {
+void write_series(admin::Metric::Series::Builder builder, const std::pair<const label_list, metric>& entry) {
+  const auto& [labels, series] = entry;
   auto values = builder.initLabelValues(count_of(labels));
   for (capnp::uint i = 0; i < values.size(); ++i) values.set(i, labels[i].second);
   builder.setValue(series.value);
@@ -95,16 +95,15 @@ void write_series(admin::Metric::Series::Builder builder, const label_list& labe
   if (!series.detail.empty()) builder.setDetail(series.detail);
 }
 
-void write_metric(admin::Metric::Builder builder, const std::map<label_list, metric>& all_series) {
+void write_metric(admin::Metric::Builder builder, const metric_set::value_type& family) {
+  const auto& all_series = family.second;
   const auto& [labels, first] = *all_series.begin();
   builder.setName(std::string(first.name));
   auto names = builder.initLabels(count_of(labels));
   for (capnp::uint i = 0; i < names.size(); ++i) names.set(i, std::string(labels[i].first));
   auto bounds = builder.initBucketBounds(count_of(first.bucket_bounds));
   for (capnp::uint i = 0; i < bounds.size(); ++i) bounds.set(i, to_seconds(first.bucket_bounds[i]));
-  auto list = builder.initSeries(count_of(all_series));
-  capnp::uint next = 0;
-  for (const auto& entry : all_series) write_series(list[next++], entry.first, entry.second);
+  write_list(builder.initSeries(count_of(all_series)), all_series, write_series);
 }
 
 bool is_zero(const metric& series) {
@@ -130,17 +129,16 @@ void write_member(admin::Member::Builder builder, const membership::member& memb
   auto services = builder.initServices(count_of(member.registration.services));
   for (capnp::uint i = 0; i < services.size(); ++i) services.set(i, member.registration.services[i].name);
   std::vector<capnp::Text::Reader> stuck;
-  for (const auto& service : member.registration.services)
-    if (service.stuck) stuck.emplace_back(service.name.c_str());
-  builder.setStuckServices(kj::arrayPtr(std::as_const(stuck).data(), stuck.size()));
   std::vector<const membership::service_entry*> unready;
-  for (const auto& service : member.registration.services)
+  for (const auto& service : member.registration.services) {
+    if (service.stuck) stuck.emplace_back(service.name.c_str());
     if (service.readiness != ready_state::ready) unready.push_back(&service);
-  auto unready_list = builder.initUnreadyServices(count_of(unready));
-  for (capnp::uint i = 0; i < unready_list.size(); ++i) {
-    unready_list[i].setName(unready[i]->name);
-    unready_list[i].setState(std::string(to_string(unready[i]->readiness)));
   }
+  builder.setStuckServices(kj::arrayPtr(std::as_const(stuck).data(), stuck.size()));
+  write_list(builder.initUnreadyServices(count_of(unready)), unready, [](auto entry, const auto* service) {
+    entry.setName(service->name);
+    entry.setState(std::string(to_string(service->readiness)));
+  });
 }
 
 void write_log_line(admin::LogLine::Builder builder, const call_log_line& line) {
@@ -179,19 +177,15 @@ void write_metrics(admin::NodeStatus::Builder status, metric_set metrics) {
   for (auto& [name, series] : metrics)
     std::erase_if(series, [](const auto& entry) { return is_zero(entry.second); });
   std::erase_if(metrics, [](const auto& entry) { return entry.second.empty(); });
-  auto list = status.initMetrics(count_of(metrics));
-  capnp::uint next = 0;
-  for (const auto& [name, series] : metrics) write_metric(list[next++], series);
+  write_list(status.initMetrics(count_of(metrics)), metrics, write_metric);
 }
 
 void write_counters(admin::Admin::ConnectionsResults::Builder results, metric_set metrics) {
   std::erase_if(metrics, [](const auto& entry) { return !entry.second.contains(label_list()); });
-  auto list = results.initCounters(count_of(metrics));
-  capnp::uint next = 0;
-  for (const auto& [name, series] : metrics) {
-    list[next].setName(std::string(name));
-    list[next++].setValue(static_cast<std::uint64_t>(series.begin()->second.value));
-  }
+  write_list(results.initCounters(count_of(metrics)), metrics, [](auto builder, const auto& family) {
+    builder.setName(std::string(family.first));
+    builder.setValue(static_cast<std::uint64_t>(family.second.begin()->second.value));
+  });
 }
 
 void write_connections(admin::Admin::ConnectionsResults::Builder results, const node_snapshot& snapshot) {
@@ -229,20 +223,18 @@ void write_explanation(admin::Explanation::Builder builder, const router::router
   builder.setInterfaceId(view.method.interface_id);
   write_list(builder.initCandidates(count_of(view.replicas.candidates)), view.replicas.candidates,
              write_candidate, now);
-  auto canaries = builder.initCanaries(count_of(view.replicas.canaries));
-  for (capnp::uint i = 0; i < canaries.size(); ++i) {
-    const auto& canary = view.replicas.canaries[i];
-    canaries[i].setVersion(canary.version);
-    canaries[i].setPercent(canary.percent);
-    canaries[i].setReplicas(canary.replicas);
-  }
-  auto methods = builder.initMethods(count_of(view.times));
-  for (capnp::uint i = 0; i < methods.size(); ++i) {
-    methods[i].setMethod(view.times[i].method.ordinal);
-    methods[i].setInterfaceId(view.times[i].method.interface_id);
-    methods[i].setMedianMicros(to_micros(view.times[i].median));
-    methods[i].setP99Micros(to_micros(view.times[i].p99));
-  }
+  const auto& canaries = view.replicas.canaries;
+  write_list(builder.initCanaries(count_of(canaries)), canaries, [](auto entry, const auto& canary) {
+    entry.setVersion(canary.version);
+    entry.setPercent(canary.percent);
+    entry.setReplicas(canary.replicas);
+  });
+  write_list(builder.initMethods(count_of(view.times)), view.times, [](auto entry, const auto& latency) {
+    entry.setMethod(latency.method.ordinal);
+    entry.setInterfaceId(latency.method.interface_id);
+    entry.setMedianMicros(to_micros(latency.median));
+    entry.setP99Micros(to_micros(latency.p99));
+  });
 }
 
 void write_call(admin::RecentCall::Builder builder, const router::recent_call& call, const identity& caller,

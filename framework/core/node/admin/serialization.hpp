@@ -2,12 +2,9 @@
 // (idl/troupe/admin.capnp).
 #pragma once
 
-#include <string>
-
 #include <troupe/admin.troupe.hpp>
 
 #include "membership/gossip_actor.hpp"
-#include "membership/swim/swim.hpp"
 #include "node/admin/node_metrics.hpp"
 #include "node/logging/call_log_buffer.hpp"
 #include "router/router_actor.hpp"

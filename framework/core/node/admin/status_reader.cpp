@@ -162,16 +162,14 @@ node_status read_unchecked(admin::NodeStatus::Reader reader, time_point now) {
   status.cores = reader.getCores();
   status.resident_bytes = reader.getResidentBytes();
   status.memory_limit_bytes = reader.getMemoryLimitBytes();
-  visit_first(max_other_entries, reader.getCertificates(),
-              [&](admin::NodeStatus::Certificate::Reader certificate) {
-                status.certificates.push_back({read_name(certificate.getOption()),
-                                               certificate.getSecondsLeft(), certificate.getNeedsRenewal()});
-              });
-  visit_first(max_other_entries, reader.getDisagreements(),
-              [&](admin::NodeStatus::Disagreement::Reader entry) {
-                status.disagreements.push_back({read_name(entry.getService()), read_message(entry.getTopic()),
-                                                read_message(entry.getDescription())});
-              });
+  visit_first(max_other_entries, reader.getCertificates(), [&](auto certificate) {
+    status.certificates.push_back(
+        {read_name(certificate.getOption()), certificate.getSecondsLeft(), certificate.getNeedsRenewal()});
+  });
+  visit_first(max_other_entries, reader.getDisagreements(), [&](auto entry) {
+    status.disagreements.push_back({read_name(entry.getService()), read_message(entry.getTopic()),
+                                    read_message(entry.getDescription())});
+  });
   visit_first(max_other_entries, reader.getActions(), [&](admin::NodeStatus::Action::Reader action) {
     status.actions.push_back({action.getNumber(), now - read_micros(action.getAgoMicros()),
                               read_name(action.getService()), read_message(action.getDescription())});
@@ -192,11 +190,8 @@ node_status read_unchecked(admin::NodeStatus::Reader reader, time_point now) {
 }  // namespace
 
 result<node_status> read_status(admin::Admin::StatusResults::Reader response, time_point now) {
-  node_status status;
-  const auto outcome = wire::catch_kj_errors("the node's status is malformed",
-                                             [&] { status = read_unchecked(response.getStatus(), now); });
-  if (!outcome) return outcome.error();
-  return status;
+  return wire::try_read<node_status>("the node's status is malformed",
+                                     [&] { return read_unchecked(response.getStatus(), now); });
 }
 
 }  // namespace troupe

@@ -12,8 +12,8 @@
 #include "base/strings.hpp"
 #include "node/config/environment.hpp"
 #include "node/config/help.hpp"
-#include "node/config/options_file.hpp"
 #include "node/config/registry.hpp"
+#include "node/config/toml.hpp"
 
 namespace troupe {
 

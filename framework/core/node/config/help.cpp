@@ -193,11 +193,9 @@ std::string default_cell(const registered_option& registered) {
 
 void append_row(std::string& out, std::string_view name, const std::string& default_value,
                 const option& spec) {
-  out.append("| `").append(name).append("` | ").append(default_value).append(" | ");
-  out.append(escape_table_cell(spec.describe_bounds()))
-      .append(" | ")
-      .append(escape_table_cell(std::string(spec.description)))
-      .append(" |\n");
+  out += "| `" + std::string(name) + "` | " + default_value + " | " +
+         escape_table_cell(spec.describe_bounds()) + " | " +
+         escape_table_cell(std::string(spec.description)) + " |\n";
 }
 
 }  // namespace

@@ -9,7 +9,6 @@
 #include "node/config/gateway_options.hpp"
 #include "router/calls/options.hpp"
 #include "server/options.hpp"
-#include "server/service_config.hpp"
 
 namespace troupe {
 

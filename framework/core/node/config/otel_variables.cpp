@@ -1,6 +1,5 @@
 #include "node/config/otel_variables.hpp"
 
-#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -76,10 +75,8 @@ class otel_translator {
     auto changed = options_.tracing;
     auto status = tracing_option_list().find(full_name)->set(&changed, variable.value, full_name);
     if (status) status = validate_tracing_options(changed);
-    if (status)
-      options_.tracing = std::move(changed);
-    else
-      warn("ignoring " + variable.name + ": " + status.error().message);
+    if (!status) return warn("ignoring " + variable.name + ": " + status.error().message);
+    options_.tracing = std::move(changed);
   }
 
   void set_timeout() {

@@ -136,12 +136,11 @@ std::string unknown_option_message(std::string_view raw_name, spelling style,
   for (const auto& registered : option_registry()) names.push_back(registered.name);
   if (const auto suggestion = nearest_dotted_name(name, names); !suggestion.empty())
     return message + "; did you mean '" + format_option_name(suggestion, style) + "'?";
-  for (const auto& service_option : service_option_names())
-    if (service_option == name)
-      return message +
-             " for a node; it is a per-service option, so set it under [service.\"NAME\"] in a file, or with "
-             "--service NAME:" +
-             service_option + "=...";
+  if (std::ranges::count(service_option_names(), name) > 0)
+    return message +
+           " for a node; it is a per-service option, so set it under [service.\"NAME\"] in a file, or with "
+           "--service NAME:" +
+           name + "=...";
   const auto dot = name.rfind('.');
   const auto section_name = dot == std::string::npos ? std::string("node") : name.substr(0, dot);
   std::vector<std::string_view> valid_names;
@@ -150,6 +149,35 @@ std::string unknown_option_message(std::string_view raw_name, spelling style,
   return valid_names.empty() || style == spelling::command_line
              ? message
              : message + "; valid options are " + strings::join(valid_names, ", ");
+}
+
+program_options& program_options::add_positional(std::string_view value_name,
+                                                 std::vector<std::string>& target, std::string_view help) {
+  positional_ = {value_name, help, &target};
+  return *this;
+}
+
+const program_options::entry* program_options::find(std::string_view raw_name) const {
+  const auto name = normalize_option_name(raw_name);
+  for (const auto& candidate : entries_)
+    if (candidate.spec.name == name) return &candidate;
+  return nullptr;
+}
+
+result<void> program_options::check() const {
+  for (const auto& declared : entries_) {
+    const auto name = declared.spec.name;
+    const bool is_reserved = name == "config" || name == "service" || name == "help" || name == "help_all";
+    if (is_reserved || find_option(name) != nullptr || find(name) != &declared)
+      return {code::already_exists, "the program cannot declare the option '" + std::string(name) +
+                                        "': the name is reserved or already in use"};
+  }
+  return {};
+}
+
+program_options& program_options::add(const option& spec, void* target, presence requirement) {
+  entries_.push_back({spec, target, requirement});
+  return *this;
 }
 
 }  // namespace troupe

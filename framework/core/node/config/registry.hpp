@@ -5,7 +5,6 @@
 // ("retry.max_attempts").
 #pragma once
 
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,7 +27,7 @@ struct registered_option {
 
 /// Returns all options: the top-level ones first, then the others grouped by section.
 const std::vector<registered_option>& option_registry();
-/// Returns the option with this name, or null if there is none. Hyphens match underscores.
+/// Returns the option with this name, or null if it does not exist. Hyphens match underscores.
 const registered_option* find_option(std::string_view raw_name);
 /// Returns true for the options that hold authorization rules. Their values from different sources
 /// accumulate, because a later source would otherwise silently remove the restrictions that it does not

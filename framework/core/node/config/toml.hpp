@@ -16,6 +16,8 @@
 
 #include <toml++/toml.h>
 
+#include <troupe/options/program_options.hpp>
+
 #include "node/config/registry.hpp"
 
 namespace troupe {
@@ -47,5 +49,16 @@ std::vector<option_assignment> read_service_tables(const toml::table& root);
 /// Returns the options in the table [program]. Checks the names unless `program_opts` is null.
 std::vector<option_assignment> read_program_table(const toml::table& root,
                                                   const program_options* program_opts);
+
+/// The option values in the file that --config names. They have not been validated or applied yet.
+struct options_file {
+  std::vector<option_assignment> node_assignments;
+  std::vector<option_assignment> program_assignments;
+};
+
+/// Parses the file at `path`. If `program_opts` is null, the table [program] is ignored. Fails with
+/// `not_found` if the file does not exist, and with `invalid_argument` if it is not valid TOML or contains an
+/// unknown table or option.
+result<options_file> parse_options_file(const std::string& path, const program_options* program_opts);
 
 }  // namespace troupe

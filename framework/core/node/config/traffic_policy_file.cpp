@@ -21,7 +21,7 @@
 #include "node/config/toml.hpp"
 #include "node/config/toml_parser.hpp"
 #include "router/calls/service_options.hpp"
-#include "server/service_config.hpp"
+#include "server/options.hpp"
 #include "traffic_policy/policy_store.hpp"
 
 namespace troupe {

@@ -12,8 +12,6 @@
 // framework/docs/guides/traffic-policy.md lists the keys. All functions are thread-safe.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>

@@ -1,15 +1,25 @@
 #include "node/logging/stderr_sink.hpp"
 
 #include <algorithm>
+#include <array>
+#include <chrono>
 #include <csignal>
+#include <cstdio>
+#include <ctime>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include <poll.h>
+#include <spdlog/pattern_formatter.h>
 #include <unistd.h>
 
+#include <troupe/ids.hpp>
+
+#include "base/escape.hpp"
+#include "base/json_writer.hpp"
 #include "base/os/thread.hpp"
-#include "node/logging/log_formatter.hpp"
+#include "base/rpc/log_context.hpp"
 
 namespace troupe {
 
@@ -31,6 +41,67 @@ void block_signals() {
   ::sigfillset(&signals);
   ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 }
+
+using spdlog::details::log_msg;
+
+std::string_view view_of(spdlog::string_view_t text) { return {text.data(), text.size()}; }
+
+/// Formats lines for human readers:
+///
+///   2026-12-24 14:05:09.123 info  [cart-1 0f3c91d2a7b4e865-1000001] 3 reserved
+class text_formatter final : public spdlog::formatter {
+ public:
+  void format(const log_msg& line, spdlog::memory_buf_t& buffer) override {
+    constexpr std::size_t max_prefix_bytes = 300;  // Reserved for the time, the level and the names.
+    const auto name = rpc::log_context::parse(view_of(line.logger_name)).display_name();
+    const auto text = escape_log_entry(view_of(line.payload));
+    auto sanitized = line;
+    sanitized.logger_name = name;
+    sanitized.payload = std::string_view(text).substr(0, max_log_line_bytes - max_prefix_bytes);
+    pattern_.format(sanitized, buffer);
+    line.color_range_start = sanitized.color_range_start;
+    line.color_range_end = sanitized.color_range_end;
+  }
+  std::unique_ptr<spdlog::formatter> clone() const override { return std::make_unique<text_formatter>(); }
+
+ private:
+  spdlog::pattern_formatter pattern_{"%Y-%m-%d %H:%M:%S.%e %^%-5l%$ [%n] %v"};
+};
+
+/// Formats a time as RFC 3339, in UTC.
+std::string format_timestamp(spdlog::log_clock::time_point timestamp) {
+  const auto micros = timestamp.time_since_epoch() % 1s / 1us;
+  const auto seconds = spdlog::log_clock::to_time_t(timestamp);
+  std::tm parts{};
+  ::gmtime_r(&seconds, &parts);
+  std::array<char, 64> text{};
+  const auto length = std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%S", &parts);
+  std::snprintf(text.data() + length, text.size() - length, ".%06dZ", static_cast<int>(micros));
+  return text.data();
+}
+
+/// Formats each line as a JSON object. Trace fields use OpenTelemetry's names (`trace_id`, `span_id`).
+class json_formatter final : public spdlog::formatter {
+ public:
+  void format(const log_msg& line, spdlog::memory_buf_t& buffer) override {
+    const auto origin = rpc::log_context::parse(view_of(line.logger_name));
+    json_object fields;
+    fields.add("time", format_timestamp(line.time));
+    fields.add("level", view_of(spdlog::level::to_string_view(line.level)));
+    fields.add("node", origin.node);
+    if (!origin.call.empty()) fields.add("call_id", origin.call);
+    if (origin.trace) fields.add("trace_id", origin.trace.id()).add("span_id", to_hex(origin.trace.span));
+    auto message = view_of(line.payload);
+    std::string text;
+    do {  // Halve the message until the line fits. Escaping can turn one byte into six.
+      text = json_object(fields).add("message", message).text();
+      message = message.substr(0, message.size() / 2);
+    } while (text.size() >= max_log_line_bytes);
+    text += '\n';
+    buffer.append(text.data(), text.data() + text.size());
+  }
+  std::unique_ptr<spdlog::formatter> clone() const override { return std::make_unique<json_formatter>(); }
+};
 
 }  // namespace
 
@@ -68,15 +139,12 @@ void stderr_sink::log(const spdlog::details::log_msg& line) {
 void stderr_sink::run_writer() {
   block_signals();
   for (;;) {
-    std::vector<spdlog::details::log_msg_buffer> batch;
-    std::uint64_t dropped = 0;
-    {
-      std::unique_lock lock(mutex_);
-      changed_.wait(lock, [this] { return closing_ || !pending_.empty(); });
-      if (pending_.empty()) return;
-      batch.swap(pending_);
-      dropped = std::exchange(dropped_, 0);
-    }
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [this] { return closing_ || !pending_.empty(); });
+    if (pending_.empty()) return;
+    const auto batch = std::exchange(pending_, {});
+    const auto dropped = std::exchange(dropped_, 0);
+    lock.unlock();
     for (const auto& line : batch)
       if (!write(line)) return;
     if (dropped == 0) continue;
@@ -88,14 +156,14 @@ void stderr_sink::run_writer() {
 
 bool stderr_sink::write(const spdlog::details::log_msg& line) {
   while (!wait_until_writable())
-    if (is_closing()) return false;
+    if (const std::lock_guard lock(mutex_); closing_) return false;
   stream_.log(line);
   return true;
 }
 
-bool stderr_sink::is_closing() {
-  const std::lock_guard lock(mutex_);
-  return closing_;
+std::unique_ptr<spdlog::formatter> make_log_formatter(log_format format) {
+  if (format == log_format::json) return std::make_unique<json_formatter>();
+  return std::make_unique<text_formatter>();
 }
 
 }  // namespace troupe

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include <spdlog/details/log_msg_buffer.h>
+#include <spdlog/formatter.h>
 #include <spdlog/sinks/sink.h>
 #include <spdlog/sinks/stdout_color_sinks.h>
 
@@ -23,6 +24,13 @@
 #include "base/os/fork_detector.hpp"
 
 namespace troupe {
+
+/// The maximum size of a log line. It equals `PIPE_BUF`, so writing one line to a writable pipe never blocks.
+inline constexpr std::size_t max_log_line_bytes = 4096;
+
+/// Messages can contain untrusted strings. Both formats prevent log injection: a message cannot forge a log
+/// line or send control sequences to a terminal.
+std::unique_ptr<spdlog::formatter> make_log_formatter(log_format format);
 
 class stderr_sink final : public spdlog::sinks::sink {
  public:
@@ -46,7 +54,6 @@ class stderr_sink final : public spdlog::sinks::sink {
   /// Waits until stderr is writable, and writes `line`. Returns false if the sink is closing and stderr stays
   /// blocked.
   bool write(const spdlog::details::log_msg& line);
-  bool is_closing();
 
   spdlog::sinks::stderr_color_sink_mt stream_;
   os::process_mark process_;  // Detects a forked child, which has no writer thread.

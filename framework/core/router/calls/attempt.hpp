@@ -58,8 +58,7 @@ std::uint32_t version_group_of(const call_state& call, const traffic_split& spli
 
 /// Returns true if the replica rejected the attempt because the caller has exceeded its rate limit.
 inline bool is_rate_limited(const attempt_record& record) { return record.retry_after > duration::zero(); }
-/// Returns true if the replica has refused the request itself, so that no other replica may execute it
-/// either.
+/// Returns true if the replica has rejected the request itself, so that no other replica may execute it.
 inline bool is_denial(const attempt_record& record) { return record.is_final && !is_rate_limited(record); }
 
 }  // namespace troupe::router

@@ -20,7 +20,7 @@ std::string describe_next_step(const attempt_record& record, const attempt_recor
                                rpc::idempotency idempotency);
 
 /// Returns true if a handler may have run for any of the attempts. That is the case if an attempt received
-/// the handler's response, or was sent but never answered.
+/// the handler's response, or was sent but got no response.
 bool may_have_executed(std::span<const attempt_record> attempts);
 
 /// Appends a warning to a failed call's error `message` if one of the attempts may have been executed without

@@ -93,10 +93,7 @@ struct attempt_record {
   bool is_discarded = false;  // the handler's error did not become the result, because the call went on
 };
 
-// The router's state machine does no I/O. It returns the following actions for its caller to perform.
-
-/// Tells the router's owner to send the call's request to node `to`, with the request's header updated for
-/// this attempt.
+/// Send the call's request to node `to`, with the request's header updated for this attempt.
 struct send_attempt {
   call_id call;
   attempt_id attempt;
@@ -113,8 +110,7 @@ struct cancel_attempt {
   attempt_id attempt;
   node_id to;
 };
-/// An action that tells the router's owner to complete the call with a response or an error. The call's
-/// attempt history stays readable until the next call begins.
+/// Complete the call with a response or an error. Its attempts stay readable until the next call begins.
 struct finish {
   call_id call;
   attempt_id winner;  // the attempt whose response is the result; 0 if the call ended with `failure`

@@ -35,8 +35,7 @@ void record_attempt(recorded_attempt& entry, const call_state& call, std::size_t
 
 void capture_score_terms(call_state& call, std::size_t attempt, service_state& service) {
   if (attempt == 0 && !call.sampled) return;
-  attempt_state& state = call.states[attempt];
-  state.terms = service.replicas.terms_of(state.picked);
+  call.states[attempt].terms = service.replicas.terms_of(call.states[attempt].picked);
 }
 
 std::optional<recent_call::reason> reason_to_record(const call_state& call, attempt_id winner,

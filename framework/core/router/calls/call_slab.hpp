@@ -3,7 +3,7 @@
 //
 //   call_id = generation << 24 | router index << 18 | slot
 //
-// The generation wraps around after 36 bits, because an attempt ID has room for only 60 bits of its call ID.
+// The generation wraps around after 36 bits, because an attempt ID holds only 60 bits of its call ID.
 #pragma once
 
 #include <cstdint>
@@ -58,8 +58,7 @@ class call_slab {
   static constexpr std::uint64_t max_generation = (std::uint64_t{1} << 36) - 1;
   static constexpr std::uint64_t slot_mask = (std::uint64_t{1} << slot_bits) - 1;
 
-  /// Resets the slot for a new call, and increments the generation in its call ID so that old IDs no longer
-  /// match.
+  /// Also increments the generation in the call ID, so that old IDs no longer match.
   void reset_slot(std::uint32_t slot);
 
   std::uint32_t max_calls_;

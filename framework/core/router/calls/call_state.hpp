@@ -82,9 +82,7 @@ struct call_state {
   /// virtual actor. A rejection of such a call does not indicate that the whole service is overloaded.
   bool is_pinned() const { return target >= retry::target_kind::node; }
   bool has_owner() const { return target == retry::target_kind::owner; }
-  /// Returns true if the attempt counts against `max_attempts`. It does not count if it was never sent, if
-  /// the replica returned it unexecuted for another replica to run (`redirected`), or if it is marked
-  /// `exempt`.
+  /// Returns true if the attempt counts against `max_attempts`.
   bool counts_against_limit(std::size_t index) const {
     return records[index].outcome != rpc::attempt_outcome::never_sent &&
            records[index].outcome != rpc::attempt_outcome::redirected && !states[index].exempt;
@@ -103,7 +101,6 @@ struct call_state {
   /// new attempt overwrites it. That is safe because the overwritten attempt can get no further response.
   /// REQUIRES: fewer than `max_recorded_attempts` are recorded, or the last attempt can be overwritten.
   std::size_t open_attempt(const balancing::picked_replica& picked, node_id node, time_point now);
-  /// Marks the attempt as no longer in flight.
   /// REQUIRES: the attempt is in flight.
   void close_attempt(std::size_t index, time_point now) {
     states[index].in_flight = false;

@@ -16,7 +16,7 @@ constexpr duration initial_reconnect_backoff = 50ms, max_reconnect_backoff = 5s;
 bool dialer::is_needed(const node_state& node, time_point now) const {
   if (node.status == node_status::gone) return false;
   if (now < node.needed_until) return true;
-  return std::any_of(node.replicas.begin(), node.replicas.end(), [&](const node_state::replica& replica) {
+  return std::ranges::any_of(node.replicas, [&](const node_state::replica& replica) {
     return replica.is_in_subset && services_[replica.service].was_called;
   });
 }
@@ -43,23 +43,19 @@ void dialer::on_disconnected(node_state& node, std::string_view reason, time_poi
   if (node.link == link_state::up && now - node.up_since >= backoff_reset_uptime) node.failed_dials = 0;
   set_link(node, link_state::idle);
   node.last_error = reason;
-  if (is_needed(node, now)) begin_backoff(node, now);
+  if (!is_needed(node, now)) return;
+  const auto doublings = std::min(node.failed_dials, 20u);
+  const duration backoff =
+      std::min(initial_reconnect_backoff * (std::int64_t{1} << doublings), max_reconnect_backoff);
+  set_link(node, link_state::broken);
+  node.redial_at = now + std::chrono::duration_cast<duration>(backoff * random_.between(.5, 1));
+  next_dial_ = std::min(next_dial_, node.redial_at);
+  ++node.failed_dials;
 }
 
 void dialer::retire(node_state& node) {
   set_link(node, link_state::idle);
   node.redial_at = never;
-}
-
-void dialer::begin_backoff(node_state& node, time_point now) {
-  const auto doublings = std::min(node.failed_dials, 20u);
-  const duration backoff =
-      std::min(initial_reconnect_backoff * (std::int64_t{1} << doublings), max_reconnect_backoff);
-  const double jitter = random_.between(.5, 1);
-  set_link(node, link_state::broken);
-  node.redial_at = now + duration{static_cast<duration::rep>(static_cast<double>(backoff.count()) * jitter)};
-  next_dial_ = std::min(next_dial_, node.redial_at);
-  ++node.failed_dials;
 }
 
 void dialer::tick(time_point now, actions& out) {
@@ -68,8 +64,7 @@ void dialer::tick(time_point now, actions& out) {
   for (auto& [id, node] : nodes_) {
     if (node.link != link_state::broken) continue;
     if (node.redial_at <= now) {
-      set_link(node, link_state::idle);
-      node.redial_at = never;
+      retire(node);
       if (is_needed(node, now)) ensure_connected(node, out);
     } else {
       next_dial_ = std::min(next_dial_, node.redial_at);

@@ -34,7 +34,7 @@ class dialer {
   /// Records that the connection broke or could not be established. Schedules a reconnect if the node is
   /// still needed.
   void on_disconnected(node_state& node, std::string_view reason, time_point now);
-  /// Marks the connection as no longer needed, so that closing it does not count as a failure.
+  /// Marks the link as idle and cancels a pending redial. Closing the connection then counts as no failure.
   void retire(node_state& node);
 
   /// Returns true if any connection is being established.
@@ -46,7 +46,6 @@ class dialer {
 
  private:
   void set_link(node_state& node, link_state state);
-  void begin_backoff(node_state& node, time_point now);
 
   node_table& nodes_;
   const service_table& services_;

@@ -31,7 +31,7 @@ std::string describe_last_attempt(const failure_view& view, const attempt_record
 std::string format_elapsed(const failure_view& view) { return format_duration(view.now - view.call.started); }
 
 /// Summarizes the state of the service's replicas, for example "3 replicas are known, 2 connected (cart-2
-/// (127.0.0.1:7102): connection refused)."
+/// (127.0.0.1:7102): still connecting)."
 std::string describe_replicas(const failure_view& view) {
   std::uint32_t total = 0;
   std::uint32_t connected = 0;

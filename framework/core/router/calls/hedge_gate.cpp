@@ -20,8 +20,7 @@ void hedge_gate::record_load(std::uint32_t replica, const rpc::load_report& load
 
 bool hedge_gate::is_open(std::uint32_t replica_count, time_point now) const {
   if (budget_.balance(now) < 1) return false;
-  const auto hot_count =
-      std::count_if(hot_until_.begin(), hot_until_.end(), [now](time_point until) { return until > now; });
+  const auto hot_count = std::ranges::count_if(hot_until_, [now](time_point until) { return until > now; });
   return 4 * static_cast<std::uint64_t>(hot_count) <= replica_count;
 }
 

@@ -65,10 +65,9 @@ duration max_stall_delay(const call_state& call, duration p99, time_point since)
 duration stall_delay(const options& settings, const call_state& call, const service_state& service,
                      time_point since) {
   const duration p99 = service.replicas.round_trip(call.group()).p99;
-  const duration baseline = p99 > 0s
-                                ? duration{static_cast<duration::rep>(static_cast<double>(p99.count()) *
-                                                                      settings.stall_hedge_p99_multiplier)}
-                                : settings.default_stall_hedge_delay;
+  const duration baseline =
+      p99 > 0s ? std::chrono::duration_cast<duration>(p99 * settings.stall_hedge_p99_multiplier)
+               : settings.default_stall_hedge_delay;
   return std::min(std::max(baseline, settings.min_stall_hedge_delay), max_stall_delay(call, p99, since));
 }
 
@@ -126,8 +125,7 @@ hedge_plan plan_stall_hedge(const options& settings, call_state& call, service_s
 hedge_plan plan_hedge(const options& settings, call_state& call, service_state& service,
                       const node_table& nodes, random_source& random, time_point now) {
   call.hedge = call_state::hedge::decided;
-  const auto first = std::find_if(call.states.begin(), call.states.end(),
-                                  [](const attempt_state& state) { return state.in_flight; });
+  const auto first = std::ranges::find_if(call.states, &attempt_state::in_flight);
   const time_point since = call.records[static_cast<std::size_t>(first - call.states.begin())].started;
   call.wake_at = std::max(now + timer_wheel::tick, since + stall_delay(settings, call, service, since));
   if (call.counted_attempts() >= call.spec.max_attempts ||

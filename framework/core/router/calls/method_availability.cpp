@@ -6,17 +6,13 @@ namespace troupe::router {
 
 void method_availability::set_methods(balancing::replica_index replica, const method_set& methods) {
   remove(replica);
-  const auto match = std::find_if(groups_.begin(), groups_.end(),
-                                  [&](const auto& group) { return group.methods == methods; });
+  const auto match = std::ranges::find(groups_, methods, &version_group::methods);
   if (match == groups_.end()) return groups_.push_back({methods, {replica}});
   match->replicas.insert(std::lower_bound(match->replicas.begin(), match->replicas.end(), replica), replica);
 }
 
 void method_availability::remove(balancing::replica_index replica) {
-  for (auto& group : groups_) {
-    const auto [first, end] = std::equal_range(group.replicas.begin(), group.replicas.end(), replica);
-    group.replicas.erase(first, end);
-  }
+  for (auto& group : groups_) std::erase(group.replicas, replica);
   std::erase_if(groups_, [](const auto& group) { return group.replicas.empty(); });
   results_.clear();
 }
@@ -40,16 +36,13 @@ std::span<const balancing::replica_index> method_availability::collect_replicas(
 }
 
 bool method_availability::should_skip(balancing::replica_index replica, std::uint64_t method) const {
-  return !is_missing_everywhere(method) &&
-         std::any_of(groups_.begin(), groups_.end(), [&](const auto& group) {
-           return group.methods.lacks(method) &&
-                  std::binary_search(group.replicas.begin(), group.replicas.end(), replica);
-         });
+  return !is_missing_everywhere(method) && std::ranges::any_of(groups_, [&](const auto& group) {
+    return group.methods.lacks(method) && std::ranges::binary_search(group.replicas, replica);
+  });
 }
 
 bool method_availability::is_missing_everywhere(std::uint64_t method) const {
-  return std::all_of(groups_.begin(), groups_.end(),
-                     [&](const auto& group) { return group.methods.lacks(method); });
+  return std::ranges::all_of(groups_, [&](const auto& group) { return group.methods.lacks(method); });
 }
 
 }  // namespace troupe::router

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -73,8 +72,7 @@ struct node_state {
 
   /// Returns null if the node does not host the service.
   replica* find(service_ref service) {
-    const auto found = std::find_if(replicas.begin(), replicas.end(),
-                                    [&](const replica& hosted) { return hosted.service == service; });
+    const auto found = std::ranges::find(replicas, service, &replica::service);
     return found != replicas.end() ? &*found : nullptr;
   }
   const replica* find(service_ref service) const { return const_cast<node_state*>(this)->find(service); }

@@ -61,10 +61,7 @@ void peer_manager::update_replicas(node_state& node, const node_view& view, time
   remove_stale_replicas(node, view, now);
   for (const node_view::service& advertised : view.services) {
     const service_ref service = services_.intern(advertised.name);
-    balancing::replica_info info;
-    info.node = node.self.node;
-    info.name = view.name;
-    info.address = view.address;
+    balancing::replica_info info{.node = node.self.node, .name = view.name, .address = view.address};
     info.distance =
         node.self.node == self_ ? balancing::distance::this_node : distance_between(zone_, view.zone);
     info.weight = std::max(1u, advertised.weight);
@@ -84,10 +81,7 @@ void peer_manager::update_replicas(node_state& node, const node_view& view, time
 void peer_manager::remove_stale_replicas(node_state& node, const node_view& view, time_point now) {
   std::erase_if(node.replicas, [&](const node_state::replica& replica) {
     service_state& service = services_[replica.service];
-    const bool is_advertised =
-        std::any_of(view.services.begin(), view.services.end(),
-                    [&](const auto& advertised) { return advertised.name == service.name; });
-    if (is_advertised) return false;
+    if (std::ranges::count(view.services, service.name, &node_view::service::name) > 0) return false;
     service.remove_replica(replica.index);
     subsets_.schedule_update(now);
     return true;

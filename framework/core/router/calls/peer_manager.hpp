@@ -72,7 +72,7 @@ class peer_manager {
   bool can_move_stream(node_id source, identity target, std::string_view service) const;
   /// Returns the number of nodes that serve the service and are not draining.
   std::uint32_t replica_count(std::string_view service) const;
-  /// Returns those nodes, ordered by id. Fails with `unavailable` if there is none, and with
+  /// Returns those nodes, ordered by id. Fails with `unavailable` if there are none, and with
   /// `failed_precondition` if the service consists of virtual actors.
   result<std::vector<node_id>> broadcast_targets(std::string_view service) const;
   bool is_dialing() const { return dialer_.is_dialing(); }

@@ -89,7 +89,7 @@ void recent_calls::open_tap(tap filter, time_point now) {
 
 bool recent_calls::matches_tap(std::string_view service, std::string_view method, duration elapsed,
                                time_point now) const {
-  return std::any_of(taps_.begin(), taps_.end(), [&](const auto& entry) {
+  return std::ranges::any_of(taps_, [&](const auto& entry) {
     const auto& [filter, until] = entry;
     return now < until && elapsed >= filter.min_duration &&
            (filter.service.empty() || filter.service == service) &&
@@ -97,15 +97,13 @@ bool recent_calls::matches_tap(std::string_view service, std::string_view method
   });
 }
 
-template <class Predicate>
-std::vector<const recent_call*> recent_calls::collect(Predicate predicate) const {
+std::vector<const recent_call*> recent_calls::collect(auto predicate) const {
   std::vector<const recent_call*> found;
-  for (const call_ring& buffer : buffers_)
+  for (const auto& buffer : buffers_)
     buffer.for_each([&](const recent_call& entry) {
       if (predicate(entry)) found.push_back(&entry);
     });
-  std::sort(found.begin(), found.end(),
-            [](const auto* a, const auto* b) { return a->sequence < b->sequence; });
+  std::ranges::sort(found, {}, &recent_call::sequence);
   return found;
 }
 

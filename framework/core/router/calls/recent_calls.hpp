@@ -133,12 +133,10 @@ class recent_calls {
 
  private:
   /// Returns the calls that satisfy `predicate`, in the order in which they ended.
-  template <class Predicate>
-  std::vector<const recent_call*> collect(Predicate predicate) const;
+  std::vector<const recent_call*> collect(auto predicate) const;
   bool matches_tap(std::string_view service, std::string_view method, duration elapsed, time_point now) const;
 
-  using call_ring = ring_buffer<recent_call>;
-  std::vector<call_ring> buffers_;  // one for each `recent_call::reason`
+  std::vector<ring_buffer<recent_call>> buffers_;  // one for each `recent_call::reason`
   std::function<void()> on_added_;
   std::uint64_t last_sequence_ = 0;
   std::map<tap, time_point> taps_;  // expiry time of each active filter that selects extra calls to record

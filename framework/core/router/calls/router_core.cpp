@@ -7,7 +7,6 @@
 #include "router/calls/attempt.hpp"
 #include "router/calls/call_sampler.hpp"
 #include "router/calls/owner_routing.hpp"
-#include "router/retry/backoff.hpp"
 #include "router/retry/retry_policy.hpp"
 
 namespace troupe::router {
@@ -287,9 +286,9 @@ bool router_core::has_parked_call_for(node_id node) const {
 void router_core::restart_parked(node_id id, time_point now, actions& out) {
   const node_state* node = peers_.find(id);
   if (node == nullptr || !node->accepts_calls()) return;
-  const bool any_parked = std::any_of(
-      node->replicas.begin(), node->replicas.end(),
-      [&](const node_state::replica& replica) { return services_[replica.service].parked_calls > 0; });
+  const bool any_parked = std::ranges::any_of(node->replicas, [&](const node_state::replica& replica) {
+    return services_[replica.service].parked_calls > 0;
+  });
   if (!any_parked) return;
   for (std::uint32_t slot = 1; slot < slab_.size(); ++slot)
     if (call_state& call = slab_.at(slot); call.phase == phase::parked) start(call, now, out);

@@ -72,9 +72,8 @@ class router_core {
   /// epoch) is ignored, and one about a later run resets the statistics of the node's replicas. The local
   /// node is also reported here if it hosts a service. It is never dialed and always counts as connected.
   void on_node_changed(const node_view& view, time_point now, actions& out);
-  /// Reports an established connection.
   void on_link_up(node_id node, time_point now, actions& out);
-  /// Tells the router that the connection to `node` broke or could not be established. All attempts in flight
+  /// Reports that the connection to `node` broke or could not be established. All attempts in flight
   /// to the node count as lost. If the node is still needed, the router reconnects after a backoff.
   void on_link_down(node_id node, std::string_view reason, time_point now, actions& out);
   /// Reports whether a connection's send buffer is full, in which case it gets no new attempts. If all
@@ -153,7 +152,6 @@ class router_core {
                                  std::string_view declared = {}) const {
     return services_.explain(service, method, key, advance_clock(now), declared);
   }
-  /// Returns the metrics of every service that has been called.
   std::vector<service_snapshot> snapshot_metrics(time_point now) const {
     return services_.snapshot_metrics(advance_clock(now));
   }
@@ -174,7 +172,7 @@ class router_core {
   const counters& stats() const { return counters_; }
 
  private:
-  /// What a response says about its failed attempt, apart from the fields of `attempt_record`.
+  /// What a response reports about its failed attempt, apart from the fields of `attempt_record`.
   struct replica_report {
     node_id owner{};            // the owner of the call's virtual actor, or 0 if it is unknown
     bool is_abandoned = false;  // see `retry::facts`
@@ -200,17 +198,13 @@ class router_core {
   /// fails instead.
   void park(call_state& call, time_point until, time_point now, actions& out);
 
-  /// Sends the load probes that are due for the service.
   void send_probes(service_ref service, time_point now, actions& out);
 
   // --- Timers -----------------------------------------------------------------------------------------
   /// Changes the call's phase, and updates its service's count of calls that are waiting for a replica.
   void set_phase(call_state& call, phase new_phase);
   void unpark(call_state& call);
-  /// Sets the call's timer to the earlier of `wake_at` and the deadline.
   void arm_timer(call_state& call);
-  /// Handles the call's timer. Depending on the call's state, this fails the call, starts an attempt, or
-  /// considers hedging.
   void on_timer(call_state& call, time_point now, actions& out);
 
   // --- Finishing calls --------------------------------------------------------------------------------
@@ -259,8 +253,7 @@ class router_core {
     call_subject subject;
   };
 
-  /// Returns the latest time seen so far, including `now`. Every time that a caller passes goes through this
-  /// function, so time never runs backward inside the router.
+  /// Every time that a caller passes goes through this function, so time never runs backward in the router.
   time_point advance_clock(time_point now) const { return clock_ = std::max(clock_, now); }
 
   mutable time_point clock_;  // the latest time seen; mutable because const queries advance it too

@@ -72,11 +72,6 @@ result<Options> with_changes(Options target, const std::vector<option_setting>& 
   return target;
 }
 
-void append_names(std::string_view section, std::span<const option> options,
-                  std::vector<std::string>& names) {
-  for (const auto& spec : options) names.push_back(std::string(section) + "." + std::string(spec.name));
-}
-
 }  // namespace
 
 option_list<service_options> service_option_list() { return {"service", service_option_table}; }
@@ -85,10 +80,13 @@ std::vector<std::string> settable_option_names() {
   std::vector<std::string> names;
   for (const auto& spec : service_option_table) names.emplace_back(spec.name);
   for (const auto& spec : balancing::weight_list().options) names.emplace_back(spec.name);
-  append_names("balancing.weight", balancing::weight_list().options, names);
-  append_names("balancing.outlier_detection", balancing::outlier_detection_option_list().options, names);
-  append_names("balancing", balancing::balancing_option_list().options, names);
-  append_names("retry", retry::retry_option_list().options, names);
+  const auto append = [&names](const auto& list) {
+    for (const auto& spec : list.options) names.push_back(list.full_name(spec));
+  };
+  append(balancing::weight_list());
+  append(balancing::outlier_detection_option_list());
+  append(balancing::balancing_option_list());
+  append(retry::retry_option_list());
   return names;
 }
 

@@ -19,7 +19,6 @@
 #include "router/calls/call.hpp"
 #include "router/calls/node_table.hpp"
 #include "router/calls/options.hpp"
-#include "router/calls/service_options.hpp"
 #include "router/calls/service_state.hpp"
 
 namespace troupe::router {
@@ -45,7 +44,6 @@ class service_table {
   /// in flight and no settings from `set_policy`.
   service_ref intern(std::string_view name);
   static constexpr std::uint32_t reuse_threshold = 1'000;
-  /// Returns the handle of the service `name`, or `nullopt` if the service is not in the table.
   std::optional<service_ref> find(std::string_view name) const;
   std::uint32_t size() const { return static_cast<std::uint32_t>(states_.size()); }
   const std::map<std::string, service_ref, std::less<>>& by_name() const { return by_name_; }
@@ -82,8 +80,7 @@ class service_table {
       apply_declared_policy(service, policy);
   }
 
-  /// Describes the service's replicas as the load balancer would see them for the next call of `method`. See
-  /// `router_core::explain` for the parameters.
+  /// See `router_core::explain`.
   balancing::explanation explain(service_ref service, method_id method, std::optional<std::uint64_t> key,
                                  time_point now, std::string_view declared = {}) const;
   /// Returns the recent latency of the service's methods, omitting those that have no measurements.

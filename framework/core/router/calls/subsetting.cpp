@@ -26,11 +26,6 @@ void subsetting::schedule_update(time_point now) {
   if (subsetted_services_ > 0) alarms_.set_no_later_than(alarm::update, now + update_delay);
 }
 
-void subsetting::update_all(actions& out) {
-  for (service_ref service = 0; service < services_.size(); ++service)
-    if (services_[service].was_called) update_subset(service, out);
-}
-
 void subsetting::update_subset(service_ref ref, actions& out) {
   service_state& service = services_[ref];
   subsetted_services_ -= service.uses_subset;
@@ -105,7 +100,9 @@ bool subsetting::connect_outside_subset(service_ref ref, std::uint64_t method, t
 
 void subsetting::tick(time_point now, actions& out) {
   const bool update_due = alarms_.take_if_due(alarm::update, now);
-  if (update_due) update_all(out);
+  if (update_due)
+    for (service_ref service = 0; service < services_.size(); ++service)
+      if (services_[service].was_called) update_subset(service, out);
   if (update_due || alarms_.is_due(alarm::disconnect, now)) disconnect_unneeded(now, out);
 }
 
@@ -116,10 +113,9 @@ void subsetting::disconnect_unneeded(time_point now, actions& out) {
     const bool can_disconnect =
         id != self_ && node.link == link_state::up && node.status != node_status::gone;
     if (!can_disconnect || dialer_.is_needed(node, now)) continue;
-    const bool is_busy =
-        std::any_of(node.replicas.begin(), node.replicas.end(), [&](const node_state::replica& replica) {
-          return services_[replica.service].replicas.local_in_flight(replica.index) > 0;
-        });
+    const bool is_busy = std::ranges::any_of(node.replicas, [&](const node_state::replica& replica) {
+      return services_[replica.service].replicas.local_in_flight(replica.index) > 0;
+    });
     if (is_busy) {
       alarms_.set_no_later_than(alarm::disconnect, now + busy_recheck_interval);
       continue;

@@ -37,10 +37,8 @@ class subsetting {
   /// subset size or the calling nodes have changed. Connects to the replicas that entered the subset. `tick`
   /// later disconnects from those that left it.
   void update_subset(service_ref ref, actions& out);
-  /// Schedules a recomputation, within 100 ms, of the subset of each service's replicas that this node
-  /// connects to.
+  /// These two schedule `update_subset` for every service: within 100 ms, or on the next `tick`.
   void schedule_update(time_point now);
-  /// Makes the next `tick` recompute, for every service, the subset of replicas that this node connects to.
   void update_on_next_tick() { alarms_.set(alarm::update, time_point{}); }
 
   /// Connects to the node even if this router does not normally use its replicas, and keeps the connection
@@ -58,11 +56,7 @@ class subsetting {
  private:
   enum class alarm { update, disconnect, count };
 
-  void update_all(actions& out);
   void disconnect_unneeded(time_point now, actions& out);
-  /// Returns the number of nodes that are presumed to call the service, and this node's rank among them in
-  /// the order of their hashed IDs. If this node hosts the service, the presumed callers are the nodes that
-  /// host it. Otherwise they are the nodes that do not.
   balancing::router_position rank_among_callers(service_ref service) const;
 
   const node_id self_;

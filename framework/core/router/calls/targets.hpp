@@ -27,7 +27,7 @@ struct route {
   time_point wait_until = never;
 };
 
-/// `reuse` says whether a replica that the call has tried may be picked. May append a `dial` action to `out`.
+/// `reuse` decides whether the call may use a replica again. May append a `dial` action to `out`.
 route find_route(const call_state& call, balancing::pick_args::reuse_policy reuse, service_state& service,
                  peer_manager& peers, random_source& random, time_point now, actions& out);
 

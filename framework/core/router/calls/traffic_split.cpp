@@ -10,12 +10,6 @@
 
 namespace troupe::router {
 
-namespace {
-
-constexpr std::uint32_t points_for_all_calls = 10'000;
-
-}  // namespace
-
 void traffic_split::set_shares(const rpc::traffic_shares& shares) {
   shares_ = shares;
   rebuild();
@@ -35,6 +29,7 @@ void traffic_split::set_congested(balancing::replica_index replica, bool is_cong
 }
 
 void traffic_split::rebuild() {
+  constexpr std::uint32_t points_for_all_calls = 10'000;
   constexpr auto full_weight = rpc::traffic_shares::default_weight;
   weights_.assign(replicas_->size(), full_weight);
   has_reduced_weights_ = false;
@@ -106,9 +101,9 @@ std::uint32_t traffic_split::group_for_key(std::uint64_t key) const {
 bool traffic_split::should_wait(balancing::replica_index picked,
                                 std::span<const balancing::replica_index> subset) const {
   const auto is_standby = [this](auto replica) { return groups_[group_by_replica_[replica]] == 0; };
-  return is_standby(picked) && std::any_of(congested_.begin(), congested_.end(), [&](auto replica) {
+  return is_standby(picked) && std::ranges::any_of(congested_, [&](auto replica) {
            return !replicas_->has_flag(replica, balancing::health_flag::absent) && !is_standby(replica) &&
-                  (subset.empty() || std::binary_search(subset.begin(), subset.end(), replica));
+                  (subset.empty() || std::ranges::binary_search(subset, replica));
          });
 }
 

@@ -8,7 +8,9 @@
 #include <cstdint>
 
 #include <troupe/method_traits.hpp>
+#include <troupe/random.hpp>
 #include <troupe/result.hpp>
+#include <troupe/time.hpp>
 
 #include "base/rpc/attempt_outcome.hpp"
 #include "router/retry/options.hpp"
@@ -53,7 +55,7 @@ struct history {
   bool has_used_free_retry = false;
 };
 
-/// A call can record only so many attempts that do not count against `max_attempts`.
+/// A call can record at most this number of attempts that do not count against `max_attempts`.
 inline constexpr std::uint32_t max_uncounted_attempts = 15 - options::max_attempts_limit;
 
 struct facts {
@@ -113,5 +115,22 @@ decision decide(const facts& known);
 
 /// Returns `before` updated for an attempt that ended with `outcome`, and for the decision that followed.
 history apply(history before, rpc::attempt_outcome outcome, const decision& next);
+
+// Exponential backoff with full jitter (Brooker, "Exponential Backoff and Jitter", 2015). The delays are
+// random, so that callers that failed together do not retry together. The first retry is immediate, because
+// another replica is most likely healthy.
+
+/// Returns the delay before retry number `failover`. The first retry is number 1 and has no delay. `median`
+/// is the median round-trip time, or 0 if it is unknown. The delay is at most half of `remaining`, which
+/// leaves time for the attempt itself.
+duration backoff(std::uint32_t failover, duration median, duration remaining, random_source& random);
+
+/// Returns the delay before retrying a replica that is starting, restarting or leaving. `rejections` is the
+/// number of such rejections so far. The delay is at most half of `remaining`.
+duration unavailable_backoff(std::uint32_t rejections, duration remaining, random_source& random);
+
+/// Returns the delay that `next` asks for. `counts` is the call's history after `apply`.
+duration delay_of(const decision& next, const history& counts, duration median, duration remaining,
+                  random_source& random);
 
 }  // namespace troupe::retry

@@ -39,7 +39,7 @@ bool matches_user(std::string_view pattern, const end_user& user) {
   if (!is_claim_pattern(pattern)) return false;
   pattern.remove_prefix(claim_prefix.size());
   const auto name = pattern.substr(0, pattern.find('='));
-  return std::any_of(user.claims().begin(), user.claims().end(), [&](const auto& claim) {
+  return std::ranges::any_of(user.claims(), [&](const auto& claim) {
     return claim.first == name && glob_matches(pattern.substr(name.size() + 1), claim.second);
   });
 }
@@ -135,16 +135,13 @@ std::string validate_rule(std::string_view option, std::string_view subject,
   const auto is_anonymous = [](const std::string& pattern) { return pattern == principal_kind::anonymous; };
   if (option.starts_with("allow") && !is_method_pattern(subject))
     return "the text before the colon cannot match a method; begin the rule with SERVICE.* or "
-           "SERVICE.METHOD, "
-           "where METHOD starts with a lowercase letter";
+           "SERVICE.METHOD, where METHOD starts with a lowercase letter";
   if (option == "impersonate" &&
-      (!is_node_pattern(subject) || std::any_of(patterns.begin(), patterns.end(), is_node_pattern) ||
-       std::any_of(patterns.begin(), patterns.end(), is_anonymous) ||
-       std::any_of(patterns.begin(), patterns.end(), is_claim_pattern)))
+      (!is_node_pattern(subject) || std::ranges::any_of(patterns, is_node_pattern) ||
+       std::ranges::any_of(patterns, is_anonymous) || std::ranges::any_of(patterns, is_claim_pattern)))
     return "write node:NAME, then the clients and operators, or the users, that it may act for, as in "
            "'node:gateway-*: client:*'";
-  if (option == "served_by" &&
-      (!is_name_pattern(subject) || !std::all_of(patterns.begin(), patterns.end(), is_node_pattern)))
+  if (option == "served_by" && (!is_name_pattern(subject) || !std::ranges::all_of(patterns, is_node_pattern)))
     return "write a service and the nodes that may serve it, as in 'shop.Payment: node:payment-*'";
   return "";
 }
@@ -152,7 +149,7 @@ std::string validate_rule(std::string_view option, std::string_view subject,
 }  // namespace
 
 bool principal_list::contains(std::string_view principal) const {
-  return std::any_of(patterns.begin(), patterns.end(), [&](const std::string& pattern) {
+  return std::ranges::any_of(patterns, [&](const std::string& pattern) {
     return pattern == principal_kind::anonymous || glob_matches(pattern, principal);
   });
 }
@@ -300,7 +297,7 @@ std::vector<principal_list> authorization_policy::parse_annotations(std::string_
 }
 
 bool authorization_policy::may_impersonate(std::string_view node, std::string_view principal) const {
-  return std::any_of(impersonate_.begin(), impersonate_.end(), [&](const rule& entry) {
+  return std::ranges::any_of(impersonate_, [&](const rule& entry) {
     return glob_matches(entry.subject, node) && entry.principals.contains(principal);
   });
 }
@@ -316,8 +313,8 @@ std::vector<std::string> authorization_policy::unused_subjects(
   std::vector<std::string> unused;
   for (const auto* rules : {&allow_, &overrides_})
     for (const auto& entry : *rules)
-      if (std::none_of(methods.begin(), methods.end(),
-                       [&](const std::string& method) { return subject_matches(entry.subject, method); }))
+      if (std::ranges::none_of(
+              methods, [&](const std::string& method) { return subject_matches(entry.subject, method); }))
         unused.push_back(entry.subject);
   return unused;
 }
@@ -326,8 +323,8 @@ std::vector<std::string> authorization_policy::unused_service_subjects(
     const std::vector<std::string>& services) const {
   std::vector<std::string> unused;
   for (const auto& entry : served_by_)
-    if (std::none_of(services.begin(), services.end(),
-                     [&](const std::string& service) { return matches_service(entry.subject, service); }))
+    if (std::ranges::none_of(
+            services, [&](const std::string& service) { return matches_service(entry.subject, service); }))
       unused.push_back(entry.subject);
   return unused;
 }

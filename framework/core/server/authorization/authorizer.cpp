@@ -113,11 +113,10 @@ result<void> authorizer::authorize_impersonation(const peer& sender, std::string
   if (sender.is_local || sender.authenticated_by != peer::authentication::certified ||
       policy_->may_impersonate(sender.principal, principal))
     return {};
-  const auto kind = kind_of(principal);
   return error{
       code::permission_denied,
       sender.principal + " may not call on behalf of " + std::string(principal) +
-          (kind == principal_kind::user
+          (kind_of(principal) == principal_kind::user
                ? "; if it is a node, list it in the 'impersonate' option of the nodes that it calls, as in "
                  "'node:front-*: user:*'"
                : "; if it is a gateway, list it in the 'impersonate' option of the nodes that it calls, as "

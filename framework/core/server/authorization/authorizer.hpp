@@ -42,9 +42,7 @@ class authorizer {
     std::uint64_t interface_id = 0;
     std::uint16_t ordinal = 0;
     std::string_view name;
-    // The method's `$Troupe.allow` annotations, which say who may call it. See
-    // `authorization_policy::policy_for`.
-    std::string_view annotations;
+    std::string_view annotations;  // `$Troupe.allow`; see `authorization_policy::policy_for`
     rpc::criticality criticality = rpc::criticality::normal;
     bool is_long_poll = false;
     bool is_streaming = false;
@@ -63,8 +61,7 @@ class authorizer {
 
   /// Creates an authorizer with no methods, so that every request is rejected.
   authorizer() = default;
-  /// Creates an authorizer that applies `policy` to the `methods` of `service`. REQUIRES: `policy` is not
-  /// null.
+  /// REQUIRES: `policy` is not null.
   authorizer(std::shared_ptr<const authorization_policy> policy, std::string_view service,
              const std::vector<method_declaration>& methods);
 

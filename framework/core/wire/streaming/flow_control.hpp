@@ -24,8 +24,7 @@ class stream_window {
   static constexpr std::uint32_t initial_size(std::size_t other_streams) {
     constexpr std::size_t shared_budget = 16u << 20;
     constexpr std::size_t min_size = 16u << 10;
-    // With few streams, each one gets the default window. Returning early avoids a division in this common
-    // case.
+    // Returning early avoids a division in the common case.
     if (other_streams < shared_budget / default_initial_size) return default_initial_size;
     return static_cast<std::uint32_t>(std::max(shared_budget / (other_streams + 1), min_size));
   }
@@ -51,8 +50,7 @@ class receive_window {
   /// `window` is the stream's initial window in bytes.
   explicit receive_window(std::uint32_t window = stream_window::default_initial_size) : window_(window) {}
 
-  /// Records that the reader consumed `bytes`, and returns the flow-control credit to grant to the sender
-  /// now. The result is 0 until at least half a window of credit has accumulated.
+  /// Records that the reader consumed `bytes`. Grants nothing until half a window has accumulated.
   std::size_t on_read(std::size_t bytes) {
     read_since_drained_ =
         static_cast<std::uint32_t>(std::min<std::size_t>(read_since_drained_ + bytes, max_window));

@@ -6,6 +6,7 @@
 // do not all arrive at once.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <unordered_map>
@@ -17,8 +18,7 @@
 
 namespace troupe::streaming {
 
-/// Schedules when to move open streams to other replicas. A stream is identified by its attempt ID. It has at
-/// most one scheduled move, and a new move replaces an earlier one.
+/// A stream has at most one scheduled move, and a new move replaces an earlier one.
 class rebalancer {
  public:
   struct move {
@@ -34,14 +34,30 @@ class rebalancer {
   /// With probability 1 / `replica_count`, schedules `stream` to move to the newly added `replica`.
   /// `replica_count` includes the new replica, so it is at least 1. Does nothing if the stream is about to
   /// leave a replaced connection, because that move must not be postponed or dropped.
-  void on_replica_added(attempt_id stream, identity replica, std::uint32_t replica_count, time_point now);
+  void on_replica_added(attempt_id stream, identity replica, std::uint32_t replica_count, time_point now) {
+    const auto earlier = moves_.find(stream.value);
+    const bool is_leaving_replaced_connection = earlier != moves_.end() && !earlier->second.target;
+    if (is_leaving_replaced_connection) return;
+    if (window_ <= duration{0} || random_.below(replica_count) != 0) return;
+    const auto delay = std::chrono::duration_cast<duration>(window_ * random_.uniform());
+    moves_.insert_or_assign(stream.value, move{stream, replica, now + delay});
+  }
   /// Schedules `stream` to move off its old connection, to any replica, at a random time within `window`.
-  void on_connection_replaced(attempt_id stream, duration window, time_point now);
+  void on_connection_replaced(attempt_id stream, duration window, time_point now) {
+    const auto delay = from_seconds(random_.uniform() * to_seconds(window));
+    moves_.insert_or_assign(stream.value, move{stream, std::nullopt, now + delay});
+  }
 
   bool has_moves() const { return !moves_.empty(); }
   /// Removes and returns the scheduled stream migrations that are due. A stream may have ended since its
   /// migration was scheduled.
-  std::vector<move> take_due(time_point now);
+  std::vector<move> take_due(time_point now) {
+    std::vector<move> due;
+    for (const auto& [attempt, scheduled] : moves_)
+      if (scheduled.due <= now) due.push_back(scheduled);
+    for (const auto& scheduled : due) moves_.erase(scheduled.stream.value);
+    return due;
+  }
 
  private:
   duration window_;

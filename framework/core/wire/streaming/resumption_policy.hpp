@@ -59,8 +59,7 @@ struct resume_decision {
   std::string_view explanation;   // added to the error message if the stream fails; may be empty
 };
 
-/// Decides whether and when an interrupted stream is resumed. The same object is used for all of the stream's
-/// attempts.
+/// The same object is used for all of a stream's attempts.
 class resumption_policy {
  public:
   /// Records that a replica has accepted the stream, and restarts the idle timeout.

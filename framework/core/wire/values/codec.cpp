@@ -77,7 +77,7 @@ std::string encode_message(write_function write) {
 
 void decode_message(std::string_view message, read_function read) {
   const auto words = aligned_copy(message);
-  // The traversal limit rejects aliased pointers. It leaves room for reading a part twice, to measure it,
+  // The traversal limit rejects aliased pointers. It allows for reading a part twice, to measure it,
   // and for some list elements that take no space.
   capnp::FlatArrayMessageReader reader(
       words, {.traversalLimitInWords = 8 * words.size() + 4096, .nestingLimit = nesting_limit});

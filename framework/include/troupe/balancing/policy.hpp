@@ -127,8 +127,7 @@ class replica_estimates {
   void update_load(replica_index i, forecast& expected) const;
   /// Returns the values from which the replica's score terms are computed.
   score_inputs inputs(replica_index i, const forecast& expected) const;
-  /// Computes the replica's score without using the cache. Returns -1, which beats every score, if the
-  /// replica is new or its ejection has just ended, so that it gets one trial call.
+  /// Computes `candidates::score` without using the cache.
   float computed_score(replica_index i, const forecast& expected) const;
 
  private:
@@ -182,9 +181,8 @@ class candidates : public replica_estimates {
 
   // --- Scores ---
 
-  /// Returns the score of replica `i`, which may come from a cache. Lower is better. Returns
-  /// -1, which beats every score, if the replica is new or its ejection has just ended, so that it gets one
-  /// trial call.
+  /// Returns the score of replica `i`, which may come from a cache. Lower is better. Returns -1, which beats
+  /// every score, if the replica `needs_trial`.
   float score(replica_index i) const;
   /// Picks uniformly among the candidates whose score is within `options::score_tolerance` of the lowest, and
   /// also reports the runner-up's score. O(size).

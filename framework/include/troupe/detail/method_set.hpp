@@ -20,11 +20,9 @@ struct method_set {
 
   static std::uint64_t key_of(method_id method) { return method.interface_id + method.ordinal; }
 
-  /// Builds a set from method keys, as returned by `key_of`. The keys may be unsorted and may contain
-  /// duplicates.
+  /// The keys may be unsorted and may contain duplicates.
   static method_set from_keys(std::vector<std::uint64_t> keys);
-  /// Returns true if the method identified by `key` (its interface id plus its ordinal) is known not to be in
-  /// the set. An empty set means that the methods are unknown. REQUIRES: `is_valid()`.
+  /// Returns true if the method with this key is known not to be in the set. REQUIRES: `is_valid()`.
   bool lacks(std::uint64_t key) const;
   bool is_valid() const;
 

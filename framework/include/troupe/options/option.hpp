@@ -2,9 +2,7 @@
 // `between(1, 64)`, which they pass to `program_options::add`.
 #pragma once
 
-#include <chrono>
 #include <cmath>
-#include <cstddef>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -179,17 +177,15 @@ void write_field(Field& field, const option_value& value) {
 template <class Field>
 constexpr option_bounds clamp_bounds(option_bounds bounds) {
   if constexpr (optional_field<Field>::value) {
-    return clamp_bounds<typename Field::value_type>(bounds);
+    bounds = clamp_bounds<typename Field::value_type>(bounds);
   } else if constexpr (kind_of<Field>() == option_kind::integer) {
     constexpr double max_exact = 9007199254740992;  // 2^53
     const auto type_min = static_cast<double>(std::numeric_limits<Field>::min());
     const auto type_max = static_cast<double>(std::numeric_limits<Field>::max());
     if (bounds.low < type_min) bounds.low = type_min < -max_exact ? -max_exact : type_min;
     if (bounds.high > type_max) bounds.high = type_max > max_exact ? max_exact : type_max;
-    return bounds;
-  } else {
-    return bounds;
   }
+  return bounds;
 }
 
 }  // namespace detail
@@ -198,11 +194,7 @@ constexpr option_bounds clamp_bounds(option_bounds bounds) {
 template <class Value>
 constexpr option standalone_option(std::string_view name, const option_bounds& bounds,
                                    std::string_view description) {
-  option spec;
-  spec.name = name;
-  spec.bounds = detail::clamp_bounds<Value>(bounds);
-  spec.description = description;
-  spec.kind = detail::kind_of<Value>();
+  option spec{name, detail::clamp_bounds<Value>(bounds), description, detail::kind_of<Value>()};
   spec.owner_tag = &detail::owner_tag_of<Value>;
   spec.read = [](const void* object) { return detail::read_field(*static_cast<const Value*>(object)); };
   spec.write = [](void* object, const option_value& value) {

@@ -67,7 +67,7 @@ class program_options {
   };
   const std::string& description() const { return description_; }
   const std::vector<entry>& entries() const { return entries_; }
-  /// Returns the option with the given name, or null if there is none.
+  /// Returns the option with the given name, or null.
   const entry* find(std::string_view raw_name) const;
   /// Returns `already_exists` if a name is declared twice or is taken by a node option.
   result<void> check() const;

@@ -236,8 +236,7 @@ class cluster {
     std::unique_ptr<node> running;
     bool is_set_up = false, is_frozen = false;
     std::promise<void> thaw_signal;
-    // The network faults on traffic to this node, keyed by the sender's index and a layer number. Overlapping
-    // faults use different layers, so that each can be removed separately.
+    // The faults on traffic to this node, by the sender's index and the layer; see `set_fault_layer`.
     std::map<std::pair<std::size_t, std::size_t>, network_fault> faults;
   };
   class operation;

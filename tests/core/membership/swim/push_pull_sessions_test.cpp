@@ -36,7 +36,7 @@ TEST_CASE("incoming syncs are limited to max_concurrent_syncs except in a two-no
   CHECK(sessions.admit(first, env.context()));
   CHECK_FALSE(sessions.admit(second, env.context()));
   CHECK(sessions.end(first));
-  CHECK(sessions.end(first));  // Ending a session twice must make room for only one new session.
+  CHECK(sessions.end(first));  // Ending a session twice must admit only one new session.
   auto third = served_session(env);
   auto fourth = served_session(env);
   CHECK(sessions.admit(third, env.context()));
@@ -124,7 +124,7 @@ TEST_CASE("a member that is dead here but alive on the peer in the same epoch ge
   CHECK_FALSE(notice->registration);
   CHECK(push_pull_sessions::death_notice_for(make_update(7), env.context())->incarnation == 4);
   CHECK_FALSE(push_pull_sessions::death_notice_for(make_update(3), env.context()));
-  // Node 2 has restarted with a later start timestamp (epoch 11), so it need not be told that its previous
+  // Node 2 has restarted with a later start timestamp (epoch 11), so it needs no notice that its previous
   // run (epoch 10) was declared dead.
   CHECK_FALSE(push_pull_sessions::death_notice_for(make_update(2, state::alive, 0, 11), env.context()));
   CHECK_FALSE(push_pull_sessions::death_notice_for(make_update(2, state::left), env.context()));

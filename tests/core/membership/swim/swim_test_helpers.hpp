@@ -79,7 +79,7 @@ inline std::vector<packet> sent_packets(const actions& out, packet_kind kind) {
   return packets;
 }
 
-/// Returns the update about node `subject` in `message`, or null if there is none.
+/// Returns the update about node `subject` in `message`, or null if it has none.
 inline const update* find_update(const packet& message, std::uint64_t subject) {
   for (const auto& member_update : message.updates)
     if (member_update.subject.node.value == subject) return &member_update;

@@ -9,8 +9,9 @@
 #include <doctest/doctest.h>
 #include <spdlog/sinks/ostream_sink.h>
 
-#include "node/admin/traffic_policy_loader.hpp"
-#include "node/config/options_file.hpp"
+#include <troupe/options/node_options.hpp>
+
+#include "node/admin/policy_manager.hpp"
 #include "support/contains.hpp"
 #include "support/scratch_directory.hpp"
 
@@ -176,7 +177,8 @@ TEST_CASE("deeply nested TOML is rejected, but dots in strings and comments do n
     check_rejected(header + key + "a = 1", 2, "more than 16 parts");
     check_rejected("a = '''\n#'''' # '\n[" + key + "a]", 3, "more than 16 parts");
     const scratch_directory directory;
-    const auto file = parse_options_file(directory.write("node.toml", key + "a = 1").string(), nullptr);
+    node_options unused;
+    const auto file = read_options_file(directory.write("node.toml", key + "a = 1").string(), unused);
     CHECK(contains(file.error().message, "more than 16 parts"));
   }
   check_rejected("a = " + std::string(17, '['), 1, "more than 16 levels");

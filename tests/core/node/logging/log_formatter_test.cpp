@@ -1,7 +1,5 @@
 // Tests for the text and JSON log formats, and for the buffer that keeps the lines recently logged during
 // calls.
-#include "node/logging/log_formatter.hpp"
-
 #include <string>
 
 #include <doctest/doctest.h>
@@ -9,6 +7,7 @@
 
 #include "base/rpc/log_context.hpp"
 #include "node/logging/call_log_buffer.hpp"
+#include "node/logging/stderr_sink.hpp"
 
 using namespace troupe;
 

@@ -11,8 +11,6 @@
 
 #include <troupe/random.hpp>
 
-#include "router/retry/backoff.hpp"
-
 namespace troupe::retry::policy_test {
 
 using enum rpc::attempt_outcome;

@@ -3,7 +3,6 @@
 
 #include <troupe/random.hpp>
 
-#include "router/retry/backoff.hpp"
 #include "router/retry/budget.hpp"
 #include "router/retry/options.hpp"
 #include "router/retry/retry_policy.hpp"

@@ -111,7 +111,7 @@ class collection_context {
 /// classes `virtual_actor` and `state` forward to the functions here, and document them.
 class activation_context {
  public:
-  /// Returns the activation whose actor is being constructed. Throws `std::logic_error` if there is none.
+  /// Returns the activation whose actor is being constructed. Throws `std::logic_error` outside an actor.
   static activation_context& current();
 
   virtual const actor_key& key() const = 0;
