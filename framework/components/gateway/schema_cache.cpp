@@ -13,7 +13,7 @@
 #include "base/did_you_mean.hpp"
 #include "base/strings.hpp"
 #include "membership/swim/precedence.hpp"
-#include "monitoring/readiness.hpp"
+#include "monitoring/health_endpoints.hpp"
 
 namespace troupe::gateway {
 
@@ -21,6 +21,8 @@ namespace {
 
 constexpr duration describe_timeout = 1s;
 constexpr duration describe_retry_delay = 250ms;
+/// Without an earlier schema to fall back on, calls wait until an attempt fails after this time.
+constexpr duration first_fetch_period = 3s;
 /// A node that is joining may not know all services yet. For this long after startup, a lookup that finds no
 /// replica is retried.
 constexpr duration startup_grace_period = 2s;
@@ -176,6 +178,7 @@ task<> schema_cache::refresh(std::string service, std::shared_ptr<pending_refres
 task<result<schema_cache::replicas_by_digest>> schema_cache::find_replicas(std::string service) {
   const auto report = co_await http::inspect_membership(node_);
   replicas_by_digest replicas;
+  std::set<std::uint64_t> serving;
   error absence{code::not_found, "unknown service '" + service + "'"};
   for (const auto& member : report.members)
     for (const auto& hosted : member.registration.services) {
@@ -186,19 +189,32 @@ task<result<schema_cache::replicas_by_digest>> schema_cache::find_replicas(std::
         auto& nodes = replicas[hosted.schema_digest];
         const bool is_healthy = member.state == member_state::alive && member.mode != member_mode::draining;
         nodes.insert(is_healthy ? nodes.begin() : nodes.end(), member.id.node);
+        if (member.mode != member_mode::draining) serving.insert(hosted.schema_digest);
       } else {
         absence = {code::unavailable, "no live node serves '" + service + "': node " + member.name + " is " +
                                           std::string(to_string(member.state))};
       }
     }
+  // A draining replica soon rejects all calls, even the one for its schema, so no call must wait for that.
+  if (!serving.empty())
+    std::erase_if(replicas, [&](const auto& announced) {
+      return !serving.contains(announced.first) && !has_fetched(service, announced.first);
+    });
   if (!replicas.empty()) co_return replicas;
   if (report.joined) co_return absence;
   co_return error{code::unavailable, "cannot look up the service '" + service +
                                          "', because this node has not joined its cluster yet"};
 }
 
+bool schema_cache::has_fetched(const std::string& service, std::uint64_t digest) const {
+  const auto known = versions_.find(service);
+  return known != versions_.end() && known->second.by_digest.contains(digest) &&
+         known->second.by_digest.at(digest)->schema;
+}
+
 task<> schema_cache::fetch(std::string service, std::uint64_t digest, std::shared_ptr<version> target) {
   constexpr std::size_t max_awaited_attempts = 3;
+  const auto awaited_until = runtime::now() + first_fetch_period;
   for (std::size_t attempt = 0;; ++attempt) {
     const auto replicas = co_await find_replicas(service);
     if (!replicas || !replicas->contains(digest)) break;
@@ -207,8 +223,7 @@ task<> schema_cache::fetch(std::string service, std::uint64_t digest, std::share
                                            nodes[attempt % nodes.size()]);
     if (target->schema || target->schema.error().code != code::unavailable) break;
     if (attempt + 1 < std::min(nodes.size(), max_awaited_attempts)) continue;
-    // Without an earlier schema to fall back on, calls also wait while the same replica is asked again.
-    if (versions_[service].merged || attempt + 1 >= max_awaited_attempts) target->was_tried.set();
+    if (versions_[service].merged || runtime::now() >= awaited_until) target->was_tried.set();
     co_await sleep(describe_retry_delay);
   }
   ++fetch_count_;
@@ -262,7 +277,7 @@ task<bool> schema_cache::is_exposed(std::string service) {
 task<std::vector<service_ptr>> schema_cache::find_all() {
   const auto report = co_await http::inspect_membership(node_);
   std::vector<task<service_result>> lookups;
-  for (const auto& name : live_service_names(report.members)) lookups.push_back(find_any(name));
+  for (const auto& name : monitoring::live_service_names(report.members)) lookups.push_back(find_any(name));
   const auto outcomes = co_await when_all(std::move(lookups));
   std::vector<service_ptr> schemas;
   for (const auto& outcome : outcomes)

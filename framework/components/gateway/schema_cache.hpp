@@ -83,6 +83,7 @@ class schema_cache {
   // These functions run on `tasks_`.
   task<> refresh(std::string service, std::shared_ptr<pending_refresh> pending);
   task<result<replicas_by_digest>> find_replicas(std::string service);
+  bool has_fetched(const std::string& service, std::uint64_t digest) const;
   /// Keeps trying for as long as a replica announces `digest`.
   task<> fetch(std::string service, std::uint64_t digest, std::shared_ptr<version> target);
   service_result merge_versions(const std::string& service, const replicas_by_digest& replicas);

@@ -1,14 +1,15 @@
 #include "monitoring/health_endpoints.hpp"
 
 #include <algorithm>
-#include <utility>
+#include <set>
 
 #include <troupe/combinators.hpp>
 #include <troupe/timer.hpp>
 
 #include "actors/clock.hpp"
+#include "base/admin_services.hpp"
+#include "membership/gossip_actor.hpp"
 #include "monitoring/metrics.hpp"
-#include "monitoring/readiness.hpp"
 
 namespace troupe::monitoring {
 
@@ -21,7 +22,63 @@ error event_loop_stuck() {
   return {code::unavailable, "this node's event loop is stuck; look for a handler that blocks it"};
 }
 
+/// Succeeds if `node` has joined its cluster, is in `ready` mode and has no service that is stuck,
+/// starting or not ready. A service that has lost its actor store does not count, because a store outage
+/// would then remove all nodes from a load balancer at once.
+result<void> node_readiness(const membership::gossip_actor::report& view, const managed_node& node) {
+  const auto& name = node.shared->name;
+  if (!view.joined || view.awaits_full_list)
+    return view.join_error ? *view.join_error
+                           : error{code::unavailable, "this node has not joined its cluster yet"};
+  for (const auto& member : view.members) {
+    if (member.name != name) continue;
+    if (member.mode != membership::mode::ready)
+      return error{code::unavailable, "node " + name + " is " + std::string(to_string(member.mode))};
+    for (const auto& service : member.registration.services) {
+      const auto health = node.health.get(service.name);
+      if (health.status.state != ready_state::ready && !health.has_lost_store)
+        return error{code::unavailable,
+                     "service " + service.name + " on node " + name + " is " + health.status.describe()};
+      if (service.stuck)
+        return error{code::unavailable, "service " + service.name +
+                                            " is stuck (it has work but makes no progress) on node " + name};
+    }
+  }
+  return {};
+}
+
+error no_live_replica(const std::string& service) {
+  return {code::not_found, "no live node serves '" + service + "'"};
+}
+
 }  // namespace
+
+std::vector<std::string> live_service_names(const std::vector<membership::member>& members) {
+  std::set<std::string> names;
+  for (const auto& member : members)
+    if (member.state == membership::state::alive)
+      for (const auto& entry : member.registration.services)
+        if (!is_admin_service(entry.name)) names.insert(entry.name);
+  return {names.begin(), names.end()};
+}
+
+result<void> service_readiness(const std::vector<membership::member>& members, const std::string& service) {
+  std::string reasons;
+  for (const auto& member : members) {
+    if (member.state != membership::state::alive) continue;
+    for (const auto& entry : member.registration.services) {
+      if (entry.name != service) continue;
+      const bool is_node_ready = member.mode == membership::mode::ready;
+      if (is_node_ready && !entry.stuck && entry.readiness == ready_state::ready) return {};
+      const std::string reason(entry.stuck     ? "stuck"
+                               : is_node_ready ? to_string(entry.readiness)
+                                               : to_string(member.mode));
+      if (reasons.find(reason) == std::string::npos) reasons += (reasons.empty() ? "" : " or ") + reason;
+    }
+  }
+  return error{code::unavailable,
+               "every live replica of " + service + " is " + reasons + "; see troupe members"};
+}
 
 bool health_endpoints::is_probe(std::string_view path) {
   return path == "/live" || path == "/ready" || path.starts_with("/live/") || path.starts_with("/ready/");
@@ -66,12 +123,17 @@ task<result<void>> health_endpoints::check(condition wanted, const std::string& 
     co_return error{code::unavailable, "node " + node_.shared->name + " is draining"};
   auto outcome = co_await with_timeout(stuck_timeout(), query_node(wanted, service)).result();
   if (!outcome) co_return event_loop_stuck();
-  co_return *std::move(outcome);
+  const result<void> health = *std::move(outcome);
+  if (service.empty() || !is_visible_ || (!health && health.error().code == code::not_found))
+    co_return health;
+  // This may wait for a slow replica, which must not look like a stuck event loop.
+  const bool is_visible = co_await is_visible_(service);
+  if (!is_visible) co_return no_live_replica(service);
+  co_return health;
 }
 
 task<result<void>> health_endpoints::query_node(condition wanted, const std::string& service) {
-  // The first loop answers the queries below even if another loop is stuck. In that case, `check` times out
-  // here.
+  // The first loop responds to the queries below even if another loop is stuck. `check` then times out here.
   while (time_until_stuck() < duration::zero()) co_await sleep(stuck_poll_interval);
   if (const auto& config = node_.options.gateway;
       service.empty() && !config.listen.empty() && config.jwt.is_enabled() && !node_.has_jwt_keys)
@@ -79,9 +141,8 @@ task<result<void>> health_endpoints::query_node(condition wanted, const std::str
                     "the gateway has not loaded the keys that verify JWTs (gateway.jwt.jwks)"};
   const auto view = co_await http::inspect_membership(node_);
   if (service.empty()) co_return node_readiness(view, node_);
-  bool is_live = std::ranges::binary_search(live_service_names(view.members), service);
-  if (is_live && is_visible_) is_live = co_await is_visible_(service);
-  if (!is_live) co_return error{code::not_found, "no live node serves '" + service + "'"};
+  if (!std::ranges::binary_search(live_service_names(view.members), service))
+    co_return no_live_replica(service);
   co_return wanted == condition::live ? result<void>() : service_readiness(view.members, service);
 }
 

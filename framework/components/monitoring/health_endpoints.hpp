@@ -17,6 +17,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <troupe/options/gateway.hpp>
 #include <troupe/synchronization.hpp>
@@ -24,9 +25,19 @@
 
 #include "http/port/client_request.hpp"
 #include "http/port/port_state.hpp"
+#include "membership/swim/member.hpp"
 #include "node/admin/managed_node.hpp"
 
 namespace troupe::monitoring {
+
+/// Returns the sorted, distinct names of the services on live members. The admin service, which every node
+/// has, is excluded.
+std::vector<std::string> live_service_names(const std::vector<membership::member>& members);
+
+/// Succeeds if `service` has at least one replica on a live member in `ready` mode, not counting replicas
+/// that are starting, not ready, or stuck (that have work but make no progress).
+/// REQUIRES: `live_service_names` has the service.
+result<void> service_readiness(const std::vector<membership::member>& members, const std::string& service);
 
 /// Must be used on one `http::executor`.
 class health_endpoints {

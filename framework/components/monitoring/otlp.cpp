@@ -22,7 +22,8 @@ std::string double_json(double number) {
   return {digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr};
 }
 
-std::string attribute_json(std::string_view key, const span::value& value) {
+std::string attribute_json(const std::pair<std::string, span::value>& attribute) {
+  const auto& [key, value] = attribute;
   json_object typed;
   if (const auto* const text = std::get_if<std::string>(&value)) typed.add("stringValue", *text);
   // Protobuf's JSON mapping encodes 64-bit integers as strings.
@@ -43,16 +44,13 @@ std::string span_json(const span& source) {
   json.add_json("kind", std::to_string(static_cast<int>(source.span_kind)));
   json.add("startTimeUnixNano", std::to_string(source.start_micros * 1000));
   json.add("endTimeUnixNano", std::to_string(source.end_micros * 1000));
-  std::vector<std::string> attributes;
-  for (const auto& [key, value] : source.attributes) attributes.push_back(attribute_json(key, value));
-  json.add_json("attributes", json_array(attributes));
+  json.add_json("attributes", json_array(source.attributes, attribute_json));
   if (source.dropped_attributes > 0)
     json.add_json("droppedAttributesCount", std::to_string(source.dropped_attributes));
   if (source.failed) {
     constexpr std::string_view status_error = "2";
-    json_object status;
     json.add_json("status",
-                  status.add_json("code", status_error).add("message", source.error_message).text());
+                  json_object().add_json("code", status_error).add("message", source.error_message).text());
   }
   return json.text();
 }
@@ -60,14 +58,10 @@ std::string span_json(const span& source) {
 }  // namespace
 
 std::string encode_otlp(const std::vector<span>& spans, const span_origin& origin) {
-  std::vector<std::string> attributes;
-  for (const auto& [key, value] : origin) attributes.push_back(attribute_json(key, value));
-  std::vector<std::string> encoded;
-  for (const auto& source : spans) encoded.push_back(span_json(source));
-  json_object scope_spans;
-  scope_spans.add_json("scope", R"({"name":"troupe"})").add_json("spans", json_array(encoded));
-  json_object resource_spans;
-  resource_spans.add_json("resource", json_object().add_json("attributes", json_array(attributes)).text());
+  json_object resource, scope_spans, resource_spans;
+  resource.add_json("attributes", json_array(origin, attribute_json));
+  scope_spans.add_json("scope", R"({"name":"troupe"})").add_json("spans", json_array(spans, span_json));
+  resource_spans.add_json("resource", resource.text());
   resource_spans.add_json("scopeSpans", json_array({scope_spans.text()}));
   return json_object().add_json("resourceSpans", json_array({resource_spans.text()})).text();
 }

@@ -22,8 +22,7 @@ namespace {
 
 using telemetry::span;
 
-// The maximum number of outgoing calls in one batch of spans. The same limit applies separately to incoming
-// requests and to custom spans.
+// The limit on the calls in one batch, and separately on its requests and on its custom spans.
 constexpr std::size_t max_batch_size = runtime::batch_signal::batch_size;
 
 /// Converts time points of the node's clock to microseconds since the Unix epoch.
@@ -37,14 +36,10 @@ class wall_clock_converter {
 };
 
 span make_span(const std::string& service, const std::string& method, code status) {
-  span new_span;
-  new_span.name = service + "/" + method;
-  new_span.attributes = {{"rpc.system", "troupe"}, {"rpc.service", service}, {"rpc.method", method}};
-  if (status != code::ok) {
-    new_span.failed = true;
-    new_span.error_message = to_string(status);
-  }
-  return new_span;
+  return {.name = service + "/" + method,
+          .attributes = {{"rpc.system", "troupe"}, {"rpc.service", service}, {"rpc.method", method}},
+          .failed = status != code::ok,
+          .error_message = status != code::ok ? to_string(status) : ""};
 }
 
 std::int64_t to_int64(std::uint64_t value) { return static_cast<std::int64_t>(value); }

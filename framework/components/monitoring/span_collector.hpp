@@ -9,7 +9,6 @@
 #include <functional>
 
 #include "monitoring/otlp.hpp"
-#include "monitoring/span.hpp"
 #include "node/admin/managed_node.hpp"
 
 namespace troupe {

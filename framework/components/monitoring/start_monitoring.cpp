@@ -32,11 +32,10 @@ gateway::options limits_only(gateway::options config) {
 }
 
 /// The port `metrics_listen`, which serves health checks and metrics without authentication. Must be used on
-/// its event loop, which is none of the node's loops, so that it can report that one of them is stuck.
+/// its event loop, which is separate from the node's loops, so that it can report that one of them is stuck.
 class monitoring_port {
  public:
-  // The run queue has no pool, so metrics are formatted on this loop. A stuck service may be blocking the
-  // pool.
+  // The run queue has no pool, which a stuck service may be blocking, so metrics are formatted on this loop.
   monitoring_port(net::event_loop& loop, managed_node& node, const gateway::options& config,
                   net::owned_fd socket)
       : port_("monitoring", node, limits_only(config), http::connection_limit(config, 1)),

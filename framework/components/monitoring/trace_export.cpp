@@ -1,7 +1,6 @@
 #include "monitoring/trace_export.hpp"
 
 #include <algorithm>
-#include <memory>
 #include <stdexcept>
 #include <utility>
 

@@ -17,7 +17,6 @@
 #include "base/key_value_list.hpp"
 #include "http/client.hpp"
 #include "monitoring/otlp.hpp"
-#include "monitoring/span.hpp"
 
 namespace troupe::telemetry {
 
@@ -67,7 +66,6 @@ class trace_export {
   outcome post(std::string body) const;
   /// Advances the read position to the end of `batch`, and sets the delay before the next read.
   void move_past(const span_batch& batch);
-  /// Logs the spans that were dropped since the last report, if there are any.
   void report_dropped_spans();
   /// Moves on to the next batch if `attempt` is final, and otherwise increases the retry delay. Logs a
   /// warning when exports start or stop failing, or fail with another HTTP status.

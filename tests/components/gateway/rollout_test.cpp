@@ -1,4 +1,5 @@
 // Tests a gateway in front of replicas whose schemas and access rules differ.
+#include <algorithm>
 #include <deque>
 
 #include <doctest/doctest.h>
@@ -134,6 +135,19 @@ TEST_CASE_FIXTURE(rollout,
   CHECK(call(0).status == 200);
 }
 
+TEST_CASE_FIXTURE(rollout, "the first call does not need the schema of a version that is draining") {
+  auto& old_node = *replicas.emplace_back("old", release{}, gateway).host;
+  replicas.emplace_back("new", release{.field_count = 2}, gateway);
+  settle();
+  const int reads = replicas.front().schema_reads;
+  REQUIRE(eventually([&] {
+    node_access(old_node).managed().gossip().set_mode(member_mode::draining);
+    return std::ranges::count(gateway.members(), member_mode::draining, &member_info::mode) == 1;
+  }));
+  CHECK(call(1).status == 200);
+  CHECK(replicas.front().schema_reads == reads);
+}
+
 TEST_CASE("a replica that has not joined rejects the calls of others, whose rules it cannot know") {
   auto options = lab::options_of("alone");
   options.join = {"127.0.0.1:1"};
@@ -146,6 +160,19 @@ TEST_CASE("a replica that has not joined rejects the calls of others, whose rule
     REQUIRE_FALSE(reply);
     return contains(reply.error().explain(), "has not joined");
   }));
+}
+
+TEST_CASE("a gateway in the observer role is not ready until its seed has joined") {
+  node seed(lab::options_of("seed", {"127.0.0.1:1"}));
+  auto options = rollout::gateway_options();
+  options.role = node_role::observer;
+  options.join = {lab::address_of(seed)};
+  const node observer(options);
+  const auto readiness = [&] { return raw_http::get(*observer.gateway_address(), "/ready").status; };
+  REQUIRE(eventually([&] { return observer.joined(); }));
+  CHECK(readiness() == 503);
+  node_access(seed).managed().gossip().join({lab::address_of(seed)});
+  CHECK(eventually([&] { return readiness() == 200; }));
 }
 
 }  // namespace rollout_test

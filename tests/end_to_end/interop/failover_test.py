@@ -1,5 +1,6 @@
 """Kills, freezes and drains processes while grpcio keeps them under load."""
 
+import http.client
 import signal
 import threading
 import time
@@ -105,7 +106,14 @@ class Failover(unittest.TestCase):
         harness.wait_until(lambda: cluster.is_ok(f"http://{gateway.address}/ready"), "the gateway has joined")
         replica.process.send_signal(signal.SIGSTOP)
         call = connect(gateway.address).Echo.future(rpc.EchoRequest(text="first"), **CALL)
-        time.sleep(1.5)
+        # Unlike grpcio, this client leaves it to the gateway to enforce the timeout.
+        for path, credentials in [("/interop.Probe/echo", [AUTHORIZATION]), ("/interop.Probe/echo", []),
+                                  ("/openapi.json", [AUTHORIZATION]), ("/ready/interop.Probe", [])]:
+            client = http.client.HTTPConnection(gateway.address, timeout=harness.TIMEOUT)
+            self.addCleanup(client.close)
+            client.request("GET", path, headers={"Connect-Timeout-Ms": "50", **dict(credentials)})
+            self.assertEqual(client.getresponse().status, 504, path)
+        time.sleep(1.2)
         replica.process.send_signal(signal.SIGCONT)
         self.assertEqual(call.result().text, "first")
 

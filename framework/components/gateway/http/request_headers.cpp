@@ -38,23 +38,6 @@ std::optional<duration> parse_timeout_value(std::string_view digits, std::size_t
   return unit * std::min(static_cast<duration::rep>(*count), max_client_timeout / unit);
 }
 
-result<std::optional<duration>> parse_timeout(const http::header_list& headers) {
-  if (const auto text = headers.get("grpc-timeout"); !text.empty()) {
-    constexpr std::array<duration, 6> units = {1h, 1min, 1s, 1ms, 1us, 1ns};
-    if (const auto unit = std::string_view("HMSmun").find(text.back()); unit != std::string_view::npos)
-      if (const auto timeout = parse_timeout_value(text.substr(0, text.size() - 1), 8, units[unit]))
-        return timeout;
-    return error{code::invalid_argument, "invalid grpc-timeout '" + std::string(text) +
-                                             "'; it must be at most 8 digits and a unit, such as 250m"};
-  }
-  const auto text = headers.get("connect-timeout-ms");
-  if (text.empty()) return std::optional<duration>();
-  if (const auto timeout = parse_timeout_value(text, 10, 1ms); timeout > duration::zero()) return timeout;
-  return error{code::invalid_argument,
-               "invalid Connect-Timeout-Ms '" + std::string(text) +
-                   "'; it must be a positive whole number of milliseconds with at most 10 digits"};
-}
-
 bool is_reserved(std::string_view key) {
   return std::ranges::any_of(reserved_headers, [key](auto pattern) { return glob_matches(pattern, key); });
 }
@@ -132,6 +115,23 @@ std::string_view remove_path_prefix(std::string_view path, std::string_view pref
 std::string media_type_of(const http::header_list& headers) {
   const auto content_type = headers.get("content-type");
   return strings::to_lower(strings::trim(content_type.substr(0, content_type.find(';'))));
+}
+
+result<std::optional<duration>> parse_timeout(const http::header_list& headers) {
+  if (const auto text = headers.get("grpc-timeout"); !text.empty()) {
+    constexpr std::array<duration, 6> units = {1h, 1min, 1s, 1ms, 1us, 1ns};
+    if (const auto unit = std::string_view("HMSmun").find(text.back()); unit != std::string_view::npos)
+      if (const auto timeout = parse_timeout_value(text.substr(0, text.size() - 1), 8, units[unit]))
+        return timeout;
+    return error{code::invalid_argument, "invalid grpc-timeout '" + std::string(text) +
+                                             "'; it must be at most 8 digits and a unit, such as 250m"};
+  }
+  const auto text = headers.get("connect-timeout-ms");
+  if (text.empty()) return std::optional<duration>();
+  if (const auto timeout = parse_timeout_value(text, 10, 1ms); timeout > duration::zero()) return timeout;
+  return error{code::invalid_argument,
+               "invalid Connect-Timeout-Ms '" + std::string(text) +
+                   "'; it must be a positive whole number of milliseconds with at most 10 digits"};
 }
 
 result<call_options> parse_call_options(const http::header_list& headers, const options& config,

@@ -32,6 +32,9 @@ std::string_view remove_path_prefix(std::string_view path, std::string_view pref
 /// Returns the type and subtype of the Content-Type header, in lowercase.
 std::string media_type_of(const http::header_list& headers);
 
+/// Returns `call_options::timeout`, or `invalid_argument` if its header is malformed.
+result<std::optional<duration>> parse_timeout(const http::header_list& headers);
+
 /// What a client can set for a call with headers.
 struct call_options {
   std::optional<duration> timeout;  // grpc-timeout or Connect-Timeout-Ms; at most a year

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -56,6 +57,25 @@ void require_grpc(const http::client_request& request, std::string_view path) {
         415, {code::unimplemented, "the outbound port accepts only gRPC; send other requests to a gateway"});
 }
 
+/// Awaits `operation`, which may wait for a schema, until the client's timeout expires. It then yields an
+/// error if `T` is a `result`, and throws if `T` is void. The fetch continues for later requests.
+template <class T>
+task<T> within_client_timeout(const http::client_request& request, task<T> operation) {
+  // Local lookups get time to finish, so that a tiny timeout does not reveal which services are hidden.
+  constexpr duration min_wait = 10ms;
+  const auto timeout = parse_timeout(request.head().headers);
+  if (!timeout || !*timeout) co_return co_await std::move(operation);
+  const auto limit = std::max<duration>(request.arrived_at() + **timeout - runtime::now(), min_wait);
+  auto outcome = co_await with_timeout(limit, std::move(operation)).result();
+  if constexpr (std::is_void_v<T>) {
+    if (!outcome) throw request_failure(error{code::deadline_exceeded, "the call timed out"});
+  } else {
+    if (outcome) co_return *std::move(outcome);
+    co_return error{code::deadline_exceeded,
+                    "the timeout expired while the gateway looked up the service; the call was not executed"};
+  }
+}
+
 task<> send_redirect(http::client_request& request, std::string location) {
   http::header_list headers;
   headers.add("location", std::move(location));
@@ -96,9 +116,10 @@ task<> call_routes::route(http::client_request& request, call_protocol& protocol
     request.allow_origin(origin, uses_cookies());
   check_host(request);
   if (is_preflight) return send_preflight(request);
-  if (monitoring::health_endpoints::is_probe(path)) return health_.serve_probe(request, path);
+  if (monitoring::health_endpoints::is_probe(path))
+    return within_client_timeout(request, health_.serve_probe(request, path));
   if (path.starts_with(monitoring::grpc_health_prefix))
-    return serve_health_service(request, protocol, path, health_);
+    return within_client_timeout(request, serve_health_service(request, protocol, path, health_));
   if (dashboard_ == nullptr) return serve_protected(request, protocol, path);
   // The dashboard's URLs are relative, so its address must end with a slash.
   if (path == config_.path_prefix) return send_redirect(request, config_.path_prefix + "/");
@@ -236,8 +257,13 @@ task<> call_routes::serve_unauthenticated(http::client_request& request, call_pr
   const auto target = parse_method_path(path);
   if (!target) co_return protocol.fail(denial);
   const http_caller caller{std::string(principal_kind::anonymous)};
-  auto service = value_or_fail(co_await schemas_.find_anonymous(
-      std::string(target->service), error_filter(config_, caller.principal, port_.log_call_error)));
+  const std::string service_name(target->service);
+  auto service = schemas_.find_fresh(service_name);
+  if (!service) {
+    const error_filter errors(config_, caller.principal, port_.log_call_error);
+    auto found = co_await within_client_timeout(request, schemas_.find_anonymous(service_name, errors));
+    service = value_or_fail(std::move(found));
+  }
   const auto* const method =
       service ? find_exposed(*service, target->method, protocol.protobuf_encoding().has_value()) : nullptr;
   if (method != nullptr) label(request, path, service->service(), method->info.name);
@@ -259,8 +285,8 @@ task<> call_routes::serve_authenticated(http::client_request& request, call_prot
     return path == "/metrics" ? health_.serve_metrics(request)
                               : admin_.serve(request, protocol, path, caller.principal);
   }
-  if (path == "/openapi.json") return serve_openapi(request);
-  if (is_server_reflection(path)) return serve_reflection(request, protocol);
+  if (path == "/openapi.json") return within_client_timeout(request, serve_openapi(request));
+  if (is_server_reflection(path)) return within_client_timeout(request, serve_reflection(request, protocol));
   return serve_call(request, protocol, path, caller, nullptr);
 }
 
@@ -315,7 +341,7 @@ task<> call_routes::serve_call(http::client_request& request, call_protocol& pro
   const std::string service_name(target->service);
   if (!service) service = schemas_.find_fresh(service_name);
   if (!service) {
-    auto found = co_await schemas_.find(service_name, errors);
+    auto found = co_await within_client_timeout(request, schemas_.find(service_name, errors));
     if (!found && found.error().code == code::not_found)
       throw request_failure(error{unknown_method_code(is_protobuf), found.error().message});
     if (!found && schemas_.lacks_schema_of(service_name))
@@ -340,7 +366,7 @@ const reflection::method_view& call_routes::find_method(const exposed_service& s
   // The authenticator has seen the path of the other method.
   if (method != nullptr)
     throw request_failure(error{code::unimplemented,
-                                "the gateway's authenticator cannot tell " + std::string(name) +
+                                "the gateway's authenticator cannot distinguish " + std::string(name) +
                                     " from a method of " + service.service() +
                                     " whose name differs only in case or underscores; rename one of them"});
   if (service.find(schema_name) == nullptr) schemas_.log_hidden(service.full_schema().find(schema_name));

@@ -34,7 +34,7 @@ class call_routes {
   /// Sets the labels under which the request, and later ones for `path`, are counted.
   void label(http::client_request& request, std::string_view path, std::string_view service,
              std::string_view method);
-  /// Returns the name of the gateway's own endpoint at `path`, or an empty string if there is none.
+  /// Returns the name of the gateway's own endpoint at `path`, or else an empty string.
   std::string_view endpoint_at(std::string_view path) const;
   /// Throws if the Host header is not allowed. This prevents DNS rebinding attacks.
   void check_host(const http::client_request& request) const;
