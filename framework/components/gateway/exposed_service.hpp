@@ -5,17 +5,19 @@
 // gateway gets its schemas in this form, so none of them can call, list or suggest a hidden method.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include <troupe/ids.hpp>
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/result.hpp>
 
+#include "base/glob.hpp"
 #include "gateway/protobuf/service_mapping.hpp"
 
 namespace troupe::gateway {
@@ -27,17 +29,37 @@ class exposed_service {
  public:
   /// `patterns` is the option `gateway.expose`. With `exposes_all`, neither they nor the annotations
   /// apply. REQUIRES: `schema` is not null.
-  exposed_service(interface_ptr schema, const std::vector<std::string>& patterns, bool exposes_all = false);
+  exposed_service(interface_ptr schema, const std::vector<std::string>& patterns, bool exposes_all = false)
+      : schema_(std::move(schema)) {
+    for (const auto& method : schema_->methods()) {
+      const auto name = service() + "." + method.info.name;
+      const auto matches = [&name](const std::string& pattern) { return glob_matches(pattern, name); };
+      if (exposes_all || method.expose.value_or(std::ranges::any_of(patterns, matches)))
+        methods_.push_back(method);
+    }
+  }
 
   const std::string& service() const { return schema_->service(); }
   /// Returns the exposed methods. If there are none, the whole service is hidden.
   const std::vector<reflection::method_view>& methods() const { return methods_; }
   /// Looks up an exposed method. Returns null if the method is hidden or does not exist.
-  const reflection::method_view* find(std::string_view name) const;
-  const reflection::method_view* find_by_grpc_name(std::string_view name) const;
+  const reflection::method_view* find(std::string_view name) const {
+    for (const auto& method : methods_)
+      if (method.info.name == name) return &method;
+    return nullptr;
+  }
+  const reflection::method_view* find_by_grpc_name(std::string_view name) const {
+    for (const auto& method : methods_)
+      if (protobuf::has_grpc_name(method, name)) return &method;
+    return nullptr;
+  }
   /// Returns the Protocol Buffers view of the exposed methods, which is built on first use. Returns an error
   /// if the service's name cannot be mapped.
-  const result<std::shared_ptr<const protobuf::service_mapping>>& protobuf_mapping() const;
+  const result<std::shared_ptr<const protobuf::service_mapping>>& protobuf_mapping() const {
+    std::call_once(mapping_once_,
+                   [this] { mapping_ = protobuf::service_mapping::create(service(), methods_); });
+    return *mapping_;
+  }
   /// Returns the schema including the hidden methods. Use it only for the log, and never in a response.
   const reflection::interface_view& full_schema() const { return *schema_; }
 

@@ -7,14 +7,12 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <vector>
 
 #include <poll.h>
 #include <sys/uio.h>
 
 #include "base/os/thread.hpp"
 #include "net/clock.hpp"
-#include "net/socket.hpp"
 #include "net/tcp_transport_socket.hpp"
 
 namespace troupe::http {

@@ -48,8 +48,7 @@ void server::drain_connection(connection_id id) {
 }
 
 bool server::has_unsent_output() const {
-  return std::any_of(open_.begin(), open_.end(),
-                     [](const auto& entry) { return entry.second->has_unsent_output(); });
+  return std::ranges::any_of(open_, [](const auto& entry) { return entry.second->has_unsent_output(); });
 }
 
 void server::run_soon(connection& conn) {

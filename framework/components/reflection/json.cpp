@@ -20,7 +20,7 @@
 #include "reflection/json_document.hpp"
 #include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
-#include "reflection/standard_forms.hpp"
+#include "reflection/value_targets.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/text.hpp"
 
@@ -84,52 +84,6 @@ std::string type_mismatch(const value_path& path, json_value value, const std::s
 std::string nested_too_deeply(const value_path& path) {
   return path.text() + " is nested deeper than " + std::to_string(max_message_depth) + " levels";
 }
-
-// --- Targets: adapters that give fields, list elements and stream items one interface -------------------
-
-struct field_target {
-  capnp::DynamicStruct::Builder builder;
-  capnp::StructSchema::Field field;
-
-  capnp::Type type() const { return field.getType(); }
-  void set(const capnp::DynamicValue::Reader& value) { builder.set(field, value); }
-  capnp::DynamicStruct::Builder init_struct() { return builder.init(field).as<capnp::DynamicStruct>(); }
-  capnp::DynamicList::Builder init_list(capnp::uint size) {
-    return builder.init(field, size).as<capnp::DynamicList>();
-  }
-};
-
-struct element_target {
-  capnp::DynamicList::Builder builder;
-  capnp::uint index;
-
-  capnp::Type type() const { return builder.getSchema().getElementType(); }
-  void set(const capnp::DynamicValue::Reader& value) { builder.set(index, value); }
-  capnp::DynamicStruct::Builder init_struct() { return builder[index].as<capnp::DynamicStruct>(); }
-  capnp::DynamicList::Builder init_list(capnp::uint size) {
-    return builder.init(index, size).as<capnp::DynamicList>();
-  }
-};
-
-/// A stream item, which is stored in an untyped pointer.
-struct pointer_target {
-  capnp::AnyPointer::Builder builder;
-  capnp::Type item_type;
-
-  capnp::Type type() const { return item_type; }
-  void set(const capnp::DynamicValue::Reader& value) {
-    if (item_type.isText())
-      builder.setAs<capnp::Text>(value.as<capnp::Text>());
-    else
-      builder.setAs<capnp::Data>(value.as<capnp::Data>());
-  }
-  capnp::DynamicStruct::Builder init_struct() {
-    return builder.initAs<capnp::DynamicStruct>(item_type.asStruct());
-  }
-  capnp::DynamicList::Builder init_list(capnp::uint size) {
-    return builder.initAs<capnp::DynamicList>(item_type.asList(), size);
-  }
-};
 
 // --- Numbers -------------------------------------------------------------------------------------------
 
@@ -326,7 +280,7 @@ std::string fill_list(const value_path& path, json_value value, auto target, fil
   if (const auto type = target.type().asList().getElementType(); type.isStruct())
     if (auto failure = context.reserve_structs(path, type.asStruct(), value.size()); !failure.empty())
       return failure;
-  const auto list = target.init_list(value.size());
+  const auto list = target.init(value.size()).template as<capnp::DynamicList>();
   auto element = value.first_child();
   for (capnp::uint i = 0; i < value.size(); ++i, element = element.next_sibling())
     if (auto failure = fill_value(path.of_element(i), element, element_target{list, i}, context);

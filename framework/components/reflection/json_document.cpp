@@ -4,7 +4,6 @@
 #include <bit>
 #include <limits>
 #include <nlohmann/json.hpp>
-#include <utility>
 #include <vector>
 
 namespace troupe::reflection {

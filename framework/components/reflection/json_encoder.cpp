@@ -23,7 +23,6 @@
 #include "base/json_writer.hpp"
 #include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
-#include "reflection/standard_forms.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/text.hpp"
@@ -299,7 +298,7 @@ class json_encoder {
   void break_lines(std::size_t first, position pos) {
     const auto new_line = "\n" + std::string(pos.indent + 2, ' ');
     const std::string_view opening = pos.follows_name ? std::string_view(new_line) : " ";
-    // Shift the JSON members within `text_` to make room for the line breaks, starting with the last member.
+    // Shift the JSON members within `text_` to make space for the line breaks, starting with the last member.
     // A line break replaces the space after each comma.
     auto source_end = text_.size();
     auto target_end =
@@ -355,10 +354,7 @@ result<std::string> to_json_line(capnp::AnyPointer::Reader item, capnp::Type typ
                                  std::optional<std::size_t> max_bytes) {
   if (is_opaque(type)) return std::string("null");
   return catch_encoding_errors([&] {
-    const auto value = type.isStruct() ? value_reader(item.getAs<capnp::DynamicStruct>(type.asStruct()))
-                       : type.isList() ? value_reader(item.getAs<capnp::DynamicList>(type.asList()))
-                       : type.isText() ? value_reader(item.getAs<capnp::Text>())
-                                       : value_reader(item.getAs<capnp::Data>());
+    const auto value = read_pointer(item, type);
     return json_encoder(json_encoder::layout::single_line, item.targetSize(), max_bytes).encode(value, type);
   });
 }

@@ -1,13 +1,10 @@
 #include "reflection/json_mapping.hpp"
 
 #include <algorithm>
-#include <cstdint>
 #include <utility>
 
 #include <kj/encoding.h>
 
-#include "reflection/standard_forms.hpp"
-#include "wire/annotations.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::reflection {
@@ -22,6 +19,14 @@ std::string_view json_name_of_member(auto member) {
     if (const auto name = wire::text_annotation(member.getAnnotations(), json_name_annotation_id))
       return *name;
   return wire::view_of(member.getName());
+}
+
+map_key to_map_key(const capnp::DynamicValue::Reader& key) {
+  if (key.getType() == capnp::DynamicValue::TEXT) return wire::view_of(key.as<capnp::Text>());
+  const auto value = unwrap(key);
+  if (value.getType() == capnp::DynamicValue::BOOL) return value.as<bool>();
+  if (value.getType() == capnp::DynamicValue::INT) return value.as<std::int64_t>();
+  return value.as<std::uint64_t>();
 }
 
 }  // namespace
@@ -52,6 +57,13 @@ capnp::Type innermost_type(capnp::Type type) {
 bool is_opaque(capnp::Type type) {
   const auto innermost = innermost_type(type);
   return innermost.isAnyPointer() || innermost.isInterface();
+}
+
+capnp::DynamicValue::Reader read_pointer(capnp::AnyPointer::Reader pointer, capnp::Type type) {
+  if (type.isStruct()) return pointer.getAs<capnp::DynamicStruct>(type.asStruct());
+  if (type.isList()) return pointer.getAs<capnp::DynamicList>(type.asList());
+  if (type.isText()) return pointer.getAs<capnp::Text>();
+  return pointer.getAs<capnp::Data>();
 }
 
 bool is_union_member(capnp::schema::Field::Reader field) {
@@ -86,6 +98,40 @@ std::optional<kj::Array<kj::byte>> decode_base64(std::string_view text) {
   auto bytes = kj::decodeBase64(kj::arrayPtr(text.data(), text.size()));
   if (bytes.hadErrors) return std::nullopt;
   return kj::Array<kj::byte>(std::move(bytes));
+}
+
+bool may_be_absent(capnp::StructSchema::Field field) {
+  const auto proto = field.getProto();
+  if (!wire::is_optional(field) || !proto.isSlot() || has_explicit_default(proto)) return false;
+  const auto type = field.getType();
+  return type.isText() || type.isData() || type.isList() || type.isStruct();
+}
+
+bool is_plain_wrapper(capnp::StructSchema::Field field) {
+  return wire::wrapped_value(field.getType()) && !may_be_absent(field);
+}
+
+std::optional<wire::map_fields> typed_map_of(capnp::Type type) {
+  const auto map = wire::map_of(type);
+  return map && !is_opaque(map->value.getType()) ? map : std::nullopt;
+}
+
+capnp::DynamicValue::Reader unwrap(const capnp::DynamicValue::Reader& wrapper) {
+  const auto reader = wrapper.as<capnp::DynamicStruct>();
+  return reader.get(reader.getSchema().getFields()[0]);
+}
+
+std::string key_text(const map_key& key) {
+  if (const auto* text = std::get_if<std::string_view>(&key)) return std::string(*text);
+  if (const auto* flag = std::get_if<bool>(&key)) return *flag ? "true" : "false";
+  if (const auto* number = std::get_if<std::int64_t>(&key)) return std::to_string(*number);
+  return std::to_string(std::get<std::uint64_t>(key));
+}
+
+map_index::map_index(capnp::DynamicStruct::Reader map)
+    : fields(wire::map_of(map.getSchema()).value()),
+      entries(map.get(fields.entries).as<capnp::DynamicList>()) {
+  for (capnp::uint i = 0; i < entries.size(); ++i) positions[to_map_key(entry(i).get(fields.key))] = i;
 }
 
 }  // namespace troupe::reflection

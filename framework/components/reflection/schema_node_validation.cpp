@@ -108,8 +108,7 @@ void check_annotations(node_reader node, wire::annotation_list annotations) {
 }
 
 /// Checks the fields of a struct, the enumerants of an enum, or the methods of an interface.
-template <class Members>
-void check_members(node_reader node, Members members) {
+void check_members(node_reader node, auto members) {
   require_at_most(node, members.size(), max_members, "members");
   for (const auto member : members) {
     check_identifier(node, wire::view_of(member.getName()));
@@ -118,8 +117,7 @@ void check_members(node_reader node, Members members) {
 }
 
 /// Checks the names that the fields of a struct or the enumerants of an enum have in JSON.
-template <class Members>
-void check_json_names(node_reader node, Members members) {
+void check_json_names(node_reader node, auto members) {
   std::set<std::string_view> names;
   for (const auto member : members) {
     const auto name = json_name(member);

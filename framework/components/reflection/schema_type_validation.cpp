@@ -44,10 +44,6 @@ class type_validator {
   }
 
  private:
-  struct schema_hash {
-    std::size_t operator()(capnp::Schema type) const { return type.hashCode(); }
-  };
-
   void discover(capnp::Schema type) {
     if (!seen_.insert(type).second) return;
     types_.push_back(type);
@@ -150,7 +146,7 @@ class type_validator {
   }
 
   std::vector<capnp::Schema> types_;
-  std::unordered_set<capnp::Schema, schema_hash> seen_;
+  std::unordered_set<capnp::Schema, wire::schema_hash> seen_;
   std::vector<capnp::StructSchema> method_structs_;
   std::size_t method_count_ = 0;
   std::size_t schema_bytes_ = 0;

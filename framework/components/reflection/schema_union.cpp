@@ -1,6 +1,5 @@
 #include "reflection/schema_union.hpp"
 
-#include <algorithm>
 #include <tuple>
 
 #include <capnp/schema-loader.h>
@@ -159,7 +158,7 @@ bool schema_union::can_hold(const imported_field& wide, const imported_field& na
     auto type = entry.field.getSlot().getType();
     const bool is_repeated = type.isList();
     if (is_repeated) type = type.getList().getElementType();
-    std::string message;  // tells messages and maps apart, but not enums, which can hold any number
+    std::string message;  // distinguishes messages and maps, but not enums, which can hold any number
     if (type.isStruct()) {
       const auto id = type.getStruct().getTypeId();
       const auto named = source.contains(id) ? source.at(id) : nodes_.at(id);
@@ -290,7 +289,7 @@ void schema_union::add_imported_methods(node other, const node_map& source) {
   const auto descriptors = std::string(descriptors_in(kept)).append(descriptors_in(other));
   for (auto annotation : merged.getAnnotations())
     if (annotation.getId() == wire::proto_descriptors_annotation.id)
-      annotation.getValue().setData(kj::arrayPtr(descriptors.data(), descriptors.size()).asBytes());
+      annotation.getValue().setData(wire::data_of(descriptors));
 }
 
 }  // namespace troupe::reflection

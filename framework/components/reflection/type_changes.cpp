@@ -10,7 +10,6 @@
 
 #include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
-#include "reflection/standard_forms.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
 
@@ -59,7 +58,7 @@ bool has_same_encoding(capnp::Type type, capnp::Type other) {
 }
 
 /// Returns the type T for which a List(T) can be compatibly changed into a list of the struct `element`, or
-/// nullopt if there is none. Cap'n Proto allows this change if the struct's first field has type T.
+/// else nullopt. Cap'n Proto allows this change if the struct's first field has type T.
 std::optional<capnp::Type> upgradable_value_type(capnp::StructSchema element) {
   if (element.getFields().size() == 0) return std::nullopt;
   const auto first = element.getFields()[0];

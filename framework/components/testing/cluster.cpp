@@ -35,8 +35,7 @@ class cluster::operation {
     if (std::this_thread::get_id() != owner.owner_thread_)
       throw std::logic_error(
           "a test cluster must be used from the thread that created it, and not from a handler");
-    // This call does not block. It is made only because it throws if a handler in a simulated node is
-    // running.
+    // This call does not block. It only throws if a handler in a simulated node is running.
     net::os_interface::current().before_blocking([] { return true; });
     ++cluster_.operations_;
   }

@@ -44,8 +44,7 @@ simulated_kernel::~simulated_kernel() { install(real_os_); }
 
 void simulated_kernel::drain_turns() {
   before_blocking([this] {
-    return std::all_of(processes_.begin(), processes_.end(),
-                       [](const process& simulated) { return simulated.turns.empty(); });
+    return std::ranges::all_of(processes_, [](const process& simulated) { return simulated.turns.empty(); });
   });
 }
 

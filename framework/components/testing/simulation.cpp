@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <functional>
+#include <map>
 #include <stdexcept>
 
 #include <spdlog/fmt/fmt.h>
@@ -7,10 +9,8 @@
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/testing/simulation.hpp>
 
-#include "base/os/crash_handler.hpp"
 #include "base/os/fatal.hpp"
 #include "testing/simulated_kernel.hpp"
-#include "testing/store_connection.hpp"
 #include "testing/test_log.hpp"
 
 namespace troupe::testing {
@@ -27,6 +27,67 @@ std::size_t random_index(std::size_t count, random_source& rng) {
 }
 
 }  // namespace
+
+/// The connection between the nodes of a simulation and their store. Each operation gets the faults of the
+/// node that starts it, so all nodes can share one object. The test's own operations never fail.
+class store_connection {
+ public:
+  /// `scheduler` must outlive all operations.
+  explicit store_connection(sim_scheduler& scheduler) : scheduler_(scheduler) {}
+
+  void run(store_operation operation) {
+    constexpr duration error_delay = 1ms, max_commit_delay = 2s;
+    auto* const caller = scheduler_.current;
+    is_used_ = is_used_ || caller != nullptr;
+    const auto active = caller != nullptr ? fault_of(*caller) : store_fault{};
+    if (active == store_fault{}) {
+      scheduler_.current = nullptr;  // the store does not share the caller's clock
+      return operation.execute([this, caller](const auto& respond) {
+        scheduler_.current = caller;
+        respond();
+      });
+    }
+
+    const auto fail = [&](const char* message) {
+      scheduler_.schedule_at(scheduler_.now() + active.delay + error_delay,
+                             std::bind_front(operation.fail, message));
+    };
+    if (active.is_down) return fail("simulated outage");
+    auto execution_time = scheduler_.now() + random_duration(active.delay, caller->random);
+    store_operation::delivery deliver =
+        std::bind_front(&sim_scheduler::schedule_at, &scheduler_, scheduler_.now() + active.delay);
+    if (operation.is_save && caller->random.below(100) < active.lost_reply_percent) {
+      fail("simulated loss of a commit's reply");
+      deliver = [](const auto&) {};
+      if (caller->random.below(2) == 0) execution_time += random_duration(max_commit_delay, caller->random);
+    }
+    scheduler_.schedule_at(execution_time, std::bind_front(std::move(operation.execute), std::move(deliver)));
+  }
+
+  /// Sets a fault for the node `target`, or for all nodes if that is empty. Overlapping faults use
+  /// different `layer` numbers, so that each can be removed separately. The worst value of each field
+  /// applies.
+  void set_fault(const std::string& target, std::size_t layer, const store_fault& injected) {
+    faults_[{target, layer}] = injected;
+  }
+  /// Returns true if any node has used the store.
+  bool is_used() const { return is_used_; }
+
+ private:
+  store_fault fault_of(const process& caller) const {
+    store_fault worst;
+    for (const auto& [target, layer_fault] : faults_)
+      if (target.first.empty() || target.first == caller.name)
+        worst = {std::max(worst.delay, layer_fault.delay),
+                 std::max(worst.lost_reply_percent, layer_fault.lost_reply_percent),
+                 worst.is_down || layer_fault.is_down};
+    return worst;
+  }
+
+  sim_scheduler& scheduler_;
+  std::map<std::pair<std::string, std::size_t>, store_fault> faults_;
+  bool is_used_ = false;
+};
 
 std::string run_plan::to_string() const {
   return faults ? fmt::format("{}:{}", seed, fmt::join(*faults, ",")) : std::to_string(seed);

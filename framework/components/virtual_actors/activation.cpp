@@ -315,9 +315,8 @@ task<> activation::fail_call() {
   roll_back();
   if (end_reason()) co_return;
   if (cold_) clear_suspect(storage_, cold_->suspect_call);
-  if (call_ != nullptr && call_->may_be_repetition() && !has_committed_early_) {
+  if (call_ != nullptr && call_->may_be_repetition() && !has_committed_early_)
     co_await record_call(storage_, {*call_, call_outcome::NO_EFFECT});
-  }
   co_await commit_turn();
 }
 
@@ -408,16 +407,6 @@ void activation::end_turn() {
   if (cold_) cold_->suspect_call.clear();
   is_read_only_ = is_delivery_ = has_committed_early_ = false;
   if (!is_active_) notify_update();
-}
-
-// --- Reminders and messages ----------------------------------------------------------------------------
-
-void put_reminder(actor_storage& stored, std::string name, const scheduled_timer& timer) {
-  const auto next_attempt =
-      std::clamp<std::uint64_t>(std::max(timer.due, timer.retry.not_before), 1, held_due - 1);
-  auto& changes = stored.stage();
-  changes.own.put(std::move(name), {timer.retry.is_dead ? dead_letter_due : next_attempt, timer.serialize()});
-  changes.head.may_have_entries = true;
 }
 
 // --- Scheduling work -----------------------------------------------------------------------------------
@@ -604,6 +593,14 @@ task<> activation::clean_up(std::uint64_t now) {
 }
 
 // --- Reminders -----------------------------------------------------------------------------------------
+
+void put_reminder(actor_storage& stored, std::string name, const scheduled_timer& timer) {
+  const auto next_attempt =
+      std::clamp<std::uint64_t>(std::max(timer.due, timer.retry.not_before), 1, held_due - 1);
+  auto& changes = stored.stage();
+  changes.own.put(std::move(name), {timer.retry.is_dead ? dead_letter_due : next_attempt, timer.serialize()});
+  changes.head.may_have_entries = true;
+}
 
 bool activation::is_firing_unchanged() const {
   const auto& name = cold_->firing_reminder;

@@ -10,7 +10,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <vector>
 
 #include <troupe/synchronization.hpp>
 
@@ -141,8 +140,7 @@ class activation final : public activation_interface, private actor_storage::lis
   void spawn(task_function work) override;
   wire::waiting_turn identify_turn() override;
 
-  /// The state that `activation_table` and `activation_manager` keep in order to schedule this virtual
-  /// actor's calls, timers and deactivation.
+  /// What `activation_table` and `activation_manager` keep to schedule calls, timers and deactivation.
   struct scheduling_state {
     bool is_busy = false;                 // a call, timer or hook is running
     bool is_held = false;                 // no new call may start, because the shard is being handed off
@@ -151,7 +149,7 @@ class activation final : public activation_interface, private actor_storage::lis
     bool is_firing = false;               // a timer, reminder or spawned task is queued or running
     bool is_delivery_queued = false;      // a durable message is first among the `waiters`
     std::uint32_t inviting_reads = 0;     // suspended reads whose turn other reads may join
-    std::uint32_t joined_reads = 0;       // the holders of the turn besides one
+    std::uint32_t joined_reads = 0;       // the additional holders of the turn
     std::uint32_t interleaved_calls = 0;  // includes open streams
     std::uint32_t unsent_responses = 0;   // of finished turns; they wait for a commit or for the lease
     detail::permit_pool waiters{0};
@@ -170,8 +168,7 @@ class activation final : public activation_interface, private actor_storage::lis
 
   enum class work_source : std::uint8_t { timers, due_entries, inbox };
 
-  /// State that most actors never need. It is allocated on first use, so that each actor in memory stays
-  /// small.
+  /// State that most actors never need. It is allocated on first use, so that activations stay small.
   struct cold_state {
     std::map<std::string, scheduled_timer> timers;
     std::list<task<>> spawned;

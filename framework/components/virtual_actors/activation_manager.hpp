@@ -77,9 +77,8 @@ class activation_manager {
   activation_manager(const activation_manager&) = delete;
   ~activation_manager();
 
-  /// Runs `request.work` with exclusive access to the virtual actor, first loading (activating) the actor if
-  /// it is not in memory. `request` must outlive the task. Commits the work's changes unless it throws, and
-  /// propagates its exceptions. Throws `application_error` if the actor cannot be activated or is overloaded.
+  /// Runs `request`, which must outlive the task. Commits the work's changes unless it throws, and propagates
+  /// its exceptions. Throws `application_error` if the actor cannot be activated or is overloaded.
   task<turn_outcome> run_turn(const turn& request, time_point now);
   /// Runs `request.work`, which may only read, alongside the actor's turns. The work is destroyed and
   /// reported as `abandoned` if the actor's in-memory instance ends, or if it is a stream and this replica's
@@ -107,7 +106,7 @@ class activation_manager {
 
  private:
   /// Waits for exclusive access to the actor and returns it marked as busy. If this replica cannot run the
-  /// call, returns a `redirection` that tells the caller which node to try next.
+  /// call, returns a `redirection` with the node to try next.
   task<std::variant<activation_ptr, redirection>> acquire(const turn& request, time_point now);
   /// Waits in the busy actor's queue until `request` may run. Returns false if the actor's in-memory instance
   /// ends first. Throws `application_error` if the queue is full or the caller's deadline is too close.

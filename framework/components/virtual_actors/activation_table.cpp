@@ -1,7 +1,5 @@
 #include "virtual_actors/activation_table.hpp"
 
-#include <algorithm>
-
 #include <tsl/robin_set.h>
 
 #include "virtual_actors/due_scanner.hpp"

@@ -10,7 +10,6 @@
 #include <list>
 #include <memory>
 #include <set>
-#include <span>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -19,8 +18,7 @@
 
 namespace troupe::virtual_actors {
 
-/// A pointer to the in-memory instance of a virtual actor (an activation). It is shared because a running
-/// call must keep the instance alive even if the table removes it meanwhile.
+/// Shared, because a running call must keep its activation alive even if the table removes it meanwhile.
 using activation_ptr = std::shared_ptr<activation>;
 
 class activation_table {
@@ -34,8 +32,7 @@ class activation_table {
   std::vector<activation_ptr> list_shard(sharding::shard shard) const;
   bool has_any(sharding::shard shard) const;
 
-  /// Creates the in-memory instance (activation) of the virtual actor `key`, and adds it to the table.
-  /// REQUIRES: the table has no instance for `key`.
+  /// Creates an activation. REQUIRES: the table has none for `key`.
   activation_ptr add(const actor_key& key, sharding::shard shard, sharding::term owner_term, time_point now);
   void record_call(activation& actor, time_point now);
   /// Recomputes the memory usage of `actor`, and records `alarm` as the time at which its next timer is due.
@@ -54,8 +51,7 @@ class activation_table {
   /// has an open stream or an interleaved call counts as used now.
   activation_ptr next_to_deactivate(time_point now);
   time_point next_alarm() const { return alarms_.empty() ? never : alarms_.begin()->first; }
-  /// Removes the earliest scheduled wake-up (alarm), and returns the in-memory actor that it belongs to.
-  /// REQUIRES: there is an alarm.
+  /// Removes the earliest alarm, and returns its actor. REQUIRES: there is an alarm.
   activation& pop_alarm();
 
  private:
@@ -77,8 +73,7 @@ class activation_table {
   runtime::permit memory_;
   std::uint64_t removals_ = 0;
   std::vector<shard_table> shards_;
-  /// The actors, least recently used first. An actor's position may be out of date by up to `idle_timeout` /
-  /// 8.
+  /// Least recently used first. The order may be approximate; see `record_call`.
   std::list<activation*> lru_;
   std::set<std::pair<time_point, activation*>, alarm_order> alarms_;
 };

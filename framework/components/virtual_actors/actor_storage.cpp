@@ -158,7 +158,7 @@ std::optional<entry_cache::value> actor_storage::peek(const std::string& name, r
 
 task<entry_cache::value> actor_storage::get(std::string name, read_view view) {
   if (auto known = peek(name, view)) co_return std::move(*known);
-  storage::entry_query query{.range = {.first = name, .end = name + '\0'}, .limit = 1};
+  auto query = name_range::only(name).query(1);
   auto page = co_await read(std::move(query), 1, read_view::finished_turns);
   entry_cache::value found;
   if (!page.entries.empty()) found = std::move(page.entries.front().bytes);

@@ -1,6 +1,5 @@
 #include "virtual_actors/actor_totals.hpp"
 
-#include <array>
 #include <string_view>
 #include <utility>
 
@@ -52,8 +51,10 @@ constexpr auto actor_metrics = [] {
         "Noticed writes to the actor store by another cluster"}});
 }();
 
-constexpr std::pair<const char*, store_operation_totals store_totals::*> store_operations[] = {
-    {"load", &store_totals::load}, {"save", &store_totals::save}, {"scan", &store_totals::scan}};
+constexpr std::pair<const char*, store_operation_totals actor_totals::*> store_operations[] = {
+    {"load", &actor_totals::store_loads},
+    {"save", &actor_totals::store_saves},
+    {"scan", &actor_totals::store_scans}};
 
 }  // namespace
 
@@ -70,8 +71,8 @@ void actor_totals::add_counts(const actor_totals& other) {
     if (row.kind == metric_kind::counter) this->*row.member += other.*row.member;
   reminder_lateness.add(other.reminder_lateness);
   for (const auto& [name, operation] : store_operations) {
-    (store.*operation).latency.add((other.store.*operation).latency);
-    (store.*operation).errors += (other.store.*operation).errors;
+    (this->*operation).latency.add((other.*operation).latency);
+    (this->*operation).errors += (other.*operation).errors;
   }
 }
 
@@ -84,9 +85,9 @@ void actor_totals::collect(metric_set& metrics, const std::string& service) cons
   add_metrics(metrics, {{"service", service}}, rows);
   for (const auto& [name, operation] : store_operations)
     add_metrics(metrics, {{"service", service}, {"operation", name}},
-                {{histogram, "actor_store_duration_seconds", (store.*operation).latency,
+                {{histogram, "actor_store_duration_seconds", (this->*operation).latency,
                   "Latency of store operations, including failed ones"},
-                 {counter, "actor_store_errors", (store.*operation).errors, "Store operations that failed"}});
+                 {counter, "actor_store_errors", (this->*operation).errors, "Store operations that failed"}});
 }
 
 }  // namespace troupe::virtual_actors

@@ -21,10 +21,6 @@ struct store_operation_totals {
   std::uint64_t errors = 0;
 };
 
-struct store_totals {
-  store_operation_totals load, save, scan;
-};
-
 /// The tables in actor_totals.cpp describe the numbers.
 struct actor_totals {
   std::uint64_t live = 0, bytes = 0, shards = 0, store_ready = 0;
@@ -40,7 +36,7 @@ struct actor_totals {
   std::uint64_t handoffs = 0, redirected = 0, dead_letters = 0, duplicate_calls = 0, messages_delivered = 0;
   std::uint64_t quarantined_calls = 0, store_rollbacks = 0, store_foreign_writes = 0;
   duration_histogram<actor_latency_bounds> reminder_lateness;
-  store_totals store;
+  store_operation_totals store_loads, store_saves, store_scans;
 
   /// Adds the gauges of another instance. Only the coordinator's instance reports shards and health.
   void add_gauges(const actor_totals& other);

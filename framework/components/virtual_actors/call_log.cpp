@@ -149,9 +149,8 @@ task<call_history> find_history(actor_storage& stored, const call_identity& atte
   if (has_entries) caller = co_await get_caller(stored, attempt);
   if (caller) {
     history.is_outdated |= attempt.sequence < caller->oldest_open;
-    if (!history.earlier && caller->may_have(attempt.sequence)) {
+    if (!history.earlier && caller->may_have(attempt.sequence))
       history.earlier = co_await get_call(stored, call_name(attempt, attempt.sequence));
-    }
     const auto charged = caller->bytes;
     caller->acknowledge(attempt.oldest_open);
     if (caller->account == attempt.account) history.released_bytes = charged - caller->bytes;

@@ -35,7 +35,7 @@ struct call_identity {
   std::uint64_t oldest_open = 0;    // the caller has finished all calls with a lower sequence number
   std::uint32_t lost_attempts = 0;  // earlier attempts that may still take effect
   std::uint64_t keep_until = 0;     // no retry is accepted after this time
-  std::string idempotency_key;      // prefixed with the original principal; empty if there is none
+  std::string idempotency_key;      // prefixed with the original principal; empty without a key
   std::uint64_t fingerprint = 0;    // a hash of the method and the parameters, if there is a key
   std::uint64_t account = 0;        // a hash of the principal to which stored results are charged, or 0
 

@@ -72,9 +72,7 @@ task<std::vector<storage::entry>> read_log_page(actor_storage& stored, detail::i
     if (first >= bounds.end) co_return {};
     const auto end = std::min(bounds.end, first + scan.page_items);
     storage::entry_page page{peek_log(stored, prefix, first, end, view)};
-    const auto names = positions_of(stored, scan.collection, first, end);
-    const storage::entry_query query{.range = {.first = names.first, .end = names.end},
-                                     .limit = scan.page_items};
+    const auto query = positions_of(stored, scan.collection, first, end).query(scan.page_items);
     if (page.entries.empty()) page = co_await stored.read(query, 1, view);
     if (bounds_of(stored.head(view), scan.collection).first > first) continue;  // dropped during the read
     if (page.entries.empty() ||
@@ -94,7 +92,7 @@ task<std::vector<storage::entry>> read_map_page(actor_storage& stored, detail::i
     auto bytes = co_await stored.get(names.first, view);
     if (bytes) page.entries.push_back({.name = names.first, .bytes = std::move(*bytes)});
   } else if (names.first < names.end) {
-    storage::entry_query query{.range = {.first = names.first, .end = names.end}, .limit = scan.page_items};
+    auto query = names.query(scan.page_items);
     if (scan.is_descending) query.order = storage::entry_order::by_name_descending;
     page = co_await stored.read(query, 1, view);
   }
@@ -136,8 +134,7 @@ task<> read_next_page(actor_storage& stored, detail::item_scan& scan, read_view 
 
 task<bool> erase_page(actor_storage& stored, name_range names) {
   constexpr std::uint32_t entries_per_page = 4096;
-  const storage::entry_query query{.range = {.first = names.first, .end = names.end},
-                                   .limit = entries_per_page};
+  const auto query = names.query(entries_per_page);
   const auto page = co_await stored.read(query, 1);
   if (page.is_full) names.end = page.entries.back().name + '\0';
   if (!page.entries.empty()) stored.stage().own.erase(std::move(names));

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <list>
-#include <optional>
 #include <utility>
 
 #include "virtual_actors/actor_storage.hpp"
@@ -25,7 +24,7 @@ class due_entries {
 
   /// Returns when `refill` or `take` has something to do, or 0 if no such time is known.
   std::uint64_t next_due() const { return page_.empty() ? next_due_ : page_.front().due; }
-  /// Returns the entry that `take` would, or null if there is none.
+  /// Returns the entry that `take` would, or null.
   const storage::entry* front() const { return page_.empty() ? nullptr : &page_.front(); }
   storage::entry take() {
     auto taken = std::move(page_.front());
@@ -35,7 +34,7 @@ class due_entries {
 
   /// Reads the entries that are due. REQUIRES: `front` returns null, and the caller has the actor's turn.
   task<> refill(actor_storage& stored) {
-    // Most actors have one entry due at a time, and the entry after it tells when to read again.
+    // Most actors have one entry due at a time, and the entry after it shows when to read again.
     constexpr std::uint32_t short_page = 2, long_page = 128;
     storage::entry_query query{.order = storage::entry_order::by_due,
                                .limit = is_behind_ ? long_page : short_page};

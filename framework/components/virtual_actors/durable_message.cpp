@@ -1,7 +1,6 @@
 #include "virtual_actors/durable_message.hpp"
 
 #include <memory>
-#include <utility>
 
 #include <troupe/ids.hpp>
 

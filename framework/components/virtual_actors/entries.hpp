@@ -1,5 +1,5 @@
-// The names of a virtual actor's entries in the store. The first byte of a name says what the entry holds.
-// The structs are those of idl/troupe/stored.capnp, and numbers have 8 bytes in big-endian order.
+// The names of a virtual actor's entries in the store. The first byte of a name specifies what the entry
+// holds. The structs are those of idl/troupe/stored.capnp, and numbers have 8 bytes in big-endian order.
 //
 // Messages without a delay arrive as entries of the service "SERVICE/inbox", whose due time is their number.
 #pragma once
@@ -60,6 +60,9 @@ struct name_range {
   /// REQUIRES: `prefix` starts with an `entry_kind`.
   static name_range starting_with(const std::string& prefix);
   bool contains(std::string_view name) const { return first <= name && name < end; }
+  storage::entry_query query(std::uint32_t limit) const {
+    return {.range = {.first = first, .end = end}, .limit = limit};
+  }
 };
 
 /// Fails with `data_loss` if `stored` is corrupt.

@@ -28,9 +28,7 @@ class handoff_manager {
 
   /// Advances the handoffs of this instance's shards. Returns true if any of them is in progress.
   bool tick(time_point now);
-  /// Returns true if a new call or timer of `actor` must not start, because its shard is being handed off to
-  /// another replica. For a call made by another handler, `chain_started` is when the outermost call started.
-  /// Otherwise it is `never`.
+  /// Returns true if a handoff keeps a new turn of `actor` from starting. See `turn::chain_started`.
   bool blocks_turn(const activation& actor, time_point chain_started,
                    call_origin origin = call_origin::ordinary) const;
   /// Drops the shard's actors from memory without running `on_deactivate`. Running calls finish, but their
@@ -40,8 +38,7 @@ class handoff_manager {
  private:
   /// Returns true if the shard has just been drained.
   bool hand_off(sharding::shard shard, time_point now);
-  /// Blocks new calls to the busy actors of a shard that is being handed off. Returns true once none of the
-  /// shard's actors is busy.
+  /// Blocks new calls to the shard's busy actors. Returns true once none of its actors is busy.
   bool quiesce(sharding::shard shard, time_point now);
 
   const runtime_context& runtime_;

@@ -269,8 +269,7 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
                          "the replica that owns the actor lacks this method; upgrade it");
   if (const auto valid = check_actor_key(call.key); !valid)
     co_return ctx.fail(valid.error().code, valid.error().message);
-  // On exit, clear the pointer from `ctx` to the actor's in-memory instance. Interceptors still use `ctx`
-  // afterwards, when that instance may have been destroyed.
+  // Interceptors still use `ctx` afterwards, when the activation may have been destroyed.
   KJ_DEFER(detail::context_access::set_activation(ctx, nullptr));
   KJ_DEFER(if (method.is_streaming) detail::context_access::stream(ctx)->drop_gated_output());
   auto running = method.is_interleaved ? manager_.run_interleaved(call, method.is_streaming)

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::uint32_t messages_per_page = 128;
 constexpr duration overload_backoff = 100ms, min_timeout = 1s;
-/// A message that this node refuses so often is postponed, in case other messages would be accepted.
+/// A message that this node rejects so often is postponed, in case other messages would be accepted.
 constexpr int max_refusals = 50;
 
 std::string hold_name(std::uint64_t sender) { return entry_name(entry_kind::hold, encode_number(sender)); }
@@ -128,8 +128,7 @@ task<> inbox::run_due(storage::entry due) {
   if (kind_of_entry(due.name) == entry_kind::hold) co_return co_await release_hold(due);
   const auto due_since = due.due;
   auto found = parse(std::move(due), false);
-  if (!found) co_return;
-  co_await start(std::move(*found), due_since);
+  if (found) co_await start(std::move(*found), due_since);
 }
 
 void inbox::update_in_place(const located_message& found) {
@@ -262,7 +261,7 @@ task<> inbox::set_aside(located_message found) {
 
 task<> inbox::release_hold(const storage::entry& hold) {
   auto names = name_range::starting_with(entry_name(entry_kind::waiting_message, hold.name.substr(1)));
-  storage::entry_query query{.range = {.first = names.first, .end = names.end}, .limit = messages_per_page};
+  auto query = names.query(messages_per_page);
   auto page = co_await stored_.read(std::move(query), 1);
   auto& changes = stored_.stage();
   auto released_number = decode_number(hold.bytes);

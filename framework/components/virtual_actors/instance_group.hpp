@@ -59,7 +59,7 @@ class instance_group {
 
   /// Replaces the snapshot, and notifies all instances except the coordinator's own.
   void publish(std::shared_ptr<const ownership_snapshot> snapshot);
-  /// Returns the latest snapshot, or null if there is none yet. An instance is notified only once between two
+  /// Returns the latest snapshot, or null before the first one. An instance is notified only once between two
   /// of its calls, so nothing piles up while it is stuck.
   std::shared_ptr<const ownership_snapshot> fetch_snapshot(std::size_t instance);
 

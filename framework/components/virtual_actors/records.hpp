@@ -26,8 +26,7 @@ inline std::string message_schema_name(const std::string& service, std::uint64_t
 /// A service's shard directory is stored in a row whose `service` is the service's name plus this suffix.
 inline constexpr std::string_view directory_suffix = "/directory";
 std::string serialize_directory(const sharding::directory& shard_directory);
-/// Parses a stored shard directory, which records the owner of each shard. Fails with `data_loss` if `bytes`
-/// is corrupt or does not have exactly `shards` shards.
+/// Fails with `data_loss` if `bytes` is corrupt or does not have exactly `shards` shards.
 result<sharding::directory> parse_directory(std::string_view bytes,
                                             std::uint32_t shards = sharding::shard_count);
 

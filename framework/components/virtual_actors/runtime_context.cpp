@@ -30,8 +30,7 @@ task<result<Value>> run_store_operation(const runtime_context& runtime,
   if (outcome && elapsed > runtime.options.lease)
     runtime.log_error("calls are delayed, because the actor store took " + format_duration(elapsed) +
                       " to respond, which is longer than hosting.actors.lease; unless this node was paused, "
-                      "check the database's load "
-                      "and locks, or raise that option");
+                      "check the database's load and locks, or raise that option");
   if (outcome) co_return std::move(outcome);
   ++totals.errors;
   runtime.last_store_error = outcome.error().message;
@@ -43,24 +42,24 @@ task<result<Value>> run_store_operation(const runtime_context& runtime,
 }  // namespace
 
 task<result<storage::row>> runtime_context::load(storage::row& query, store_user user) const {
-  return run_store_operation(*this, &storage::store::load, query, counters.store.load, user);
+  return run_store_operation(*this, &storage::store::load, query, counters.store_loads, user);
 }
 
 task<result<storage::save_result>> runtime_context::save(storage::row_update& update, store_user user) const {
-  return run_store_operation(*this, &storage::store::save, update, counters.store.save, user);
+  return run_store_operation(*this, &storage::store::save, update, counters.store_saves, user);
 }
 
 task<result<storage::entry_page>> runtime_context::read(storage::entry_query& query, store_user user) const {
-  return run_store_operation(*this, &storage::store::read, query, counters.store.load, user);
+  return run_store_operation(*this, &storage::store::read, query, counters.store_loads, user);
 }
 
 task<result<std::vector<storage::row>>> runtime_context::scan(const storage::scan_range& range,
                                                               store_user user) const {
-  return run_store_operation(*this, &storage::store::scan, range, counters.store.scan, user);
+  return run_store_operation(*this, &storage::store::scan, range, counters.store_scans, user);
 }
 
 task<result<storage::entry_page>> runtime_context::scan_due(const storage::due_query& query) const {
-  return run_store_operation(*this, &storage::store::scan_due, query, counters.store.scan,
+  return run_store_operation(*this, &storage::store::scan_due, query, counters.store_scans,
                              store_user::replica);
 }
 

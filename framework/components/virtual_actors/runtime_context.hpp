@@ -41,7 +41,7 @@ inline auto yield_to_queue() {
   return await_callback<bool>([](auto resume) { resume(true); });
 }
 
-/// Tells the owner of an actor that the store has a new entry for it. See `Wakeup` in actor_admin.capnp.
+/// Notifies the owner of an actor that the store has a new entry for it. See `Wakeup` in actor_admin.capnp.
 struct wakeup {
   std::string key;
   sharding::shard shard = 0;

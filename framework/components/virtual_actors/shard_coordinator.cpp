@@ -1,7 +1,6 @@
 #include "virtual_actors/shard_coordinator.hpp"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include "virtual_actors/records.hpp"
@@ -40,8 +39,7 @@ void shard_coordinator::tick(time_point now) {
   if (on_left_ && has_left(now)) std::exchange(on_left_, nullptr)();
   if (now < next_poll_ || !polling_.done()) return;
   next_poll_ = now + std::min<duration>(runtime_.options.lease / 5, leases_.is_enrolled() ? 200ms : 50ms);
-  polling_ = poll_membership();
-  polling_.start();
+  (polling_ = poll_membership()).start();
 }
 
 task<> shard_coordinator::poll_membership() {
@@ -144,9 +142,7 @@ bool shard_coordinator::has_left(time_point now) const {
 
 void shard_coordinator::refresh_directory() {
   needs_refresh_ = true;
-  if (!refreshing_.done()) return;
-  refreshing_ = refresh_while_needed();
-  refreshing_.start();
+  if (refreshing_.done()) (refreshing_ = refresh_while_needed()).start();
 }
 
 task<> shard_coordinator::refresh_while_needed() {

@@ -71,9 +71,8 @@ class shard_ownership {
   }
   /// Returns an awaitable that completes at the next `tick` or `update`.
   auto wait_for_update() { return detail::wakeup_awaiter(waiters_); }
-  /// Waits until this instance serves `shard`, and then returns nullopt. Instead returns where to retry the
-  /// call (a `redirection`) if another replica owns the shard, if the store is failing, or if the wait
-  /// exceeds about 100 ms.
+  /// Waits until this instance serves `shard`, and then returns nullopt. Returns a `redirection` instead if
+  /// another replica owns the shard, if the store is failing, or if the wait exceeds about 100 ms.
   task<std::optional<redirection>> admit(sharding::shard shard, call_origin origin = call_origin::ordinary);
   /// Returns where to retry a call that this replica cannot execute for `shard`, and the reason.
   redirection redirect(sharding::shard shard, time_point now) const;

@@ -124,8 +124,8 @@ task<> store_monitor::read_watched_heartbeats() {
 }
 
 task<> store_monitor::check_cluster_claim() {
-  const storage::row claim_row{.service = "troupe/cluster"};
-  auto query = claim_row;
+  constexpr const char* claim_service = "troupe/cluster";
+  storage::row query{claim_service};
   const auto stored_row = co_await runtime_.load(query);
   if (!stored_row) co_return;
   const auto now = runtime_.now();
@@ -139,9 +139,8 @@ task<> store_monitor::check_cluster_claim() {
         "its own store, or check the option 'join' and the network between the nodes");
   }
   if (!decision.new_claim) co_return;
-  storage::row_update update{claim_row, stored_row->version};
-  update.new_row.version = stored_row->version + 1;
-  update.new_row.bytes = *decision.new_claim;
+  storage::row_update update{{claim_service, "", stored_row->version + 1, *decision.new_claim},
+                             stored_row->version};
   (void)co_await runtime_.save(update);  // after a failure or a conflict, the next check decides again
 }
 

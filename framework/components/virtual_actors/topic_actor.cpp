@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <list>
-#include <utility>
 
 #include <troupe/topic.hpp>
 
@@ -113,8 +112,7 @@ class topic_actor final : public topics::TopicService {
                                   std::to_string(limit) + " (topic_options::max_bytes, and at most 8 MiB)");
   }
 
-  /// Fails a subscriber whose next message does not exist. `is_dropped` says that no older one is retained
-  /// either.
+  /// Fails a subscriber whose next message does not exist. If `is_dropped`, no older one is retained either.
   [[noreturn]] void throw_gap(std::uint64_t position, bool is_dropped) const {
     const auto current = state_.snapshot();
     const auto cause = is_dropped && position >= current->created_micros && position < current->last_position

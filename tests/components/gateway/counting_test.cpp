@@ -89,7 +89,7 @@ TEST_CASE_FIXTURE(counted_gateway, "each response is counted once, by method, st
 }
 
 TEST_CASE_FIXTURE(counted_gateway,
-                  "streams are counted while they are open, and when they are refused or end") {
+                  "streams are counted while they are open, and when they are rejected or end") {
   raw_http::http2_client client(address);
   const auto open_stream = [&]() -> auto& {
     auto& stream = client.start("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo");
@@ -111,10 +111,11 @@ TEST_CASE_FIXTURE(counted_gateway,
 
 TEST_CASE_FIXTURE(counted_gateway, "a gRPC client that cancels at its deadline has timed out") {
   raw_http::http2_client client(address);
-  client.call("/lab.Bench/Echo", raw_http::frame(""));
+  // The first two calls wait for a schema lookup, during which `call` could time out.
+  for (int i = 0; i < 2; ++i) client.call("/lab.Bench/Echo", raw_http::frame(""));
   auto& call = client.start("/lab.Bench/Echo", {{"grpc-timeout", "1n"}});
   client.call("/lab.Bench/Echo", raw_http::frame(""));  // ensures that `call` has started
-  expect_ended("code=OK", 2);
+  expect_ended("code=OK", 3);
   client.cancel(call);
   expect_ended("status=499,code=DEADLINE_EXCEEDED,reason=timeout");
 }

@@ -12,7 +12,7 @@
 
 using namespace troupe;
 
-TEST_CASE("a draining node refuses new clients but still serves probes, serves metrics and exports spans") {
+TEST_CASE("a draining node rejects new clients but still serves probes, serves metrics and exports spans") {
   bool uses_gateway = false;
   SUBCASE("the drain waits for a call through the gateway") { uses_gateway = true; }
   SUBCASE("the drain waits for a request from another node") {}

@@ -188,7 +188,7 @@ TEST_CASE_FIXTURE(guarded_gateway, "only calls without credentials have an absol
             .status == 200);
 }
 
-TEST_CASE_FIXTURE(guarded_gateway, "stalled requests of strangers are evicted, and block nothing") {
+TEST_CASE_FIXTURE(guarded_gateway, "stalled unauthenticated requests are evicted, and block nothing") {
   start();
   std::string path = "/shop.Portal/signUp", body = "{";
   SUBCASE("unfinished bodies") {}
@@ -227,7 +227,8 @@ TEST_CASE_FIXTURE(guarded_gateway,
 }
 
 TEST_CASE_FIXTURE(guarded_gateway,
-                  "streams that use up the memory leave room for calls on their connection") {
+                  "streams that use up the memory leave capacity for calls on their connection" *
+                      doctest::test_suite("slow")) {
   start();
   const std::string params = R"({"millis": 3600000})";
   std::optional<http2_client> proxy(address);
@@ -244,7 +245,8 @@ TEST_CASE_FIXTURE(guarded_gateway,
 }
 
 TEST_CASE_FIXTURE(guarded_gateway,
-                  "one client's streams leave room for others at a replica on another node") {
+                  "one client's streams leave capacity for others at a replica on another node" *
+                      doctest::test_suite("slow")) {
   auto replica_config = lab::options_of("small");
   replica_config.max_memory_bytes = 16u << 20;
   node replica(replica_config);

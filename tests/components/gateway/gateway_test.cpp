@@ -156,6 +156,8 @@ TEST_CASE("the time that a request waits for a busy event loop counts toward its
       "Content-Type: application/json\r\n";
   client.send(request + "\r\n{}");
   REQUIRE(raw_http::parse_response(client.read_until("busy")).status == 200);
+  // The second call still waits for a schema lookup, whose timeout has another message.
+  REQUIRE(raw_http::get(*server.gateway_address(), "/lab.Bench/echo").status == 200);
 
   server.client<lab::Bench>().block(lab::bench::until_released).timeout(1min).then([](const auto&) {});
   REQUIRE(lab::eventually([&] { return state->running == 1; }));

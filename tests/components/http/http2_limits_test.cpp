@@ -30,7 +30,7 @@ std::string short_request(unsigned id) {
 
 }  // namespace
 
-TEST_CASE("streams that the application refuses do not disturb the others") {
+TEST_CASE("streams that the application rejects do not disturb the others") {
   http2_driver driver({.max_concurrent_streams = 2});
   driver.application.max_pending_streams = 1;
   std::string requests;

@@ -16,7 +16,7 @@
 #include "core/api/lab.hpp"
 #include "membership/swim/member.hpp"
 #include "metadata.troupe.hpp"
-#include "monitoring/readiness.hpp"
+#include "monitoring/health_endpoints.hpp"
 #include "support/raw_http.hpp"
 #include "support/scratch_directory.hpp"
 
@@ -175,10 +175,10 @@ TEST_CASE("a service is not ready while its only replica drains") {
   members[0].state = membership::state::alive;
   members[0].mode = membership::mode::draining;
   members[0].registration.services.emplace_back().name = "lab.Bench";
-  const auto draining = service_readiness(members, "lab.Bench");
+  const auto draining = monitoring::service_readiness(members, "lab.Bench");
   REQUIRE_FALSE(draining);
   CHECK(draining.error().message.find("is draining") != std::string::npos);
   members.push_back(members[0]);
   members[1].mode = membership::mode::ready;
-  CHECK(service_readiness(members, "lab.Bench"));
+  CHECK(monitoring::service_readiness(members, "lab.Bench"));
 }

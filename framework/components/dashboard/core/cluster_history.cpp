@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cmath>
 #include <functional>
-#include <utility>
 
 #include "base/admin_services.hpp"
 
@@ -50,8 +49,7 @@ bool lacks_counters(const service_history& service) {
 
 void mark_rates_unknown(service_point& point) { point.requests = point.errors = point.shed = no_data; }
 
-template <class Counters>
-void drop_intervals(std::deque<interval<Counters>>& intervals, time_point until) {
+void drop_intervals(auto& intervals, time_point until) {
   while (!intervals.empty() && intervals.front().end <= until) intervals.pop_front();
 }
 
@@ -80,8 +78,7 @@ std::vector<std::string> node_history::services() const {
 }
 
 bool node_history::hosts(const std::string& service) const {
-  const auto& entries = member.registration.services;
-  return std::ranges::find(entries, service, &membership::service_entry::name) != entries.end();
+  return std::ranges::count(member.registration.services, service, &membership::service_entry::name) > 0;
 }
 
 void cluster_history::add_poll(poll_result poll) {

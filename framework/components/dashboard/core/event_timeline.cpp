@@ -4,19 +4,11 @@
 #include <chrono>
 #include <utility>
 
+#include "dashboard/core/text_format.hpp"
+
 namespace troupe::dashboard {
 
 namespace {
-
-std::string describe_change(const membership::past_event& change) {
-  const auto& member = change.subject;
-  std::string text = "is " + std::string(to_string(member.mode));
-  // Every node hosts the admin service.
-  if (change.service_count > 1)
-    text += ", hosts " + std::to_string(change.service_count - 1) +
-            (change.service_count == 2 ? " service" : " services");
-  return text;
-}
 
 std::string describe_event(const membership::past_event& change) {
   const auto by_reporter = change.reporter_name.empty() ? "" : " by " + change.reporter_name;
@@ -36,7 +28,11 @@ std::string describe_event(const membership::past_event& change) {
     case membership::event_kind::forgotten:
       return "was removed from the member list";
   }
-  return describe_change(change);
+  std::string text = "is " + std::string(to_string(change.subject.mode));
+  // Every node hosts the admin service.
+  if (change.service_count > 1)
+    text += ", hosts " + pluralize(static_cast<double>(change.service_count - 1), "service");
+  return text;
 }
 
 }  // namespace
@@ -57,7 +53,6 @@ void event_timeline::add_membership_event(const membership::past_event& change, 
   append(membership_events_, {.time = change.time,
                               .kind = std::string(is_restart ? "restarted" : to_string(change.kind)),
                               .nodes = {change.subject.name},
-                              .service = {},
                               .description = std::move(description)});
 }
 

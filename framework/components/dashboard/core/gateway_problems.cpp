@@ -1,4 +1,4 @@
-// The rules for the problems of gateways; see problem_rules.hpp. Errors that a gateway only forwards are left
+// The rules for the problems of gateways; see problem.hpp. Errors that a gateway only forwards are left
 // to the rules for services, so that no failure is listed twice.
 #include <algorithm>
 #include <array>
@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "dashboard/core/problem_rules.hpp"
+#include "dashboard/core/problem.hpp"
 #include "dashboard/core/text_format.hpp"
 
 namespace troupe::dashboard {
@@ -86,8 +86,12 @@ void find_rejections(const cluster_history& history, const gateway_counters& tra
        share});
 }
 
-void find_dropped_connections(const cluster_history& history, const gateway_counters& traffic,
-                              std::vector<problem>& problems) {
+}  // namespace
+
+void find_gateway_problems(const cluster_history& history, std::vector<problem>& problems) {
+  const auto traffic = history.gateway_traffic();
+  find_rejections(history, traffic, problem_kind::gateway_failures, problems);
+  find_rejections(history, traffic, problem_kind::gateway_denials, problems);
   double dropped = 0;
   for (const auto& [reason, count] : traffic.closed_connections)
     if (reason == "connection_limit" || reason == "evicted" || reason == "overloaded") dropped += count;
@@ -96,15 +100,6 @@ void find_dropped_connections(const cluster_history& history, const gateway_coun
         {problem_kind::gateway_connections, severity::warning, "", "",
          "Gateways drop " + format_number(history.rate_of(dropped)) + " connections per second",
          "A gateway is full or overloaded. Its log names the limit.", dropped});
-}
-
-}  // namespace
-
-void find_gateway_problems(const cluster_history& history, std::vector<problem>& problems) {
-  const auto traffic = history.gateway_traffic();
-  find_rejections(history, traffic, problem_kind::gateway_failures, problems);
-  find_rejections(history, traffic, problem_kind::gateway_denials, problems);
-  find_dropped_connections(history, traffic, problems);
 }
 
 }  // namespace troupe::dashboard

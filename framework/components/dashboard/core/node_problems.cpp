@@ -1,8 +1,8 @@
-// The rules for the problems of nodes; see problem_rules.hpp.
+// The rules for the problems of nodes; see problem.hpp.
 #include <algorithm>
 #include <string>
 
-#include "dashboard/core/problem_rules.hpp"
+#include "dashboard/core/problem.hpp"
 #include "dashboard/core/text_format.hpp"
 
 namespace troupe::dashboard {
@@ -12,11 +12,6 @@ namespace {
 /// One failed poll is normal for a node that has just begun a graceful shutdown.
 bool has_no_status(const node_history& node) {
   return !node.departed_at && node.member.mode == membership::mode::ready && node.missed_polls >= 2;
-}
-
-bool is_unreachable(const node_history& node) {
-  return has_no_status(node) &&
-         (node.poll_error.code == code::unavailable || node.poll_error.code == code::deadline_exceeded);
 }
 
 problem describe_down_node(const std::string& name, const node_history& node, time_point now) {
@@ -69,14 +64,10 @@ void find_isolation(const cluster_history& history, std::vector<problem>& proble
              "."});
 }
 
-std::string format_time_left(std::int64_t seconds) {
-  const auto count = [seconds](std::int64_t unit) {
-    const std::int64_t whole_units = seconds / unit;
-    return static_cast<double>(whole_units);
-  };
-  constexpr std::int64_t minute = 60, hour = 60 * minute, day = 24 * hour;
-  if (seconds >= 2 * day) return pluralize(count(day), "day");
-  return seconds >= 2 * hour ? pluralize(count(hour), "hour") : pluralize(count(minute), "minute");
+std::string format_time_left(std::chrono::seconds left) {
+  if (left >= 48h) return pluralize(static_cast<double>(left / 24h), "day");
+  if (left >= 2h) return pluralize(static_cast<double>(left / 1h), "hour");
+  return pluralize(static_cast<double>(left / 1min), "minute");
 }
 
 /// `age` is the time since the node reported `status`.
@@ -87,11 +78,10 @@ void find_expiring_certificate(const std::string& name, const node_status& statu
     if (certificate.needs_renewal && (first == nullptr || certificate.seconds_left < first->seconds_left))
       first = &certificate;
   if (first == nullptr) return;
-  const bool has_expired = first->seconds_left <= age / 1s;
+  const std::chrono::seconds left(std::max<std::int64_t>(first->seconds_left, 0) - age / 1s);
   problems.push_back(
-      {problem_kind::certificate, has_expired ? severity::critical : severity::warning, "", name,
-       "A certificate of " + name +
-           (has_expired ? " has expired" : " expires in " + format_time_left(first->seconds_left - age / 1s)),
+      {problem_kind::certificate, left <= 0s ? severity::critical : severity::warning, "", name,
+       "A certificate of " + name + (left <= 0s ? " has expired" : " expires in " + format_time_left(left)),
        "Replace the file that the option '" + first->option + "' names. No restart is needed."});
 }
 
@@ -130,8 +120,10 @@ void find_disagreements(const cluster_history& history, std::vector<problem>& pr
 }  // namespace
 
 bool is_down(const node_history& node) {
+  const bool is_unreachable =
+      node.poll_error.code == code::unavailable || node.poll_error.code == code::deadline_exceeded;
   return node.member.state == membership::state::dead || node.member.state == membership::state::suspect ||
-         is_unreachable(node);
+         (has_no_status(node) && is_unreachable);
 }
 
 std::vector<problem> find_problems(const cluster_history& history) {

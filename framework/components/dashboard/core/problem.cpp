@@ -4,8 +4,6 @@
 #include <array>
 #include <utility>
 
-#include "dashboard/core/cluster_history.hpp"
-
 namespace troupe::dashboard {
 
 namespace {

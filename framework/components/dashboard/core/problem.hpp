@@ -1,4 +1,5 @@
-// A problem, as the dashboard's overview lists it, and the log that tracks when problems begin and end.
+// The problems that the dashboard's overview lists, the rules that find them, and the log that tracks when
+// they begin and end. framework/docs/guides/dashboard.md has the condition for each kind.
 #pragma once
 
 #include <cstddef>
@@ -10,9 +11,10 @@
 
 #include <troupe/time.hpp>
 
+#include "dashboard/core/cluster_history.hpp"
+
 namespace troupe::dashboard {
 
-/// framework/docs/guides/dashboard.md has the condition for each kind.
 enum class problem_kind : std::uint8_t {
   gateway_isolated,
   no_replicas,
@@ -53,6 +55,21 @@ struct problem {
   time_point since{};         // set by `problem_log`
   std::optional<time_point> resolved_at{};
 };
+
+/// How long an event without a duration, such as a crash, is listed as a problem.
+inline constexpr duration recent_event_window = counter_retention;
+/// The shares of calls with server errors at which a warning and a critical problem begin.
+inline constexpr double warning_error_share = .01, critical_error_share = .05;
+
+/// Returns the problems that the cluster has now.
+std::vector<problem> find_problems(const cluster_history& history);
+/// Appends the problems that concern a service or one of its replicas.
+void find_service_problems(const cluster_history& history, std::vector<problem>& problems);
+/// Appends the problems of the requests and connections that gateways reject.
+void find_gateway_problems(const cluster_history& history, std::vector<problem>& problems);
+
+/// Returns true if a node that should be serving is dead, suspected, or fails to respond to polls.
+bool is_down(const node_history& node);
 
 /// Not thread-safe.
 class problem_log {

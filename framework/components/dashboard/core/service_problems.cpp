@@ -1,4 +1,4 @@
-// The rules for the problems of services and replicas; see problem_rules.hpp.
+// The rules for the problems of services and replicas; see problem.hpp.
 #include <algorithm>
 #include <cmath>
 #include <functional>
@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "dashboard/core/problem_rules.hpp"
+#include "dashboard/core/problem.hpp"
 #include "dashboard/core/text_format.hpp"
 
 namespace troupe::dashboard {
@@ -41,14 +41,11 @@ std::string main_stage_of(const replica_counters& counters) {
 /// store has had a fault at or after `start`.
 std::optional<std::string> find_faulty_store(const cluster_history& history, const std::string& caller,
                                              time_point start) {
-  const auto is_faulty = [start](const service_history& service) {
-    return service.last_store_fault >= start;
-  };
-  if (std::ranges::none_of(history.services(), [&](const auto& entry) { return is_faulty(entry.second); }))
-    return std::nullopt;
+  const auto is_faulty = [start](const auto& entry) { return entry.second.last_store_fault >= start; };
+  if (std::ranges::none_of(history.services(), is_faulty)) return std::nullopt;
   std::vector<std::string> reached{caller};
   for (std::size_t i = 0; i < reached.size(); ++i) {
-    if (is_faulty(history.services().at(reached[i]))) return reached[i];
+    if (is_faulty(*history.services().find(reached[i]))) return reached[i];
     for (const auto& [name, service] : history.services())
       if (service.current.server.callers.contains(reached[i]) && std::ranges::count(reached, name) == 0)
         reached.push_back(name);
@@ -107,11 +104,10 @@ class service_check {
   /// Returns the nodes of the running replicas for which `count` of the counters since `start` is positive,
   /// the highest first.
   std::vector<std::string> nodes_with(time_point start, const auto& count) const {
-    std::vector<std::pair<double, std::string>> ranking;
+    std::multimap<double, std::string, std::greater<>> ranking;
     for (const auto& [node, replica] : running_)
       if (const double value = count(sum_since(replica->intervals, start)); value > 0)
-        ranking.emplace_back(-value, node);
-    std::ranges::sort(ranking);
+        ranking.emplace(value, node);
     std::vector<std::string> nodes;
     for (auto& entry : ranking) nodes.push_back(std::move(entry.second));
     return nodes;

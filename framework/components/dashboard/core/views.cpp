@@ -12,7 +12,6 @@
 #include <troupe/endpoint.hpp>
 
 #include "base/json_writer.hpp"
-#include "dashboard/core/problem_rules.hpp"
 #include "dashboard/core/service_graph.hpp"
 #include "dashboard/core/text_format.hpp"
 
@@ -41,17 +40,10 @@ std::string json_time(const view_source& source, time_point time) {
   return std::to_string((time.time_since_epoch() + source.clock_offset) / 1ms);
 }
 
-/// Returns the JSON array of `to_json(element)` for each of `elements`.
-std::string json_list(const auto& elements, const auto& to_json) {
-  std::string json = "[";
-  for (const auto& element : elements) json.append(json.size() > 1 ? "," : "").append(to_json(element));
-  return json + "]";
-}
-
 /// Returns an object with the rate, the errors and the latency of `calls`, which cover the current window.
 json_object metrics_of(const cluster_history& history, const call_counts& calls) {
-  json_object object;
-  object.add_json("rate", json_number(history.rate_of(calls.total())))
+  return json_object()
+      .add_json("rate", json_number(history.rate_of(calls.total())))
       .add_json("errorShare", json_number(calls.error_share()))
       .add_json("serverErrorShare",
                 json_number(calls.server_errors() > 0 ? calls.server_errors() / calls.total() : 0))
@@ -59,7 +51,6 @@ json_object metrics_of(const cluster_history& history, const call_counts& calls)
       .add("errorCode", to_string(calls.most_common_error()))
       .add_json("p50", json_number(calls.percentile(.5) * micros_per_second))
       .add_json("p99", json_number(calls.percentile(.99) * micros_per_second));
-  return object;
 }
 
 /// Returns "alive", "joining", "draining", "unreachable", "suspect", "dead" or "left".
@@ -81,7 +72,7 @@ std::string render_problem(const view_source& source, const problem& entry) {
   json_object object;
   object.add("kind", to_string(entry.kind))
       .add("severity", entry.severity == severity::critical ? "critical" : "warning")
-      .add_json("services", json_list(services, json_string))
+      .add_json("services", json_array(services, json_string))
       .add("node", entry.node)
       .add("caller", entry.caller)
       .add("title", entry.title)
@@ -173,7 +164,7 @@ std::string render_gateways(const cluster_history& history) {
   for (const auto& [reason, count] : traffic.closed_connections)
     closed.add_json(reason, json_number(history.rate_of(count)));
   return metrics_of(history, traffic.calls(&gateway_outcome::is_external))
-      .add_json("requests", json_list(traffic.requests, outcome_to_json))
+      .add_json("requests", json_array(traffic.requests, outcome_to_json))
       .add_json("metrics", metrics.text())
       .add_json("closedConnections", closed.text())
       .text();
@@ -182,6 +173,9 @@ std::string render_gateways(const cluster_history& history) {
 std::string render_summary(const view_source& source) {
   const auto& history = source.history;
   const auto problem_to_json = [&](const problem& entry) { return render_problem(source, entry); };
+  const auto service_to_json = [&](const auto& row) {
+    return render_service_row(history, row.first, row.second);
+  };
   json_object object;
   object.add("cluster", source.cluster)
       .add("gateway", source.gateway)
@@ -192,14 +186,10 @@ std::string render_summary(const view_source& source) {
       .add_json("totals", render_totals(history))
       .add_json("gateways", render_gateways(history))
       .add_json("problemCount", std::to_string(source.problems.active_count()))
-      .add_json("problems", json_list(source.problems.active(), problem_to_json))
-      .add_json("resolved", json_list(source.problems.resolved(), problem_to_json))
-      .add_json("services", json_list(history.services(),
-                                      [&](const auto& entry) {
-                                        return render_service_row(history, entry.first, entry.second);
-                                      }))
-      .add_json("edges", json_list(edges_of(history),
-                                   [&](const graph_edge& edge) { return render_edge(history, edge); }));
+      .add_json("problems", json_array(source.problems.active(), problem_to_json))
+      .add_json("resolved", json_array(source.problems.resolved(), problem_to_json))
+      .add_json("services", json_array(history.services(), service_to_json))
+      .add_json("edges", json_array(edges_of(history), std::bind_front(render_edge, std::cref(history))));
   if (const auto found = find_bottleneck(history))
     object.add_json("bottleneck",
                     json_object().add("service", found->service).add("reason", found->reason).text());
@@ -212,14 +202,12 @@ std::string render_replica(const cluster_history& history, const std::string& se
                            const std::string& name, const replica_history& replica) {
   const auto& node = history.nodes().at(name);
   const auto counters = sum_since(replica.intervals, history.window_start());
+  const double all_calls = history.services().at(service).current.server.totals.calls.total();
   auto object = metrics_of(history, counters.calls);
   object.add("name", name)
       .add("state", node.hosts(service) || state_of(node) == "left" ? state_of(node) : "removed")
       .add("version", node.member.registration.version_label)
-      .add_json(
-          "share",
-          json_number(counters.calls.total() /
-                      std::max(history.services().at(service).current.server.totals.calls.total(), 1e-9)))
+      .add_json("share", json_number(counters.calls.total() / std::max(all_calls, 1e-9)))
       .add_json("network", json_number(counters.network.mean() * micros_per_second))
       .add_json("shedRate", json_number(history.rate_of(counters.total_shed())));
   const auto* const hosted = history.find_hosted(name, service);
@@ -258,9 +246,9 @@ std::string render_service(const cluster_history& history, const std::string& na
     return render_replica(history, name, replica.first, replica.second);
   };
   return json_object()
-      .add_json("callers", json_list(callers_of(history, name), json_string))
-      .add_json("methods", json_list(service.current.server.methods, method_to_json))
-      .add_json("replicas", json_list(service.replicas, replica_to_json))
+      .add_json("callers", json_array(callers_of(history, name), json_string))
+      .add_json("methods", json_array(service.current.server.methods, method_to_json))
+      .add_json("replicas", json_array(service.replicas, replica_to_json))
       .text();
 }
 
@@ -280,7 +268,7 @@ std::string render_node(const view_source& source, const std::string& name, cons
       .add("address", to_string(member.address))
       .add("zone", member.registration.zone)
       .add("version", member.registration.version_label)
-      .add_json("services", json_list(node.services(), json_string))
+      .add_json("services", json_array(node.services(), json_string))
       .add_json("roundTrip", json_micros(member.round_trip));
   const auto* const status = node.current_status();
   if (status == nullptr) return object.text();
@@ -292,7 +280,7 @@ std::string render_node(const view_source& source, const std::string& name, cons
       .add_json("eventLoopLag", json_micros(status->event_loop_lag))
       .add_json("inbound", json_number(status->inbound_connections))
       .add_json("outbound", json_number(status->outbound_connections))
-      .add_json("certificates", json_list(status->certificates, render_certificate))
+      .add_json("certificates", json_array(status->certificates, render_certificate))
       .text();
 }
 
@@ -305,7 +293,7 @@ std::string render_events(const view_source& source, const std::function<bool(co
       if (is_relevant(entry)) events.push_back(&entry);
   std::ranges::sort(events, std::greater(),
                     [](const event* entry) { return std::pair(entry->time, entry->id); });
-  return json_list(events, [&](const event* entry) {
+  return json_array(events, [&](const event* entry) {
     return json_object()
         .add_json("id", std::to_string(entry->id))
         .add_json("time", json_time(source, entry->time))
@@ -319,8 +307,8 @@ std::string render_events(const view_source& source, const std::function<bool(co
 std::string render_nodes(const view_source& source) {
   const auto node_to_json = [&](const auto& node) { return render_node(source, node.first, node.second); };
   return json_object()
-      .add_json("nodes", json_list(source.history.nodes(), node_to_json))
-      .add_json("unreachableSeeds", json_list(source.history.unreachable_seeds(), json_string))
+      .add_json("nodes", json_array(source.history.nodes(), node_to_json))
+      .add_json("unreachableSeeds", json_array(source.history.unreachable_seeds(), json_string))
       .add_json("events", render_events(source, [](const event&) { return true; }))
       .text();
 }
@@ -334,16 +322,13 @@ std::string json_column(const cluster_history& history, const series<Point>& poi
                         double scale = 1) {
   std::vector<double> values(history.times().size() - points.size(), static_cast<double>(no_data));
   for (const auto& point : points) values.push_back(static_cast<double>(point.*member) * scale);
-  return json_list(values, json_number);
+  return json_array(values, json_number);
 }
 
 json_object begin_history(const view_source& source, const std::function<bool(const event&)>& is_relevant) {
-  json_object object;
-  object
-      .add_json("times",
-                json_list(source.history.times(), [&](time_point time) { return json_time(source, time); }))
+  return json_object()
+      .add_json("times", json_array(source.history.times(), std::bind_front(json_time, std::cref(source))))
       .add_json("events", render_events(source, is_relevant));
-  return object;
 }
 
 void add_service_columns(json_object& object, const cluster_history& history,
@@ -407,7 +392,7 @@ std::string render_service_history(const view_source& source, const std::string&
                   json_column(source.history, replica.second, &replica_point::latency, micros_per_second))
         .text();
   };
-  return object.add_json("replicas", json_list(charted_replicas(source, service), replica_to_json)).text();
+  return object.add_json("replicas", json_array(charted_replicas(source, service), replica_to_json)).text();
 }
 
 std::string render_node_history(const view_source& source, const std::string& name,

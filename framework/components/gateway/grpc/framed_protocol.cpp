@@ -1,5 +1,13 @@
-#include "gateway/grpc/framed_protocol.hpp"
-
+// The protocols that send length-prefixed protobuf messages: gRPC, gRPC-Web, and Connect's streaming calls.
+// Each message is preceded by a byte of flags and its size as four big-endian bytes. The HTTP status is
+// always 200. The protocols differ mainly in how the call's status follows the messages:
+//
+//   gRPC       in HTTP/2 trailers
+//   gRPC-Web   in a last frame that holds the same trailers as text
+//   Connect    in a last frame that holds JSON
+//
+// Sources: "gRPC over HTTP2" and "gRPC Web" in the gRPC repository;
+// https://connectrpc.com/docs/protocol.
 #include <algorithm>
 #include <array>
 #include <map>
@@ -10,6 +18,7 @@
 #include "base/json_writer.hpp"
 #include "base/utf8.hpp"
 #include "gateway/http/base64.hpp"
+#include "gateway/http/call_protocol.hpp"
 #include "gateway/protobuf/grpc_messages.hpp"
 
 namespace troupe::gateway {
@@ -181,9 +190,7 @@ class framed_protocol final : public call_protocol {
     for (const char byte : std::string_view(header).substr(1))
       size = size << 8 | static_cast<unsigned char>(byte);
     auto message = co_await body_.read_exactly(size);
-    if (flags == compressed_flag && size > 0) {
-      message = co_await body_.decompress(std::move(message));
-    }
+    if (flags == compressed_flag && size > 0) message = co_await body_.decompress(std::move(message));
     co_return std::make_shared<const std::string>(std::move(message));
   }
 

@@ -12,7 +12,6 @@
 #include "gateway/protobuf/grpc_messages.hpp"
 #include "gateway/protobuf/published_files.hpp"
 #include "gateway/protobuf/wire_fields.hpp"
-#include "monitoring/health_endpoints.hpp"
 
 namespace troupe::gateway {
 

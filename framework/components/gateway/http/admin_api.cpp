@@ -4,7 +4,6 @@
 #include <array>
 #include <chrono>
 #include <span>
-#include <string_view>
 #include <utility>
 
 #include <capnp/message.h>
@@ -19,7 +18,7 @@
 #include "base/json_writer.hpp"
 #include "base/strings.hpp"
 #include "gateway/cancellable_call.hpp"
-#include "gateway/http/json_protocol.hpp"
+#include "gateway/http/call_protocol.hpp"
 #include "http/codec/uri.hpp"
 
 namespace troupe::gateway {
@@ -159,9 +158,8 @@ task<> admin_api::serve_dashboard_view(http::client_request& request, std::strin
 
 task<> admin_api::serve(http::client_request& request, call_protocol& protocol, std::string_view path,
                         const std::string& principal) {
-  if (path.starts_with(dashboard_view_prefix)) {
+  if (path.starts_with(dashboard_view_prefix))
     co_return co_await serve_dashboard_view(request, std::string(path.substr(dashboard_view_prefix.size())));
-  }
   const auto& method = find_method(request, path, principal);
   std::string target, message;
   for (const auto& parameter : value_or_fail(http::parse_query(request.head().target))) {

@@ -1,7 +1,7 @@
 // How a call's messages and its status travel in one HTTP request and response. The implementations are:
 //
-//   json_protocol.hpp     Troupe's JSON API, and Connect's unary calls
-//   framed_protocol.hpp   gRPC, gRPC-Web, and Connect's streaming calls
+//   http/json_protocol.cpp     Troupe's JSON API, and Connect's unary calls
+//   grpc/framed_protocol.cpp   gRPC, gRPC-Web, and Connect's streaming calls
 //
 // Everything else about a call is the same in all protocols, and is in proxied_call.hpp.
 #pragma once
@@ -78,6 +78,23 @@ class call_protocol {
   http::client_request& request_;
   body_reader body_;
 };
+
+/// Returns Connect's unary protocol if `request` uses it, and otherwise the JSON API. The errors of a request
+/// that is not a call are therefore JSON.
+std::unique_ptr<call_protocol> make_json_protocol(http::client_request& request, std::string_view path,
+                                                  std::string media_type, const options& config);
+
+/// Returns the format for a streamed response: server-sent events if the client accepts them, or else NDJSON.
+stream_format accepted_stream_format(const http::client_request& request);
+
+/// Returns the framed protocol that the Content-Type `media_type` selects, or else null.
+std::unique_ptr<call_protocol> make_framed_protocol(http::client_request& request,
+                                                    std::string_view media_type, const options& config);
+
+/// Returns the trailers in which gRPC reports `failure`, with all of `handler_trailers`. Clients and proxies
+/// accept 8 KiB by default. A message that exceeds this by itself is truncated, and the typed details and the
+/// call ID are added only if they fit.
+http::header_list grpc_trailers(const request_failure& failure, const metadata_list& handler_trailers);
 
 /// Appends `entries` to `headers`, with `prefix` before each key and with binary values in base64.
 void add_metadata(http::header_list& headers, const metadata_list& entries, const std::string& prefix = "");

@@ -1,9 +1,23 @@
-#include "gateway/http/json_protocol.hpp"
-
+// The two protocols in which a unary call's message is the whole body, and an error is JSON with an HTTP
+// status.
+//
+// Connect's unary calls have protobuf messages in binary or JSON. Troupe's JSON API follows their
+// conventions:
+//
+//   POST /shop.Cart/get                           with Content-Type: application/json and {"user": "ann"}
+//   GET /shop.Cart/get?message=%7B%22user%22...   for read-only methods
+//
+// A response stream is newline-delimited JSON (NDJSON) or server-sent events. If it ends early, it gets an
+// error entry and is then aborted, so that HTTP clients report an incomplete response. A request stream is
+// NDJSON or raw bytes, with the other parameters in the URL. Bidirectional streams are not supported, and a
+// response stream has no trailers.
+//
+// Sources: https://connectrpc.com/docs/protocol; "Server-sent events" in the HTML standard.
 #include <optional>
 #include <utility>
 
 #include "gateway/http/base64.hpp"
+#include "gateway/http/call_protocol.hpp"
 #include "gateway/http/request_headers.hpp"
 #include "http/codec/gzip.hpp"
 #include "http/codec/uri.hpp"
@@ -109,9 +123,7 @@ class json_protocol final : public call_protocol {
     const bool is_compressed = is_gzip_declared("content-encoding");
     body_.expect_one_message();
     auto message = co_await body_.read_all();
-    if (is_compressed && !message.empty()) {
-      message = co_await body_.decompress(std::move(message));
-    }
+    if (is_compressed && !message.empty()) message = co_await body_.decompress(std::move(message));
     co_return std::make_shared<const std::string>(std::move(message));
   }
 
@@ -171,9 +183,7 @@ class json_protocol final : public call_protocol {
     std::string message;
     bool is_base64 = false, is_compressed = false;
     auto parameters = value_or_fail(http::parse_query(request_.head().target));
-    for (auto& parameter : parameters) {
-      const auto& name = parameter.first;
-      auto& value = parameter.second;
+    for (auto& [name, value] : parameters) {
       if (name == "message")
         message = std::move(value);
       else if (name == "base64")
@@ -194,9 +204,7 @@ class json_protocol final : public call_protocol {
       if (!bytes) throw bad_request("the query parameter 'message' is not valid base64");
       message = *std::move(bytes);
     }
-    if (is_compressed && !message.empty()) {
-      message = co_await body_.decompress(std::move(message));
-    }
+    if (is_compressed && !message.empty()) message = co_await body_.decompress(std::move(message));
     co_return std::make_shared<const std::string>(std::move(message));
   }
 

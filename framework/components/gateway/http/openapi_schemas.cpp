@@ -13,7 +13,6 @@
 #include "base/name_validation.hpp"
 #include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
-#include "reflection/standard_forms.hpp"
 
 namespace troupe::gateway {
 
@@ -81,12 +80,6 @@ json_schema float_schema(const char* format, double largest) {
           {"minimum", -largest},
           {"maximum", largest},
           {"pattern", "^(NaN|-?Infinity)$"}};
-}
-
-json_schema base64_schema() {
-  return {{"type", "string"},
-          {"contentEncoding", "base64"},
-          {"pattern", "^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$"}};
 }
 
 /// `type` is an enum or a `$Proto.enum` struct.
@@ -193,20 +186,8 @@ json_schema openapi_schemas::schema_of(capnp::Type type) {
   switch (reflection::is_opaque(type) ? capnp_type::ANY_POINTER : type.which()) {
     case capnp_type::BOOL:
       return {{"type", "boolean"}};
-    case capnp_type::INT8:
-      return integer_schema<std::int8_t>();
-    case capnp_type::INT16:
-      return integer_schema<std::int16_t>();
-    case capnp_type::INT32:
-      return integer_schema<std::int32_t>();
     case capnp_type::INT64:
       return add_builtin("Int64", integer_string_schema(INT64_MIN, INT64_MAX));
-    case capnp_type::UINT8:
-      return integer_schema<std::uint8_t>();
-    case capnp_type::UINT16:
-      return integer_schema<std::uint16_t>();
-    case capnp_type::UINT32:
-      return integer_schema<std::uint32_t>();
     case capnp_type::UINT64:
       return add_builtin("UInt64", integer_string_schema(0, UINT64_MAX));
     case capnp_type::FLOAT32:
@@ -216,7 +197,9 @@ json_schema openapi_schemas::schema_of(capnp::Type type) {
     case capnp_type::TEXT:
       return {{"type", "string"}};
     case capnp_type::DATA:
-      return base64_schema();
+      return {{"type", "string"},
+              {"contentEncoding", "base64"},
+              {"pattern", "^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$"}};
     case capnp_type::LIST:
       return {{"type", "array"}, {"items", schema_of(type.asList().getElementType())}};
     case capnp_type::ENUM:
@@ -231,9 +214,10 @@ json_schema openapi_schemas::schema_of(capnp::Type type) {
     case capnp_type::VOID:
     case capnp_type::INTERFACE:
     case capnp_type::ANY_POINTER:
-      break;
+      return {{"type", "null"}};
+    default:
+      return reflection::visit_integer_type(type, [](auto zero) { return integer_schema<decltype(zero)>(); });
   }
-  return {{"type", "null"}};
 }
 
 json_schema openapi_schemas::add_builtin(const std::string& name, json schema) {

@@ -6,7 +6,6 @@
 // Source: https://json-schema.org/draft/2020-12/json-schema-validation
 #pragma once
 
-#include <cstddef>
 #include <deque>
 #include <map>
 #include <nlohmann/json.hpp>
@@ -15,6 +14,8 @@
 #include <vector>
 
 #include <capnp/schema.h>
+
+#include "wire/annotations.hpp"
 
 namespace troupe::gateway {
 
@@ -41,10 +42,6 @@ class openapi_schemas {
   json build_components() &&;
 
  private:
-  struct schema_hash {
-    std::size_t operator()(capnp::Schema type) const { return type.hashCode(); }
-  };
-
   /// Returns the name of the component for a struct or an enum.
   std::string find_or_add_component(capnp::Schema type);
   void build_pending();
@@ -54,7 +51,7 @@ class openapi_schemas {
 
   bool is_in_request_ = false;
   json components_ = json::object();
-  std::unordered_map<capnp::Schema, std::string, schema_hash> names_;
+  std::unordered_map<capnp::Schema, std::string, wire::schema_hash> names_;
   /// For each name that is derived from a type, the different types that have it. The second one is called
   /// "NAME-2" in the document.
   std::map<std::string, std::vector<capnp::Schema>> namesakes_;

@@ -18,12 +18,13 @@
 
 #include "gateway/error_filter.hpp"
 #include "gateway/http/call_protocol.hpp"
-#include "gateway/http/decoded_message.hpp"
 #include "gateway/http/request_headers.hpp"
 #include "gateway/stream_memory.hpp"
 #include "router/outgoing_call.hpp"
 
 namespace troupe::gateway {
+
+class decoded_message;
 
 /// The method to call, and the caller's identity and options.
 struct call_spec {

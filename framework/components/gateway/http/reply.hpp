@@ -1,15 +1,16 @@
 // The ways in which a request to the gateway fails, and their JSON responses with error details.
 #pragma once
 
-#include <string>
 #include <utility>
 #include <vector>
 
 #include <troupe/call_error.hpp>
 #include <troupe/result.hpp>
 
+#include "gateway/http/base64.hpp"
 #include "gateway/protobuf/service_mapping.hpp"
 #include "http/port/reply.hpp"
+#include "reflection/error_json.hpp"
 
 namespace troupe::gateway {
 
@@ -53,6 +54,14 @@ inline void succeed_or_fail(const result<void>& outcome) {
 
 /// Returns an error response with a body such as {"code": "not_found", "message": "..."}. With
 /// `lists_attempts`, its first detail has the call ID and each attempt.
-http::reply error_reply(const request_failure& failure);
+inline http::reply error_reply(const request_failure& failure) {
+  std::vector<reflection::error_detail> details;
+  if (failure.lists_attempts) details.push_back(reflection::attempts_detail(failure.cause));
+  for (const auto& detail : failure.details)
+    details.push_back({detail.type_name, encode_unpadded_base64(detail.binary), detail.json});
+  return {.status = failure.http_status,
+          .body = reflection::error_json(failure.cause, details),
+          .retry_after = failure.cause.retry_after};
+}
 
 }  // namespace troupe::gateway

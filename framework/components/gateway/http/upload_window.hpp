@@ -30,7 +30,7 @@ class upload_window {
     if (consumed_ < size()) return false;
     consumed_ = 0;
     if (now - std::exchange(since_, now) > max_round_trip || size() == max_bytes) return false;
-    // Windows may fill only the first quarter of the budget, and leave room there for smaller windows.
+    // Windows may fill only the first quarter of the budget, and leave space there for smaller windows.
     const auto added = 3 * size();
     return memory_->has_room(memory_->limit() / 4 * 3 + 4 * added) &&
            growth_.try_resize(growth_.size() + added);

@@ -1,6 +1,5 @@
 #include "gateway/jwt/jwt_authenticator.hpp"
 
-#include <algorithm>
 #include <stdexcept>
 #include <stop_token>
 #include <utility>

@@ -1,4 +1,4 @@
-// What the encoder and the decoder of messages have in common.
+// Converts messages between protobuf's wire format and Cap'n Proto.
 #pragma once
 
 #include <cstddef>
@@ -7,6 +7,8 @@
 #include <string_view>
 #include <type_traits>
 
+#include <capnp/any.h>
+#include <capnp/dynamic.h>
 #include <google/protobuf/wire_format_lite.h>
 
 #include <troupe/result.hpp>
@@ -16,6 +18,37 @@
 #include "wire/protobuf_record.hpp"
 
 namespace troupe::protobuf {
+
+// --- Decoding ------------------------------------------------------------------------------------------
+// The functions accept untrusted input. They return `invalid_argument` if it is malformed, is nested too
+// deeply, lacks a required field, has a value that its Cap'n Proto type cannot hold, or if its structs would
+// exceed the limit in framework/docs/reference/protobuf-mapping.md. The output is then partly filled.
+
+/// Decodes `message`, which has the type `type`, except for its stream field. REQUIRES: no field of `output`
+/// has been set.
+result<void> decode_struct(const proto_type& type, std::string_view message,
+                           capnp::DynamicStruct::Builder output);
+/// Decodes only the field `stream` of `message`. Returns false if that field is not set.
+result<bool> decode_stream_item(const proto_type& type, const proto_field& stream, std::string_view message,
+                                capnp::AnyPointer::Builder item);
+/// Sets `item` to the empty or default value of `type`, which is a struct, a list, Text or Data.
+void init_default_item(capnp::Type type, capnp::AnyPointer::Builder item);
+
+// --- Encoding ------------------------------------------------------------------------------------------
+// The functions accept untrusted values. They return `data_loss` if a value is malformed, is nested too
+// deeply, lacks a required field, contains Text that is not UTF-8, or needs more than `max_bytes`.
+
+/// Encodes the struct at `value` as the message `type`, without its stream field.
+result<std::string> encode_struct(const proto_type& type, capnp::AnyPointer::Reader value,
+                                  std::size_t max_bytes);
+/// Encodes a message in which only `stream` is set, to `item`.
+result<std::string> encode_stream_item(const proto_field& stream, capnp::AnyPointer::Reader item,
+                                       std::size_t max_bytes);
+
+/// Returns the error message for output that exceeds `max_bytes`.
+std::string too_large_reason(std::size_t max_bytes);
+
+// --- What the decoder and the encoder have in common ---------------------------------------------------
 
 using wire::wire_type;
 using wire_format = google::protobuf::internal::WireFormatLite;

@@ -1,8 +1,9 @@
+// Converts protobuf's wire format to Cap'n Proto values, by the parsing rules of
+// https://protobuf.dev/programming-guides/encoding/.
+//
 // A protobuf field can occur many times and in any order, but a Cap'n Proto list must be allocated at its
 // final size, and an overwritten value stays in the message as garbage. The decoder therefore first indexes
 // the records of a message without descending into them, and then sets each field once.
-#include "gateway/protobuf/decoder.hpp"
-
 #include <algorithm>
 #include <array>
 #include <cstddef>
@@ -17,11 +18,14 @@
 
 #include "gateway/protobuf/conversion.hpp"
 #include "reflection/schema_text.hpp"
+#include "reflection/value_targets.hpp"
 #include "wire/annotations.hpp"
 
 namespace troupe::protobuf {
 
 namespace {
+
+using reflection::element_target, reflection::field_target, reflection::pointer_target;
 
 /// One occurrence of a field in a message. The payload is the encoded value without its tag and length, or
 /// several values if they are packed. A record takes at least 2 bytes of input, and 12 bytes here.
@@ -38,44 +42,9 @@ using record_span = std::span<const field_record>;
 /// Marks the record of an unknown field. Its payload includes the tag.
 constexpr std::uint32_t unknown_field = std::numeric_limits<std::uint32_t>::max();
 
-// --- Targets: adapters that give fields, list elements and pointers one interface -----------------------
-
-struct field_target {
-  capnp::DynamicStruct::Builder parent;
-  capnp::StructSchema::Field field;
-
-  void set(const capnp::DynamicValue::Reader& value) { parent.set(field, value); }
-  capnp::DynamicValue::Builder init(capnp::uint size) { return parent.init(field, size); }
-  capnp::DynamicValue::Builder init_struct() { return parent.init(field); }
-};
-
-struct element_target {
-  capnp::DynamicList::Builder list;
-  capnp::uint index;
-
-  void set(const capnp::DynamicValue::Reader& value) { list.set(index, value); }
-  capnp::DynamicValue::Builder init(capnp::uint size) { return list.init(index, size); }
-  capnp::DynamicValue::Builder init_struct() { return list[index]; }
-};
-
-struct pointer_target {
-  capnp::AnyPointer::Builder pointer;
-  capnp::Type item_type;
-
-  capnp::DynamicValue::Builder init(capnp::uint size) {
-    if (item_type.isText()) return pointer.initAs<capnp::Text>(size);
-    if (item_type.isData()) return pointer.initAs<capnp::Data>(size);
-    return pointer.initAs<capnp::DynamicList>(item_type.asList(), size);
-  }
-  capnp::DynamicValue::Builder init_struct() {
-    return pointer.initAs<capnp::DynamicStruct>(item_type.asStruct());
-  }
-};
-
 /// Initializes a `$Troupe.wrapper` or a `Troupe.Map`, and returns its only field.
-template <class Target>
-field_target init_only_field(Target target) {
-  auto parent = target.init_struct().template as<capnp::DynamicStruct>();
+field_target init_only_field(auto target) {
+  auto parent = target.init_struct();
   return {parent, parent.getSchema().getFields()[0]};
 }
 
@@ -148,15 +117,13 @@ capnp::DynamicValue::Reader to_scalar(std::uint64_t bits, capnp::Type type, cons
 }
 
 /// Reads one number, Bool or enum.
-template <class Target>
-void read_scalar(const value_type& type, std::string_view& input, Target target, const value_path& path) {
+void read_scalar(const value_type& type, std::string_view& input, auto target, const value_path& path) {
   auto bits = parse_at(path, [&] { return take_bits(input, wire_type_of(type)); });
   if (type.integers == integer_encoding::zigzag)
     bits = static_cast<std::uint64_t>(
         wire_format::ZigZagDecode64(type.source.isInt32() ? static_cast<std::uint32_t>(bits) : bits));
   const auto value = to_scalar(bits, type.source, path);
-  if constexpr (requires { target.set(value); })  // A stream item is always wrapped.
-    if (!type.is_wrapped) return target.set(value);
+  if (!type.is_wrapped) return target.set(value);  // A stream item is always wrapped.
   init_only_field(target).set(value);
 }
 
@@ -299,8 +266,7 @@ class message_decoder {
     }
     if (type.named != nullptr && type.named->has_struct_fields()) {
       if (!path.index) reserve_structs(*type.named, 1, path);  // `read_list` has counted its elements.
-      return read_struct(*type.named, records, target.init_struct().template as<capnp::DynamicStruct>(),
-                         path);
+      return read_struct(*type.named, records, target.init_struct(), path);
     }
     if (type.named != nullptr) {  // a list wrapper, a map wrapper or Void
       const nesting_guard guard(depth_);
@@ -375,7 +341,7 @@ result<void> decode_struct(const proto_type& type, std::string_view message,
 
 void init_default_item(capnp::Type type, capnp::AnyPointer::Builder item) {
   pointer_target target{item, type};
-  type.isStruct() ? target.init_struct() : target.init(0);
+  type.isStruct() ? void(target.init_struct()) : void(target.init(0));
 }
 
 result<bool> decode_stream_item(const proto_type& type, const proto_field& stream, std::string_view message,

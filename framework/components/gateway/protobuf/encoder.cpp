@@ -1,5 +1,4 @@
-#include "gateway/protobuf/encoder.hpp"
-
+// Converts Cap'n Proto values to protobuf's wire format in a single pass.
 #include <algorithm>
 #include <cstdint>
 #include <limits>
@@ -10,7 +9,7 @@
 #include <capnp/dynamic.h>
 
 #include "gateway/protobuf/conversion.hpp"
-#include "reflection/standard_forms.hpp"
+#include "reflection/json_mapping.hpp"
 #include "wire/annotations.hpp"
 #include "wire/text.hpp"
 
@@ -18,6 +17,7 @@ namespace troupe::protobuf {
 
 namespace {
 
+using reflection::read_pointer;
 using dynamic_value = capnp::DynamicValue::Reader;
 
 /// Returns the bits that represent a number, a Bool or an enum on the wire.
@@ -45,13 +45,6 @@ bool is_zero(const value_type& type, const dynamic_value& value) {
   if (type.source.isText()) return value.as<capnp::Text>().size() == 0;
   if (type.source.isData()) return value.as<capnp::Data>().size() == 0;
   return !type.is_message() && scalar_bits(type, value) == 0;
-}
-
-dynamic_value read_pointer(capnp::AnyPointer::Reader pointer, capnp::Type type) {
-  if (type.isStruct()) return pointer.getAs<capnp::DynamicStruct>(type.asStruct());
-  if (type.isList()) return pointer.getAs<capnp::DynamicList>(type.asList());
-  if (type.isText()) return pointer.getAs<capnp::Text>();
-  return pointer.getAs<capnp::Data>();
 }
 
 /// Writes one message. Its functions throw `conversion_failure` or `kj::Exception`.

@@ -1,5 +1,5 @@
-#include "gateway/protobuf/imported_file.hpp"
-
+// The model of a service that was imported from a .proto file. Its messages are those of the descriptors that
+// the schema embeds, and `$Proto.number` links their fields to those of the structs.
 #include <algorithm>
 #include <array>
 #include <cstdint>
@@ -9,7 +9,8 @@
 #include <utility>
 
 #include "gateway/protobuf/descriptor.hpp"
-#include "reflection/standard_forms.hpp"
+#include "gateway/protobuf/proto_file.hpp"
+#include "reflection/json_mapping.hpp"
 #include "wire/annotations.hpp"
 #include "wire/text.hpp"
 

@@ -2,21 +2,17 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <map>
-#include <optional>
 #include <set>
 #include <tuple>
 #include <unordered_map>
 #include <utility>
 
-#include <capnp/any.h>
-
 #include "base/escape.hpp"
-#include "gateway/protobuf/imported_file.hpp"
 #include "gateway/protobuf/names.hpp"
 #include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
-#include "reflection/standard_forms.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/text.hpp"
@@ -348,16 +344,12 @@ class file_builder {
     return field;
   }
 
-  struct schema_hash {
-    std::size_t operator()(capnp::Schema type) const { return type.hashCode(); }
-  };
-
   proto_file& file_;
   std::string types_scope_;
   std::deque<pending_message> pending_;
   std::vector<proposed_name> proposals_;
-  std::unordered_map<capnp::Schema, proto_type*, schema_hash> structs_;  // one for each generic instantiation
-  std::unordered_map<capnp::Schema, proto_type*, schema_hash> maps_;
+  std::unordered_map<capnp::Schema, proto_type*, wire::schema_hash> structs_;  // by generic instantiation
+  std::unordered_map<capnp::Schema, proto_type*, wire::schema_hash> maps_;
   std::map<std::uint64_t, proto_type*> enums_;
   /// The list wrappers, by the type of their elements and the id of the elements' `$Troupe.wrapper`, if any.
   std::map<std::tuple<capnp::schema::Type::Which, const proto_type*, std::uint64_t>, proto_type*> lists_;
@@ -396,6 +388,38 @@ proto_file generate_file(const std::string& service, std::span<const reflection:
 }
 
 }  // namespace
+
+unset_check::unset_check(capnp::StructSchema::Field field) {
+  // The widths of the types from Void to Float64.
+  constexpr std::array<std::uint8_t, 12> widths = {0, 1, 8, 16, 32, 64, 8, 16, 32, 64, 32, 64};
+  const auto proto = field.getProto();
+  if (reflection::is_union_member(proto)) {
+    kind_ = evidence::other_member;
+    width_ = 16;
+    discriminant_ = proto.getDiscriminantValue();
+    offset_ = field.getContainingStruct().getProto().getStruct().getDiscriminantOffset();
+  } else if (proto.isSlot() && !field.getType().isVoid()) {
+    const auto type = static_cast<std::size_t>(field.getType().which());
+    width_ = field.getType().isEnum() ? 16 : type < widths.size() ? widths[type] : 0;
+    kind_ = width_ > 0 ? evidence::zero_bits : evidence::null_pointer;
+    offset_ = proto.getSlot().getOffset();
+  }
+}
+
+bool unset_check::is_unset_in(capnp::AnyStruct::Reader owner) const {
+  if (kind_ == evidence::none) return false;
+  if (kind_ == evidence::null_pointer) {
+    const auto pointers = owner.getPointerSection();
+    return offset_ >= pointers.size() || pointers[offset_].isNull();
+  }
+  // A struct from an older schema may be shorter, and then reads as zero.
+  const auto data = owner.getDataSection();
+  const auto bit = std::size_t{offset_} * width_;
+  std::uint64_t bits = 0;
+  if (bit / 8 < data.size()) std::memcpy(&bits, &data[bit / 8], std::min(sizeof bits, data.size() - bit / 8));
+  bits = bits >> bit % 8 & ~std::uint64_t{0} >> (64 - width_);
+  return kind_ == evidence::zero_bits ? bits == 0 : bits != discriminant_;
+}
 
 const proto_field* proto_type::find_field(std::uint32_t number) const {
   const auto found = std::ranges::lower_bound(fields, number, {}, &proto_field::number);

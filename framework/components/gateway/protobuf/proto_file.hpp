@@ -12,13 +12,13 @@
 #include <string>
 #include <vector>
 
+#include <capnp/any.h>
 #include <capnp/schema.h>
 
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/result.hpp>
 
 #include "gateway/protobuf/service_mapping.hpp"
-#include "gateway/protobuf/unset_check.hpp"
 
 namespace troupe::protobuf {
 
@@ -37,6 +37,31 @@ struct value_type {
   bool requires_utf8 = true;  // false for a string of proto2
 
   bool is_message() const { return named != nullptr && !source.isEnum(); }
+};
+
+/// A fast check that a field is not set. Most fields of a typical message are not, and Cap'n Proto's dynamic
+/// API would look up the type of each one.
+class unset_check {
+ public:
+  /// Creates a check that never finds the field unset.
+  unset_check() = default;
+  explicit unset_check(capnp::StructSchema::Field field);
+
+  /// For a member of a union, returns true if another member is active. For any other field, returns true if
+  /// it is stored as zero or as a null pointer. `owner` is the struct that stores the field.
+  bool is_unset_in(capnp::AnyStruct::Reader owner) const;
+  /// Returns the field's position in the pointer section, if it is a pointer outside any union.
+  std::optional<std::uint32_t> pointer_index() const {
+    return kind_ == evidence::null_pointer ? std::optional(offset_) : std::nullopt;
+  }
+
+ private:
+  enum class evidence : std::uint8_t { none, null_pointer, zero_bits, other_member };
+
+  evidence kind_ = evidence::none;
+  std::uint8_t width_ = 0;          // in bits
+  std::uint16_t discriminant_ = 0;  // of the field
+  std::uint32_t offset_ = 0;        // in pointers, or in multiples of `width_`
 };
 
 enum class field_label : std::uint8_t { none, optional, repeated, oneof_member };
@@ -152,6 +177,15 @@ struct proto_file {
 /// is not valid in a .proto file, if the file would be too large or too deeply nested, or if an imported
 /// schema does not match its descriptors.
 result<proto_file> map_service(const std::string& service, std::span<const reflection::method_view> methods);
+
+/// Thrown within `map_service` if the service cannot be mapped at all.
+struct unmappable_service {
+  std::string reason;
+};
+
+/// The part of `map_service` for imported services. The schema may be untrusted. Throws `unmappable_service`
+/// if it does not match its descriptors. REQUIRES: the first of the `methods` has descriptors.
+proto_file map_imported_service(const std::string& service, std::span<const reflection::method_view> methods);
 
 /// Returns the type as it is written in a .proto file, such as "uint32", "CartTypes.Item" or
 /// "map<string, bool>".

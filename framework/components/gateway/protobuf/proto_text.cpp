@@ -13,8 +13,8 @@
 #include "base/strings.hpp"
 #include "base/utf8.hpp"
 #include "gateway/protobuf/names.hpp"
+#include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
-#include "reflection/standard_forms.hpp"
 
 namespace troupe::protobuf {
 

@@ -24,8 +24,7 @@ std::string full_name(const std::string& scope, const std::string& name) {
   return scope.empty() ? name : scope + "." + name;
 }
 
-template <class Element>
-void erase_elements(pb::RepeatedPtrField<Element>& elements, const auto& should_erase) {
+void erase_elements(auto& elements, const auto& should_erase) {
   elements.erase(std::remove_if(elements.begin(), elements.end(), should_erase), elements.end());
 }
 

@@ -3,9 +3,8 @@
 #include <type_traits>
 #include <utility>
 
-#include "gateway/protobuf/decoder.hpp"
+#include "gateway/protobuf/conversion.hpp"
 #include "gateway/protobuf/descriptor.hpp"
-#include "gateway/protobuf/encoder.hpp"
 #include "gateway/protobuf/names.hpp"
 #include "gateway/protobuf/proto_file.hpp"
 

@@ -14,7 +14,7 @@
 
 #include "http/codec/buffers.hpp"
 #include "http/codec/exchange.hpp"
-#include "http/codec/rejection.hpp"
+#include "http/codec/message.hpp"
 
 namespace troupe::http {
 

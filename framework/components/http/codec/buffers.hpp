@@ -1,7 +1,6 @@
 // First-in, first-out buffers of bytes. They hold no memory while they are empty.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <list>
 #include <string>

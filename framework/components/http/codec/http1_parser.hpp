@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "http/codec/buffered_exchange.hpp"
-#include "http/codec/rejection.hpp"
+#include "http/codec/message.hpp"
 
 static_assert(
     BOOST_VERSION >= 108100,

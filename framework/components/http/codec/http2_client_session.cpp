@@ -5,8 +5,6 @@
 #include <charconv>
 #include <utility>
 
-#include "http/codec/rejection.hpp"
-
 namespace troupe::http {
 
 namespace {

@@ -28,7 +28,7 @@ class client_stream {
   static constexpr std::size_t initial_window_bytes = 16u << 10;
 
   enum class state : std::uint8_t {
-    /// The server has not executed the request: it was never sent, was refused with REFUSED_STREAM, or was
+    /// The server has not executed the request: it was never sent, was rejected with REFUSED_STREAM, or was
     /// above the last stream of a GOAWAY (RFC 9113, section 8.7).
     unprocessed,
     open,

@@ -31,7 +31,7 @@ constexpr std::size_t max_early_output_bytes = 16u << 10;  // likewise
 // A header block that exceeds `max_header_bytes` by more than this ends the connection instead of getting a
 // 431. HPACK lets one byte expand to 4 KiB, so decoding all of such a block would be expensive.
 constexpr std::size_t max_excess_header_bytes = 64u << 10;
-// Further requests in the same input are refused, because only `dispatch` lets the application count them.
+// Further requests in the same input are rejected, because only `dispatch` lets the application count them.
 constexpr std::size_t max_pending_header_bytes = 4u << 20;
 // How long a draining session waits for the acknowledgement of its PING before it sends the final GOAWAY.
 constexpr duration drain_ping_timeout = 5s;
@@ -120,7 +120,7 @@ class http2_session final : public session {
   }
   std::size_t queued_frames() const { return nghttp2_session_get_outbound_queue_size(protocol_.get()); }
   /// Appends the next frame that is not DATA, and DATA frames before it up to about `max_bytes`. Returns
-  /// false if there is none.
+  /// false if no such frame is queued.
   bool serialize_frame(std::string& output, std::size_t max_bytes);
   void start_request(stream& target, bool has_body);
   void dispatch_stream(stream& target);
@@ -205,7 +205,7 @@ void http2_session::receive(std::string_view input, time_point now) {
     if (status == NGHTTP2_ERR_BAD_CLIENT_MAGIC)
       return terminate(NGHTTP2_PROTOCOL_ERROR, end_reason::malformed);
     if (status < 0) return terminate(NGHTTP2_ENHANCE_YOUR_CALM, end_reason::malformed);
-    // nghttp2 keeps a stream until its reset is serialized. Doing that now makes a refusal much cheaper.
+    // nghttp2 keeps a stream until its reset is serialized. Doing that now makes a rejection much cheaper.
     if (std::exchange(has_refused_stream_, false))
       while (queued_frames() > 0 && serialize_frame(early_output_, 0)) {
       }
@@ -216,7 +216,7 @@ void http2_session::receive(std::string_view input, time_point now) {
                  block_start == never ? never : block_start + context_.config.header_timeout);
 }
 
-// nghttp2 refuses or ignores some requests before `on_begin_headers`.
+// nghttp2 rejects or ignores some requests before `on_begin_headers`.
 int http2_session::on_begin_frame(const nghttp2_frame_hd* frame) {
   if (frame->type != NGHTTP2_HEADERS || frame->stream_id <= last_request_id_) return 0;
   report_skipped_request(end_reason::malformed);

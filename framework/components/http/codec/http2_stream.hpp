@@ -2,7 +2,6 @@
 // handler's response into frames for nghttp2 to send.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -11,7 +10,6 @@
 
 #include <nghttp2/nghttp2.h>
 
-#include <troupe/result.hpp>
 #include <troupe/time.hpp>
 
 #include "http/codec/buffered_exchange.hpp"

@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "http/codec/end_reason.hpp"
+
 namespace troupe::http {
 
 enum class version : std::uint8_t { http_1_0, http_1_1, http_2 };
@@ -33,7 +35,7 @@ class header_list {
   void add_default(std::string name, std::string value) {
     if (count(name) == 0) add(std::move(name), std::move(value));
   }
-  /// Returns the value of the first header with this lowercase name, or an empty string if there is none.
+  /// Returns the value of the first header with this lowercase name, or else an empty string.
   std::string_view get(std::string_view name) const;
   /// Returns the values of all headers with this lowercase name, separated by ", ".
   std::string get_combined(std::string_view name) const;
@@ -71,5 +73,21 @@ constexpr bool is_control(char character) {
 
 /// Returns true if a header value or a chunk extension may not contain `character`.
 constexpr bool is_forbidden_in_value(char character) { return is_control(character) && character != '\t'; }
+
+/// The reason why a session responds to a request itself, instead of passing it to a handler.
+struct rejection {
+  unsigned status = 400;
+  std::string reason;  // names the cause and the remedy
+
+  end_reason kind() const { return status == 431 ? end_reason::too_large : end_reason::malformed; }
+};
+
+/// Each header counts toward `limits::max_header_bytes` as its length plus this (RFC 9113, section 6.5.2).
+constexpr std::size_t header_overhead_bytes = 32;
+
+rejection headers_too_large(std::size_t max_header_bytes);
+
+/// Checks the method, the target and the host of a request.
+std::optional<rejection> check_request(const request_head& request);
 
 }  // namespace troupe::http

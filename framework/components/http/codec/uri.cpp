@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/escape.hpp"
+#include "base/name_validation.hpp"
 #include "base/strings.hpp"
 #include "base/url.hpp"
 #include "http/codec/message.hpp"
@@ -27,11 +28,7 @@ void append_escape(std::string& text, char character) {
   text += {'%', digits[value / 16], digits[value % 16]};
 }
 
-bool is_unreserved(char character) {
-  return (character >= 'a' && character <= 'z') || (character >= 'A' && character <= 'Z') ||
-         (character >= '0' && character <= '9') || character == '-' || character == '.' || character == '_' ||
-         character == '~';
-}
+bool is_unreserved(char character) { return is_name_character(character) || character == '~'; }
 
 error malformed_escape(const std::string& part) {
   return {code::invalid_argument,
@@ -67,7 +64,7 @@ result<void> append_segment(std::string& path, std::string_view segment) {
   return {};
 }
 
-/// Decodes a name or a value of a query. As in HTML forms, '+' stands for a space.
+/// Decodes a name or a value of a query.
 std::optional<std::string> decode_query_part(std::string_view text) {
   std::string spaced(text);
   std::ranges::replace(spaced, '+', ' ');

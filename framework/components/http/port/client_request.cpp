@@ -5,7 +5,6 @@
 
 #include <troupe/principal.hpp>
 
-#include "actors/clock.hpp"
 #include "http/codec/gzip.hpp"
 
 namespace troupe::http {

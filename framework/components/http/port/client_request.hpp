@@ -21,7 +21,6 @@
 #include "http/port/client_limits.hpp"
 #include "http/port/connection_charge.hpp"
 #include "http/port/executor.hpp"
-#include "http/port/message_memory.hpp"
 #include "http/port/reply.hpp"
 #include "http/port/request_outcome.hpp"
 
@@ -76,8 +75,7 @@ struct connection_info {
   connection_charge& charge;
   connection_id id;
   endpoint peer;
-  std::string
-      certificate_principal;  // the principal in a verified client certificate; empty if there is none
+  std::string certificate_principal;  // empty without a verified client certificate
   /// Set at the end of a drain. Until then, calls are served, because the client may not have seen GOAWAY
   /// yet.
   bool rejects_calls = false;

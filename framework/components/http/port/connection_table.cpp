@@ -1,6 +1,5 @@
 #include "http/port/connection_table.hpp"
 
-#include <algorithm>
 #include <tuple>
 
 namespace troupe::http {

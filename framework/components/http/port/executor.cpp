@@ -1,7 +1,6 @@
 #include "http/port/executor.hpp"
 
 #include <algorithm>
-#include <utility>
 
 #include <troupe/detail/api/exception_message.hpp>
 
@@ -62,10 +61,6 @@ bool executor::has_time_left() {
   slice_end_ = now + time_slice;
   queue_->post([this] { end_time_slice(); });
   return true;
-}
-
-void executor::run_when_time_is_left(lane waiting_lane, std::function<void()> continuation) {
-  yielded_[static_cast<std::size_t>(waiting_lane)].push_back(std::move(continuation));
 }
 
 void executor::end_time_slice() {

@@ -44,7 +44,7 @@ class executor final : private runtime::run_queue::observer {
     yield_awaiter(executor& owner, lane waiting_lane) : owner_(owner), lane_(waiting_lane) {}
     bool await_ready() const { return owner_.has_time_left(); }
     void await_suspend(detail::awaiting_coroutine waiter) {
-      owner_.run_when_time_is_left(lane_, suspend(waiter));
+      owner_.yielded_[static_cast<std::size_t>(lane_)].emplace_back(suspend(waiter));
     }
     void await_resume() const noexcept {}
 
@@ -68,7 +68,6 @@ class executor final : private runtime::run_queue::observer {
 
  private:
   task<> log_failure_of(task<> work);
-  void run_when_time_is_left(lane waiting_lane, std::function<void()> continuation);
   void end_time_slice();
   void on_exception() override;
 

@@ -4,9 +4,12 @@
 #pragma once
 
 #include <string>
+#include <utility>
 
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
+
+#include "base/error_body.hpp"
 
 namespace troupe::http {
 
@@ -19,9 +22,22 @@ struct reply {
 };
 
 /// Returns the HTTP status for an error code, between 400 and 599.
-unsigned http_status_of(code error_code);
+inline unsigned http_status_of(code error_code) {
+  using enum code;
+  constexpr std::pair<code, unsigned> statuses[] = {
+      {invalid_argument, 400},   {failed_precondition, 400}, {out_of_range, 400},   {unauthenticated, 401},
+      {permission_denied, 403},  {not_found, 404},           {already_exists, 409}, {aborted, 409},
+      {resource_exhausted, 429}, {cancelled, 499},           {unimplemented, 501},  {unavailable, 503},
+      {deadline_exceeded, 504}};
+  for (const auto& [listed, status] : statuses)
+    if (listed == error_code) return status;
+  return 500;
+}
 
 /// Returns a response whose body is an object such as {"code": "not_found", "message": "..."}.
-reply error_reply(const error& reason);
+inline reply error_reply(const error& reason) {
+  return {
+      .status = http_status_of(reason.code), .body = error_body(reason).text(), .error_code = reason.code};
+}
 
 }  // namespace troupe::http

@@ -20,7 +20,7 @@ code code_of_interruption(end_reason reason) {
     case end_reason::internal:
       return code::internal;
     default:
-      return code::unavailable;  // gRPC clients report this for a refused stream or a lost connection.
+      return code::unavailable;  // gRPC clients report this for REFUSED_STREAM or a lost connection.
   }
 }
 

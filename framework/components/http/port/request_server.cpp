@@ -15,7 +15,7 @@
 #include "base/escape.hpp"
 #include "base/json_writer.hpp"
 #include "base/url.hpp"
-#include "http/port/forwarded_for.hpp"
+#include "http/port/client_address.hpp"
 
 namespace troupe::http {
 

@@ -34,21 +34,17 @@ std::shared_ptr<const net::tls_server_config> server_certificate::current() {
 task<> server_certificate::run() {
   while (true) {
     co_await sleep(credential_reload_interval);
-    reload_if_changed();
-  }
-}
-
-void server_certificate::reload_if_changed() {
-  auto version = security::version_of(files_);
-  if (version == loaded_version_) return;
-  auto loaded = net::tls_server_config::read(files_, node_.shared->cluster);
-  if (loaded) {
-    install(*std::move(loaded));
-    loaded_version_ = std::move(version);
-    reload_error_.clear();
-  } else if (std::exchange(reload_error_, loaded.error().message) != loaded.error().message) {
-    node_.shared->log->warn("cannot reload the gateway's certificate, so the previous one stays in use: " +
-                            reload_error_);
+    auto version = security::version_of(files_);
+    if (version == loaded_version_) continue;
+    auto loaded = net::tls_server_config::read(files_, node_.shared->cluster);
+    if (loaded) {
+      install(*std::move(loaded));
+      loaded_version_ = std::move(version);
+      reload_error_.clear();
+    } else if (std::exchange(reload_error_, loaded.error().message) != loaded.error().message) {
+      node_.shared->log->warn("cannot reload the gateway's certificate, so the previous one stays in use: " +
+                              reload_error_);
+    }
   }
 }
 

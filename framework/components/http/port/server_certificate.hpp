@@ -31,7 +31,6 @@ class server_certificate {
   void log_rejection(const error& reason);
 
  private:
-  void reload_if_changed();
   void install(net::tls_server_config loaded);
 
   const security::certificate_files files_;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <charconv>
 #include <optional>
-#include <tuple>
 #include <vector>
 
 #include <kj/encoding.h>
@@ -201,8 +200,7 @@ task<> change_reminder(actor_storage& stored, const operator_command& command, s
 task<> change_message(actor_storage& stored, const operator_command& command, std::uint64_t now) {
   const auto subject = "message " + std::to_string(command.message) + " to " + stored.name();
   const auto query_for = [&](entry_kind kind) {
-    const auto names = name_range::starting_with(entry_name(kind, encode_number(command.message)));
-    return storage::entry_query{.range = {.first = names.first, .end = names.end}, .limit = 1};
+    return name_range::starting_with(entry_name(kind, encode_number(command.message))).query(1);
   };
   const auto messages = query_for(entry_kind::message), dead_letters = query_for(entry_kind::dead_letter);
   co_await stored.wait_until_durable();
@@ -213,8 +211,8 @@ task<> change_message(actor_storage& stored, const operator_command& command, st
   if (page.entries.empty())
     throw framework_error(code::not_found,
                           subject + " does not exist, has been delivered, or waits for an earlier message");
-  const auto& [name, bytes] = std::tie(page.entries.front().name, page.entries.front().bytes);
-  const auto parsed = durable_message::parse(bytes);
+  const auto& name = page.entries.front().name;
+  const auto parsed = durable_message::parse(page.entries.front().bytes);
   if (command.action == operator_command::kind::cancel)
     co_return remove_message(stored, {parsed ? *parsed : durable_message(), name, is_in_inbox});
   auto message = value_or_throw(parsed, subject);
@@ -281,8 +279,7 @@ result<key_and_shard> parse_actor_key(capnp::Type type, const std::string& key_t
 }
 
 std::string format_actor_key(capnp::Type type, const std::string& key) {
-  if (!type.isData()) return key;
-  return kj::encodeBase64(kj::arrayPtr(key.data(), key.size()).asBytes()).cStr();
+  return type.isData() ? kj::encodeBase64(wire::data_of(key)).cStr() : key;
 }
 
 task<> locate_actor(activation_manager& manager, ActorAdmin::LocateParams::Reader params,

@@ -67,8 +67,7 @@ struct directory {
   /// false for all replicas if that holds for most of them, because moving shards would then not help.
   /// Replicas that are leaving are not counted.
   bool is_unreachable(node_id node) const;
-  /// Returns the replicas that can be assigned shards, which are those that are neither leaving nor
-  /// unreachable.
+  /// Returns the replicas that can be assigned shards: those that are neither leaving nor unreachable.
   std::vector<weighted_node> eligible_nodes() const;
   /// Returns the lowest heartbeat slot that no replica uses. New replicas thus reuse the rows of departed
   /// ones.
@@ -80,8 +79,7 @@ struct directory {
   /// Marks a shard as unowned, on behalf of an owner that has stopped serving it. The next owner therefore
   /// need not wait for a lease to expire.
   void release(shard shard_id);
-  /// Assigns each unowned shard to the node that `target_owners` lists for it, and gives the shard a new
-  /// fencing token (`term`). `wall_micros` is the current time in microseconds since the Unix epoch.
+  /// Assigns each unowned shard to the node that `target_owners` lists for it, under a new `term`.
   void assign(const std::vector<node_id>& target_owners, std::uint64_t wall_micros);
 
   friend bool operator==(const directory&, const directory&) = default;

@@ -16,8 +16,7 @@ struct peer {
   troupe::epoch epoch;
   std::string name;
   member_state state = member_state::alive;
-  std::uint32_t weight =
-      0;  // 0 unless the member hosts the service, has finished its setup and is not draining
+  std::uint32_t weight = 0;  // 0 unless the member hosts the service, is set up and is not draining
   /// `starting` until the replica has first been able to use the store, and `not_ready` if it no longer can.
   ready_state readiness = ready_state::ready;
   method_set methods{};

@@ -1,6 +1,5 @@
 #include "virtual_actors/sharding/shard_lease_manager.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace troupe::sharding {

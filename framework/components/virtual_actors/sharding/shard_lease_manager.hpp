@@ -66,20 +66,17 @@ class shard_lease_manager {
   // --- Inputs --------------------------------------------------------------------------------------
 
   void update_membership(membership_snapshot snapshot, time_point now);
-  /// Makes `stored` the current shard directory (the table of shard owners), and renews this replica's lease.
-  /// `request_started` is when this replica sent the store request that read or wrote `stored`. Returns the
-  /// shards that this replica has lost, even if it has regained them since. The caller must drop the actors
-  /// of those shards immediately.
-  /// REQUIRES: `stored` has the same number of shards as the current directory. If it is older,
-  /// `record_rollback` has been called.
+  /// Makes `stored` the current directory, and renews the lease from `request_started`, when the store
+  /// request for `stored` was sent. Returns the shards that this replica has lost, even if it has regained
+  /// them since. The caller must drop the actors of those shards immediately. REQUIRES: `stored` has the same
+  /// number of shards as the current directory. If it is older, `record_rollback` has been called.
   std::vector<shard> update_directory(directory stored, time_point request_started, time_point now);
   /// Renews the lease after a read that started at `request_started` has confirmed the current directory.
   void renew_lease(time_point request_started) {
     lease_expiry_ = std::max(lease_expiry_, request_started + settings_.lease);
   }
   void update_store_status(const store_status& status) { store_ = status; }
-  /// Records the version of the heartbeat row of one of the `watched_replicas`. A version that keeps changing
-  /// shows that the replica is running, although gossip does not report it as alive.
+  /// Records the version of the heartbeat row of one of the `watched_replicas`.
   void observe_heartbeat(identity replica_id, std::uint64_t version, time_point now) {
     watch_.observe_heartbeat(replica_id, version, now);
   }
@@ -105,8 +102,7 @@ class shard_lease_manager {
 
   // --- Decisions -----------------------------------------------------------------------------------
 
-  /// Returns a new shard directory (the table of shard owners) to replace `current_directory()`, or nullopt
-  /// if nothing needs to change. `wall_micros` is the time since the Unix epoch.
+  /// Returns the replacement for `current_directory()`, or nullopt if nothing needs to change.
   std::optional<directory> propose_directory(time_point now, std::uint64_t wall_micros) const;
   /// Starts handing off ("closes") the shards that belong on another replica. The starts are spread evenly
   /// over `options::rebalance_window`, except that shards without actors close immediately. A shard whose
@@ -128,11 +124,9 @@ class shard_lease_manager {
   phase phase_of(shard shard_id) const { return shard_states_[shard_id].phase; }
   /// Returns the fencing token under which this replica owns the shard, or 0 if it does not own the shard.
   term term_of(shard shard_id) const { return shard_states_[shard_id].term; }
-  /// Returns the reason why this replica cannot tell which node owns a shard of virtual actors, such as "this
-  /// node has not joined the cluster yet". Used in error messages.
+  /// Explains `shard_status::uncertain`, as in "this node has not joined the cluster yet".
   std::string uncertainty_reason() const;
-  /// Describes a problem with this replica's shard ownership that needs an operator's attention if it
-  /// persists. Returns an empty string if there is none.
+  /// Returns a problem with ownership that needs an operator's attention if it persists, or an empty string.
   std::string health_problem() const;
   bool is_enrolled() const { return is_enrolled_in(directory_); }
   /// Returns true if gossip has lost the replica on `node`, or if probes of that replica keep failing.
@@ -145,8 +139,7 @@ class shard_lease_manager {
   /// Returns the slot to which this replica writes its heartbeats. Replicas that are not in the directory
   /// share one slot.
   std::uint32_t heartbeat_slot() const;
-  /// Returns the replicas whose heartbeat rows the caller must read, because gossip does not report them as
-  /// alive.
+  /// Returns the replicas whose heartbeat rows the caller must read; see replica_watch.hpp.
   std::vector<replica> watched_replicas() const;
   /// Returns true if this replica stays out of the directory, because the directory lists a replica that this
   /// node cannot reach and that may be running.
@@ -172,8 +165,7 @@ class shard_lease_manager {
   bool is_enrolled_in(const directory& candidate) const;
   bool may_enroll(time_point now) const;
   bool should_evict(const replica& other) const;
-  /// Returns another replica that gossip has reported but that the shard directory has never listed, or null
-  /// if there is none.
+  /// Returns another replica that gossip has reported but that the directory has never listed, or null.
   const peer* find_unenrolled_replica() const;
   bool should_move(shard shard_id) const;
   bool must_hand_off_all() const { return is_leaving_ || is_unreachable_; }

@@ -3,6 +3,7 @@
 // guides/store-health.md.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 
 #include <troupe/time.hpp>
@@ -25,23 +26,47 @@ class store_health {
 
   /// A replica stays ready for 3 s after a successful heartbeat, or for three times `lease` if that is
   /// longer.
-  explicit store_health(duration lease);
+  explicit store_health(duration lease) : timeout_(3 * std::max(lease, heartbeat_interval)) {}
 
   bool is_heartbeat_due(time_point now) const { return now >= next_heartbeat_; }
   /// Makes the next heartbeat due immediately, because another store operation has failed. Does nothing if
   /// heartbeats are already being retried.
-  void request_heartbeat();
-  void record_success(time_point started, time_point now);
-  void record_failure(time_point now);
+  void request_heartbeat() {
+    if (!has_failed_) next_heartbeat_ = {};
+  }
+
+  void record_success(time_point started, time_point now) {
+    // A store that hangs reports no error, so a long gap also counts as an interruption. The threshold is
+    // below the timeout, because another replica's heartbeats may have been further into their interval.
+    if (has_failed_ || !last_success_ || now - *last_success_ > timeout_ - heartbeat_interval)
+      uninterrupted_since_ = now;
+    has_failed_ = false;
+    last_started_ = started;
+    last_success_ = now;
+    next_heartbeat_ = started + heartbeat_interval;
+  }
+
+  void record_failure(time_point now) {
+    constexpr duration retry_delay = 150ms;
+    has_failed_ = true;
+    next_heartbeat_ = now + retry_delay;
+  }
 
   /// Returns true if a heartbeat has succeeded recently. A short outage does not change the result.
   bool is_ready(time_point now) const { return last_success_ && now < *last_success_ + timeout_; }
   /// Returns true until the first heartbeat has succeeded or failed.
   bool is_unknown() const { return !last_success_ && !has_failed_; }
-  store_status status(time_point now) const;
+  store_status status(time_point now) const {
+    constexpr duration stable_after = 3s;
+    const bool can_write = is_ready(now) && !has_failed_;
+    return {can_write, can_write && *last_success_ - uninterrupted_since_ >= stable_after, last_started_};
+  }
+
   /// Returns when `store_status::can_write` turns false unless another heartbeat succeeds. Returns the zero
   /// time if it already is false.
-  time_point writable_until(time_point now) const;
+  time_point writable_until(time_point now) const {
+    return last_success_ && status(now).can_write ? *last_success_ + timeout_ : time_point{};
+  }
 
  private:
   duration timeout_;

@@ -74,12 +74,8 @@ class batch_queue {
   }
 
  private:
-  static std::size_t payload_size([[maybe_unused]] const Request& request) {
-    if constexpr (std::is_same_v<Request, row_update>)
-      return estimate_cost(request);
-    else
-      return 0;
-  }
+  static std::size_t payload_size(const row_update& update) { return estimate_cost(update); }
+  static std::size_t payload_size(const auto&) { return 0; }
 
   std::deque<std::pair<Request, waiter>> entries_;
   std::size_t bytes_ = 0;

@@ -6,7 +6,6 @@
 #include <deque>
 #include <limits>
 #include <mutex>
-#include <thread>
 #include <utility>
 
 #include <signal.h>
@@ -27,8 +26,7 @@ constexpr duration lock_retry_interval = 20ms;
 constexpr std::uint32_t max_small_bytes = 64 << 10;
 
 /// Fails each of `waiters`. Whatever the cause, the `store` interface reports `unavailable`.
-template <class Waiters>
-void fail_all(const Waiters& waiters, const std::string& message) {
+void fail_all(const auto& waiters, const std::string& message) {
   for (const auto& waiter : waiters) waiter.on_done(error{code::unavailable, message});
 }
 

@@ -23,8 +23,7 @@ namespace troupe::storage {
 
 /// The version of the tables that this release reads and writes.
 inline constexpr std::int64_t schema_version = 4;
-/// Fails with `failed_precondition` unless `version` is `schema_version`. `store_name` is used in the error
-/// message.
+/// Fails with `failed_precondition` unless `version` is `schema_version`.
 result<void> check_schema(std::int64_t version, const std::string& store_name);
 
 /// Returns the smallest key that the page may contain, for a scan of one service.

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "virtual_actors/storage/backends.hpp"
-#include "virtual_actors/storage/page_builder.hpp"
 
 namespace troupe::storage {
 

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "dashboard/core/problem_rules.hpp"
+#include "dashboard/core/problem.hpp"
 #include "dashboard/core/views.hpp"
 
 namespace troupe::dashboard::test {

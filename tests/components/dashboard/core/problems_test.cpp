@@ -35,11 +35,6 @@ TEST_CASE_FIXTURE(cart_cluster, "normal operation causes no problem, not even br
       serve("cart-2", 100, 900us);
     };
   }
-  SUBCASE("a scanner at a gateway") {
-    count_at_gateway(100, code::unauthenticated, "unauthenticated", "unknown");
-  }
-  SUBCASE("a gateway that drains") { count_at_gateway(100, code::unavailable, "draining"); }
-  SUBCASE("subscribers that leave") { count_at_gateway(100, code::cancelled, "client_left"); }
   SUBCASE("a single rejection") { hosted("cart-1").counters.totals.shed["queue_timeout"] = 1; }
   SUBCASE("a replica that cannot serve its actors for a moment") {
     hosted("cart-1").store_problem = "a replica is missing";
@@ -75,6 +70,17 @@ TEST_CASE_FIXTURE(cart_cluster, "normal operation causes no problem, not even br
   SUBCASE("scaling in") {
     for (const auto* const node : {"cart-1", "cart-2", "cart-3"}) leave(node);
   }
+  run(5min);
+  CHECK(problem_titles() == strings{});
+  CHECK(problems.resolved().empty());
+}
+
+TEST_CASE_FIXTURE(cart_cluster, "ordinary errors at a gateway cause no problem, not even briefly") {
+  SUBCASE("a scanner at a gateway") {
+    count_at_gateway(100, code::unauthenticated, "unauthenticated", "unknown");
+  }
+  SUBCASE("a gateway that drains") { count_at_gateway(100, code::unavailable, "draining"); }
+  SUBCASE("subscribers that leave") { count_at_gateway(100, code::cancelled, "client_left"); }
   run(5min);
   CHECK(problem_titles() == strings{});
   CHECK(problems.resolved().empty());

@@ -11,8 +11,8 @@
 
 #include "components/gateway/grpc/http2_client.hpp"
 #include "core/api/lab.hpp"
-#include "gateway/grpc/framed_protocol.hpp"
 #include "gateway/http/base64.hpp"
+#include "gateway/http/call_protocol.hpp"
 #include "http/codec/gzip.hpp"
 #include "node/config/options.hpp"
 #include "store.troupe.hpp"

@@ -126,7 +126,7 @@ TEST_CASE_FIXTURE(library_fixture, "a fast upload gets a larger window") {
   CHECK(client.run_until([&] { return client.send_window(upload) > 65'536; }));
 }
 
-TEST_CASE_FIXTURE(library_fixture, "a call runs beside 300 streams on one connection") {
+TEST_CASE_FIXTURE(library_fixture, "a call runs concurrently with 300 streams on one connection") {
   for (int i = 0; i < 300; ++i) client.start("/town.Library/Search");
   CHECK(call("Find", "grpc", frame(field(1, "Emma"))).headers["grpc-status"] == "0");
 }

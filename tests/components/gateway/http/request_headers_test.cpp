@@ -7,7 +7,7 @@
 
 #include <doctest/doctest.h>
 
-#include "http/port/forwarded_for.hpp"
+#include "http/port/client_address.hpp"
 
 namespace troupe::gateway::request_headers_test {
 

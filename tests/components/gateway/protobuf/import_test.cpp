@@ -1,4 +1,4 @@
-// The importer: its output, changes to a .proto file, and what it refuses.
+// The importer: its output, changes to a .proto file, and what it rejects.
 #include "components/gateway/protobuf/imported_service.hpp"
 #include "components/gateway/protobuf/mapped_service.hpp"
 #include "gateway/protobuf/published_files.hpp"
@@ -106,7 +106,7 @@ TEST_CASE("the access rules of a previous schema apply, or the import fails") {
               {"has lost its services"});
 }
 
-TEST_CASE("a very long chain of messages is refused") {
+TEST_CASE("a very long chain of messages is rejected") {
   std::string types = "message T0 {}";
   for (int i = 1; i <= 1000; ++i)
     types += "message T" + std::to_string(i) + " { T" + std::to_string(i - 1) + " next = 1; }";
@@ -179,7 +179,7 @@ TEST_CASE("an option of a later version of protobuf is ignored") {
               {"a @1 :Text"});
 }
 
-TEST_CASE("an import refuses by name what it cannot map") {
+TEST_CASE("an import rejects by name what it cannot map") {
   check_parts(import_text("syntax = 'proto2'; message M { optional group Part = 1 {} }"),
               {"t.proto: M.part is a group"});
   check_parts(import_text("// A comment\nedition = '2023';"), {"t.proto uses protobuf editions"});

@@ -12,7 +12,6 @@
 #include "http/port/client_limits.hpp"
 #include "http/port/connection_table.hpp"
 #include "http/port/eviction_pool.hpp"
-#include "http/port/message_memory.hpp"
 #include "node/config/gateway_options.hpp"
 
 using namespace troupe;

@@ -2,7 +2,6 @@
 #include <utility>
 
 #include "virtual_actors/storage/backends.hpp"
-#include "virtual_actors/storage/page_builder.hpp"
 #include "virtual_actors/storage/postgres/postgres_connection.hpp"
 #include "virtual_actors/storage/postgres/postgres_schema.hpp"
 

@@ -24,8 +24,7 @@ class postgres_table {
   explicit postgres_table(PGresult* owned) : rows_(owned, PQclear) {}
 
   int size() const { return PQntuples(rows_.get()); }
-  /// Return one field of the result set. For SQL NULL, `bytes` returns an empty string and `number` returns
-  /// 0.
+  /// For SQL NULL, `bytes` returns an empty string and `number` returns 0.
   std::string bytes(int row_index, int column) const;
   std::uint64_t number(int row_index, int column) const;
 

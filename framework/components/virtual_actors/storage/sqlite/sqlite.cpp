@@ -9,7 +9,6 @@
 #include <sys/stat.h>
 
 #include "virtual_actors/storage/backends.hpp"
-#include "virtual_actors/storage/page_builder.hpp"
 
 namespace troupe::storage {
 
@@ -101,8 +100,7 @@ class sqlite_statement {
 
   /// Binds `values` and executes the statement. Calls `visit` with this object for each row of the result,
   /// until it returns false. Returns false on error.
-  template <class Visitor, class... Values>
-  bool run(const Visitor& visit, const Values&... values) {
+  bool run(const auto& visit, const auto&... values) {
     [[maybe_unused]] int index = 0;
     (bind(++index, values), ...);
     while (sqlite3_step(handle_.get()) == SQLITE_ROW && visit(*this)) continue;
@@ -240,13 +238,11 @@ class sqlite_database final : public database {
   }
 
   /// Prepares `sql`, which must be a constant, on its first use. See `sqlite_statement::run`.
-  template <class Visitor, class... Values>
-  bool select(const char* sql, const Visitor& visit, const Values&... values) {
+  bool select(const char* sql, const auto& visit, const auto&... values) {
     auto& statement = statements_[sql];
     return statement.prepare(file_.get(), sql) && statement.run(visit, values...);
   }
-  template <class... Values>
-  bool modify(const char* sql, const Values&... values) {
+  bool modify(const char* sql, const auto&... values) {
     return select(
         sql, [](const sqlite_statement&) { return true; }, values...);
   }
@@ -266,8 +262,7 @@ class sqlite_database final : public database {
     return responses;
   }
 
-  template <class... Values>
-  result<entry_page> scan_page(const char* sql, std::uint32_t limit, const Values&... values) {
+  result<entry_page> scan_page(const char* sql, std::uint32_t limit, const auto&... values) {
     if (const auto status = check_file(); !status) return status.error();
     page_builder page(limit);
     const auto append = [&](const sqlite_statement& found) { return page.add(found.to_entry()); };
@@ -278,8 +273,7 @@ class sqlite_database final : public database {
   // The next four functions return nothing, or false, if SQLite reports an error.
 
   /// Executes a query for a single number. Returns 0 if it finds no row.
-  template <class... Values>
-  std::optional<std::uint64_t> select_number(const char* sql, const Values&... values) {
+  std::optional<std::uint64_t> select_number(const char* sql, const auto&... values) {
     std::uint64_t number = 0;
     const auto keep = [&](const sqlite_statement& found) {
       number = found.number(0);

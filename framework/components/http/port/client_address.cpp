@@ -1,4 +1,4 @@
-#include "http/port/forwarded_for.hpp"
+#include "http/port/client_address.hpp"
 
 #include <algorithm>
 
