@@ -1,7 +1,5 @@
 # Fuzzers for the code that parses untrusted input, enabled by TROUPE_FUZZ. Use tools/dev/checks/fuzz to build and run
 # them. They are not registered with CTest because they run until they are stopped.
-#
-# Some fuzzers compile sources of a module directly, because linking the module would pull in most other modules.
 add_custom_target(fuzzers)
 
 # troupe_add_fuzzer(<name> [<library>...])
@@ -19,44 +17,22 @@ foreach(name frame packet sealed sync telemetry)
   troupe_add_fuzzer(${name})
 endforeach()
 troupe_add_fuzzer(authorization troupe_server_authorization)
-troupe_add_fuzzer(client)
-target_sources(fuzz_client PRIVATE "${PROJECT_SOURCE_DIR}/framework/core/membership/inbound_streams.cpp")
+troupe_add_fuzzer(client troupe_membership)
 troupe_add_fuzzer(grpc_response attach_core)
 troupe_add_fuzzer(handshake troupe_net)
 troupe_add_fuzzer(http troupe_http_codec)
-troupe_add_fuzzer(jwt nlohmann_json::nlohmann_json spdlog::spdlog CapnProto::kj OpenSSL::Crypto)
-foreach(part core/node/config/jwt_options components/gateway/jwt/jwt_verifier components/gateway/jwt/key_set)
-  target_sources(fuzz_jwt PRIVATE "${PROJECT_SOURCE_DIR}/framework/${part}.cpp")
-endforeach()
-troupe_add_fuzzer(traffic_policy troupe_node_config)
+troupe_add_fuzzer(jwt troupe_static_gateway nlohmann_json::nlohmann_json OpenSSL::Crypto)
 troupe_add_fuzzer(record troupe_virtual_actors)
-# Compile these sources directly, because linking their modules would pull in most other modules.
-troupe_add_fuzzer(status troupe_dashboard_core troupe_admission nlohmann_json::nlohmann_json)
-target_sources(fuzz_status PRIVATE "${PROJECT_SOURCE_DIR}/framework/core/node/admin/status_reader.cpp")
-troupe_add_fuzzer(schema nlohmann_json::nlohmann_json spdlog::spdlog)
-foreach(part exposed_service http/openapi http/openapi_schemas)
-  target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/components/gateway/${part}.cpp")
-endforeach()
-foreach(part interface_view json json_document json_encoder json_mapping schema_node_validation schema_text
-    schema_type_validation schema_union standard_forms)
-  target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/components/reflection/${part}.cpp")
-endforeach()
+troupe_add_fuzzer(schema troupe_static_gateway nlohmann_json::nlohmann_json)
+troupe_add_fuzzer(status troupe_dashboard_core troupe_static_troupe nlohmann_json::nlohmann_json)
+troupe_add_fuzzer(traffic_policy troupe_node_config)
 
 # The schemas have no services, so their code needs only the codec.
 troupe_add_fuzzer(value troupe_wire_values troupe_idl)
 troupe_add_idl(fuzz_value ../core/wire/values/schemas/common.capnp ../core/wire/values/schemas/legacy.capnp
   ../core/wire/values/schemas/sample.capnp)
 
-troupe_add_fuzzer(protobuf nlohmann_json::nlohmann_json spdlog::spdlog idl_import)
-file(GLOB protobuf_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/framework/components/gateway/protobuf/*.cpp")
-foreach(fuzzer fuzz_protobuf fuzz_schema)
-  target_sources(${fuzzer} PRIVATE ${protobuf_sources})
-  target_link_libraries(${fuzzer} PRIVATE protobuf::libprotobuf)
-endforeach()
-foreach(part interface_view json_document json_mapping schema_node_validation schema_text
-    schema_type_validation schema_union standard_forms)
-  target_sources(fuzz_protobuf PRIVATE "${PROJECT_SOURCE_DIR}/framework/components/reflection/${part}.cpp")
-endforeach()
+troupe_add_fuzzer(protobuf troupe_gateway_protobuf idl_import nlohmann_json::nlohmann_json)
 target_sources(fuzz_protobuf
   PRIVATE ../components/reflection/random_schema.cpp ../components/reflection/random_value.cpp)
 target_compile_definitions(fuzz_protobuf PRIVATE

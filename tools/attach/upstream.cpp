@@ -116,7 +116,7 @@ void upstream::dial() {
 }
 
 void upstream::on_dial_failed(const std::string& reason) {
-  if (!addresses_.empty()) std::ranges::rotate(addresses_, addresses_.begin() + 1);
+  if (!addresses_.empty()) std::rotate(addresses_.begin(), addresses_.begin() + 1, addresses_.end());
   if (++failed_addresses_ < addresses_.size()) return dial();
   failed_addresses_ = 0;
   ++failed_dials_;

@@ -15,9 +15,10 @@ import source_tree
 CLANG = "clang++-19"
 OPTIONS = ["-fsyntax-only", "-w", "-x", "c++-header"]
 ERROR = re.compile(r"^([^:\n]+):(\d+):\d+: (?:fatal )?error: (.*)$", re.MULTILINE)
-# These files need an optional package, or are built outside this project.
+# These files need an optional package, are built outside this project, or are included by a compiler option.
 OPTIONAL = re.compile(r"tools/dev/benchmarks/(echo/)?grpc_"
-                      r"|tests/end_to_end/(package/(outside|embedded)|kubernetes)/|examples/starter/")
+                      r"|tests/end_to_end/(package/(outside|embedded)|kubernetes)/|examples/starter/"
+                      r"|framework/include/troupe/detail/kj_operators")
 
 
 class header_checker:
