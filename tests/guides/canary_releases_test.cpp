@@ -55,7 +55,8 @@ troupe::testing::cluster::nodes start_replicas(troupe::testing::simulation& sim)
   return sim.add("canary", 2, [](troupe::node& node) { node.host<search_service>({}, 2u); });
 }
 
-TEST_CASE("canary releases: a 5% canary gets 4 to 6% of 10,000 calls, and none once its replicas are gone") {
+TEST_CASE("canary releases: a 5% canary gets 4 to 6% of 10,000 calls, and none once its replicas are gone" *
+          doctest::test_suite("slow")) {
   const auto result = troupe::testing::replay("1:", [](troupe::testing::simulation& sim) {
     const auto canaries = start_replicas(sim);
     const auto search = sim.client<Search>();

@@ -69,7 +69,8 @@ std::size_t last_runner(simulation& sim, const history& runs) {
   return index;
 }
 
-TEST_CASE("singleton job: three nodes run the job once per period, and it survives its node") {
+TEST_CASE("singleton job: three nodes run the job once per period, and it survives its node" *
+          doctest::test_suite("slow")) {
   const auto result = troupe::testing::simulate(1, [](simulation& sim) {
     const auto& runs = start_cluster(sim, 10ms);
     sim.wait(40s);

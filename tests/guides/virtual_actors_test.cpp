@@ -107,7 +107,8 @@ void run_simulation(std::uint64_t seeds, const simulation::test& test) {
   CHECK(result);
 }
 
-TEST_CASE("virtual actors: every acknowledged call and message takes effect once under random faults") {
+TEST_CASE("virtual actors: every acknowledged call and message takes effect once under random faults" *
+          doctest::test_suite("slow")) {
   run_simulation(10, [](simulation& sim) {
     auto* const charges = &sim.make_fixture<int>(0);
     sim.add("node", 3, [store = store_of(sim), charges](troupe::node& node) {

@@ -1,7 +1,7 @@
 # The functions that add tests. Every test has one of these labels, which .github/CONTRIBUTING.md describes. A test in
 # tests/core or tests/components also has the label `core` or the name of its component. The target <label>_tests builds
 # the test programs of a label.
-foreach(label unit slow loops cluster docs style budget long package reported)
+foreach(label unit slow loops cluster extended docs style budget long package reported)
   add_custom_target(${label}_tests)
 endforeach()
 
@@ -40,7 +40,8 @@ troupe_skip_optimization(troupe_module_test_headers troupe_component_test_header
 # for CPU-heavy tests. Include shared fixtures by their path relative to tests/.
 #
 # Each of the doctest SUITES becomes the test <name>_<suite>. Use one for the cases that need another program, so that
-# only they are reported as skipped (see support/skip.hpp). The suite `slow` gets the label `slow` and 10 minutes.
+# only they are reported as skipped (see support/skip.hpp). The suites `slow` and `extended` get those labels, and 10
+# minutes.
 #
 # LOOPS runs the cases a second time, as <name>_4_loops, with four event loops in each node. To run any test in
 # that way, set the environment variable TROUPE_EVENT_LOOPS.
@@ -76,8 +77,8 @@ function(troupe_add_test name)
       set(filter --test-suite-exclude=${suites})
     endif()
     set(seconds ${arg_SECONDS})
-    if(suite STREQUAL "slow")
-      set(label slow)
+    if(suite MATCHES "^(slow|extended)$")
+      set(label ${suite})
       set(seconds 600)
     endif()
     add_test(NAME ${test} COMMAND ${target} ${filter})

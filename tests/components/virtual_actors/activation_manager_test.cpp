@@ -131,7 +131,7 @@ TEST_CASE("an owner that cannot reach the store serves no calls and reports the 
   const auto stats = world.machines[0].stats();
   CHECK(stats.health_problem == "the actor store is unavailable");
   CHECK(stats.store_error.ends_with("the store is out of reach"));
-  CHECK((stats.store.load.errors > 0 && stats.store.save.latency.total_duration > 0s));
+  CHECK((stats.store_loads.errors > 0 && stats.store_saves.latency.total_duration > 0s));
 }
 
 TEST_CASE("leases are renewed while the eviction of a dead replica hangs in the store") {

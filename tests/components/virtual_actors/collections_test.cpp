@@ -15,7 +15,7 @@ using value = cells::Item;
 using number_map = state_map<std::int64_t, value>;
 using model_map = std::map<std::int64_t, std::string>;
 
-/// True if `Handle` gives a reference to a `T`, but none of the usual ways to get a copy compiles.
+/// True if `Handle` gives a reference to a `T`, but none of the typical ways to get a copy compiles.
 template <class Handle, class T>
 constexpr bool prevents_copies =
     std::is_convertible_v<Handle, const T&> && !std::is_convertible_v<Handle, T> && !requires(Handle handle) {

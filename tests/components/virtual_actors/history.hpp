@@ -60,7 +60,7 @@ struct chain {
 
 }  // namespace history
 
-/// Returns a description of a linearizability violation, or an empty string if there is none.
+/// Returns a description of a linearizability violation, or an empty string.
 inline std::string find_violation(const std::vector<operation>& operations) {
   const operation creation{time_point::min(), time_point::min()};
   std::map<std::uint64_t, history::observers> observers_by_value;

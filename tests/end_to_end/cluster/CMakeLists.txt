@@ -20,7 +20,7 @@ troupe_add_test(cluster
     dev_workflow_test.cpp
   LINKS troupe_test_schemas troupe_static_gateway idl_check local_cluster troupe_load nlohmann_json::nlohmann_json
   LABEL cluster SECONDS 300 SERIAL
-  SUITES curl postgres prometheus)
+  SUITES extended curl postgres prometheus)
 troupe_add_idl(troupe_test_cluster
   ../../../examples/feed/feed.capnp ../../../examples/hello/hello.capnp ../../../examples/search/search.capnp
   ../../../examples/shop/shop.capnp)

@@ -47,7 +47,8 @@ TEST_CASE("a virtual actor survives the loss of its node and a restart of the cl
   CHECK(cli.run_ok("actor inspect bank.Account ann").as_json().at("balance").get<std::string>() == "260");
 }
 
-TEST_CASE("an operator deletes an actor, and restores it from a backup that was taken while nodes ran") {
+TEST_CASE("an operator deletes an actor, and restores it from a backup that was taken while nodes ran" *
+          doctest::test_suite("extended")) {
   const cli_fixture cli;
   const auto up_command = "up --no-gateway " + required_env("TROUPE_SOURCE_DIR") + "/examples/bank";
   cli.run_ok(up_command);
@@ -75,7 +76,8 @@ TEST_CASE("an operator deletes an actor, and restores it from a backup that was 
   CHECK(cli.run_ok("actor inspect bank.Account ann").as_json().at("balance").get<std::string>() == "500");
 }
 
-TEST_CASE("idl check compares a schema with the store of a running cluster, and a service can be dropped") {
+TEST_CASE("idl check compares a schema with the store of a running cluster, and a service can be dropped" *
+          doctest::test_suite("extended")) {
   const cli_fixture cli;
   const auto example = required_env("TROUPE_SOURCE_DIR") + "/examples/bank";
   cli.run_ok("up --no-gateway " + example);

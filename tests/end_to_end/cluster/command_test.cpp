@@ -186,7 +186,8 @@ TEST_CASE("the command injects a fault and reports statistics and drains a node"
   CHECK(cli.state_of("greeter-2") == "exited");
 }
 
-TEST_CASE("the command reports round-trip times and membership events and makes a node leave") {
+TEST_CASE("the command reports round-trip times and membership events and makes a node leave" *
+          doctest::test_suite("extended")) {
   const cli_fixture cli;
   const auto pids = pids_of(cli.run_ok("up --no-gateway " + cli.hello_path() + " -o json").as_json());
   REQUIRE(pids.size() == 2);
@@ -359,7 +360,7 @@ TEST_CASE("trace shows the call tree of a request across all nodes") {
   CHECK(cli.run("trace checkout").exit_code == 2);
 }
 
-TEST_CASE("the calling node records a failed call and explain shows its attempts") {
+TEST_CASE("explain shows the attempts of a failed call" * doctest::test_suite("extended")) {
   const cli_fixture cli;
   cli.run_ok("up --no-gateway " + cli.shop_path());
   const auto current_policy = [&] {

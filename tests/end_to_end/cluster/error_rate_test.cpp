@@ -24,7 +24,7 @@ std::set<double> error_rates_of(const json& rows, const char* key) {
   return rates;
 }
 
-TEST_CASE("all tools report the same error rate") {
+TEST_CASE("all tools report the same error rate" * doctest::test_suite("extended")) {
   const cli_fixture cli;
   const auto url = cli.run_ok("up " + cli.hello_path() + " -o json").as_json().at("http").get<std::string>();
   const auto gateway = troupe::parse_endpoint(url.substr(std::string("http://").size())).value();

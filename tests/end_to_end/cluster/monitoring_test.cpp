@@ -128,7 +128,8 @@ TEST_CASE("Prometheus scrapes a cluster while a node is killed and every dashboa
     }
 }
 
-TEST_CASE("a node warns about options for a service that no member provides") {
+TEST_CASE("a node warns about options for a service that no member provides" *
+          doctest::test_suite("extended")) {
   const cli_fixture cli;
   cli.directory().write(
       "cluster.toml",

@@ -134,7 +134,8 @@ TEST_CASE("a cluster with certificates enforces its allow rules and can-i report
   CHECK(contains(drain.err, "client:ann may not call troupe.Admin.drain"));
 }
 
-TEST_CASE("no call fails while keys and certificates and the root CA are rotated under load") {
+TEST_CASE("no call fails while keys and certificates and the root CA are rotated under load" *
+          doctest::test_suite("extended")) {
   const cli_fixture cli;
   cli.directory().write("cluster.toml",
                         "[cluster]\nname = 'moving'\ncertificates = true\n"

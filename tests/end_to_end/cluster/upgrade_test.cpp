@@ -213,7 +213,8 @@ breakages observed_breakages(const interface_change& change, const node& old_obs
   return observed;
 }
 
-TEST_CASE("idl check reports the breakage that occurs between an old and a new process") {
+TEST_CASE("idl check reports the breakage that occurs between an old and a new process" *
+          doctest::test_suite("extended")) {
   const scripted_cluster old_cluster, new_cluster;
   auto rows = read_table(old_cluster, new_cluster);
   const auto old_observer = old_cluster.start(1), new_observer = new_cluster.start(1);

@@ -146,7 +146,7 @@ TEST_CASE("a simple actor writes one row for a turn and reads no entry, and an i
   });
 }
 
-TEST_CASE("a count loads no items, and a scan reads at most one page ahead") {
+TEST_CASE("a count loads no items, and a scan reads at most one page ahead" * doctest::test_suite("slow")) {
   simulate(1, [](simulation& sim) {
     auto& store = count_traffic(sim);
     const puppet_cluster cluster(sim, 1);
@@ -208,7 +208,7 @@ TEST_CASE("clearing a map and dropping a log delete no item in their commit, and
   });
 }
 
-TEST_CASE("the retries after a lost commit or a failover share commits") {
+TEST_CASE("the retries after a lost commit or a failover share commits" * doctest::test_suite("slow")) {
   for (const int kills : {0, 1, 3})
     simulate(1, [kills](simulation& sim) {
       CAPTURE(kills);
@@ -232,7 +232,8 @@ TEST_CASE("the retries after a lost commit or a failover share commits") {
     });
 }
 
-TEST_CASE("reads write nothing after graceful restarts, and once for each actor after a kill") {
+TEST_CASE("reads write nothing after graceful restarts, and once for each actor after a kill" *
+          doctest::test_suite("slow")) {
   simulate(1, [](simulation& sim) {
     auto& store = count_traffic(sim);
     const puppet_cluster cluster(sim, 2);
@@ -253,7 +254,8 @@ TEST_CASE("reads write nothing after graceful restarts, and once for each actor 
   });
 }
 
-TEST_CASE("a storm of reminders costs one commit each, and keeps few store operations in flight") {
+TEST_CASE("a storm of reminders costs one commit each, and keeps few store operations in flight" *
+          doctest::test_suite("slow")) {
   constexpr std::uint64_t actors = 1500;
   for (const troupe::duration idle_timeout : {1s, 60s})
     simulate(1, [&](simulation& sim) {

@@ -113,7 +113,8 @@ TEST_CASE("repeated kills neither give up nor serialize slow reminders, messages
       });
 }
 
-TEST_CASE("work that outlasts drain_timeout in many graceful restarts is never a suspect or a dead letter") {
+TEST_CASE("work that outlasts drain_timeout in many graceful restarts is never a suspect or a dead letter" *
+          doctest::test_suite("slow")) {
   for (const std::size_t nodes : {1u, 2u})
     simulate(1, [&](simulation& sim) {
       sim.options.drain_timeout = 2s;
@@ -198,7 +199,8 @@ TEST_CASE("a call, stream or hook that is named in two crashes is quarantined" *
     });
 }
 
-TEST_CASE("a message or reminder that is named in two crashes becomes a dead letter, and no other does") {
+TEST_CASE("a message or reminder that is named in two crashes becomes a dead letter, and no other does" *
+          doctest::test_suite("slow")) {
   for (const bool is_message : {false, true})
     simulate(2, [&](simulation& sim) {
       const crash_cluster cluster(sim, 3, death::reported);
@@ -212,8 +214,8 @@ TEST_CASE("a message or reminder that is named in two crashes becomes a dead let
     });
 }
 
-TEST_CASE(
-    "a quarantined call runs again after ten minutes, and so does a message if attempts are unlimited") {
+TEST_CASE("a quarantined call runs again after ten minutes, and so does a message if attempts are unlimited" *
+          doctest::test_suite("slow")) {
   simulate(1, [](simulation& sim) {
     const crash_cluster cluster(sim, 1, death::reported, {.actors = {.max_attempts = 0}});
     cluster.run("ann", "send poison");
@@ -227,7 +229,8 @@ TEST_CASE(
   });
 }
 
-TEST_CASE("a message that crashes nodes without a report becomes a dead letter after five deaths") {
+TEST_CASE("a message that crashes nodes without a report becomes a dead letter after five deaths" *
+          doctest::test_suite("slow")) {
   simulate(4, [](simulation& sim) {
     const crash_cluster cluster(sim, 3);
     cluster.run("ann", "send poison");

@@ -193,7 +193,8 @@ TEST_CASE("an actor serves calls again after a commit has failed between two tur
   });
 }
 
-TEST_CASE("a commit that arrives after its node gave up is seen by everyone or by no one") {
+TEST_CASE("a commit that arrives after its node gave up is seen by everyone or by no one" *
+          doctest::test_suite("slow")) {
   for (const auto fate : {owner_fate::stays, owner_fate::is_killed, owner_fate::drains})
     for (const bool has_row : {false, true})
       for (const bool arrives_before_read : {false, true})

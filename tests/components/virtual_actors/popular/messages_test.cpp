@@ -68,7 +68,8 @@ TEST_CASE("a busy receiver has a longer inbox, and its messages use up no attemp
   });
 }
 
-TEST_CASE("a failing message holds back only its own sender, whose messages then arrive in order") {
+TEST_CASE("a failing message holds back only its own sender, whose messages then arrive in order" *
+          doctest::test_suite("slow")) {
   simulate(1, [](simulation& sim) {
     const puppet_cluster cluster(sim, 1, {.actors = {.max_attempts = 3}});
     auto& failures = sim.make_fixture<std::map<std::uint64_t, int>>();
@@ -313,7 +314,8 @@ TEST_CASE("a message whose commits always fail blocks no other sender, and is no
   });
 }
 
-TEST_CASE("reminders and delayed messages are punctual on idle nodes, also if their clocks are an hour off") {
+TEST_CASE("reminders and delayed messages are punctual on idle nodes, also if their clocks are an hour off" *
+          doctest::test_suite("slow")) {
   for (const troupe::duration idle_timeout : {100ms, 2500ms, 60'000ms})
     simulate(1, [&](simulation& sim) {
       const puppet_cluster cluster(sim, 2, {.actors = {.idle_timeout = idle_timeout}});

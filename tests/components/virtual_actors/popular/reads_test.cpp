@@ -82,7 +82,7 @@ TEST_CASE("reads that are queued behind a write or an activation run together") 
   });
 }
 
-TEST_CASE("overlapping reads neither starve a write nor overlap with it") {
+TEST_CASE("overlapping reads neither starve a write nor overlap with it" * doctest::test_suite("slow")) {
   simulate(10, [](simulation& sim) {
     const read_cluster cluster(sim);
     const auto end = sim.now() + 10s;

@@ -160,7 +160,8 @@ TEST_CASE("retention is limited by count, size and age") {
   });
 }
 
-TEST_CASE("an idle topic is deleted, and its positions are neither accepted nor repeated") {
+TEST_CASE("an idle topic is deleted, and its positions are neither accepted nor repeated" *
+          doctest::test_suite("slow")) {
   simulate_topics(1, [](simulation& sim) {
     const auto topics = add_topic_hosts(sim, {.idle_expiry = 1h});
     const auto empty = start_position(topics);
@@ -310,7 +311,7 @@ TEST_CASE("the admin service lists the subscribers of a topic with their lag, un
   });
 }
 
-TEST_CASE("streams and topics lose and repeat nothing under random faults") {
+TEST_CASE("streams and topics lose and repeat nothing under random faults" * doctest::test_suite("slow")) {
   simulate_topics(6, [](simulation& sim) {
     constexpr int count = 25;
     host_matches(sim);

@@ -126,7 +126,7 @@ void simulate_deployment(void (*scenario)(deployment&)) {
 
 // --- Schemas -------------------------------------------------------------------------------------------
 
-TEST_CASE("catalog: a release that changes a stored type is refused, and the error names the field") {
+TEST_CASE("catalog: a release that changes a stored type is rejected, and the error names the field") {
   simulate_deployment([](deployment& cluster) {
     cluster.start<changed_field>();
     cluster.check_refused("State.total: ");
@@ -147,7 +147,7 @@ TEST_CASE("catalog: a new field and a renamed collection keep the data, and can 
   });
 }
 
-TEST_CASE("catalog: a renamed service is refused unless it has separate data") {
+TEST_CASE("catalog: a renamed service is rejected unless it has separate data") {
   simulate_deployment([](deployment& cluster) {
     cluster.config.name = "shelves.Rack";
     cluster.replace<original>();
@@ -165,7 +165,8 @@ TEST_CASE("catalog: a renamed service is refused unless it has separate data") {
 
 // --- The store's id ------------------------------------------------------------------------------------
 
-TEST_CASE("catalog: replicas with another store neither disturb nor replace the running one") {
+TEST_CASE("catalog: replicas with another store neither disturb nor replace the running one" *
+          doctest::test_suite("slow")) {
   simulate_deployment([](deployment& cluster) {
     cluster.store = open_store("memory");
     for (int i = 1; i <= 3; ++i) {  // only the first finds the store empty
@@ -179,7 +180,7 @@ TEST_CASE("catalog: replicas with another store neither disturb nor replace the 
   });
 }
 
-TEST_CASE("catalog: the option store_id refuses another store although no other replica is running") {
+TEST_CASE("catalog: the option store_id rejects another store although no other replica is running") {
   simulate_deployment([](deployment& cluster) {
     std::string id;
     cluster.store->load({virtual_actors::store_id_service}, [&](const auto& row) {

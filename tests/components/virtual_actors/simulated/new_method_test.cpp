@@ -23,7 +23,8 @@ struct old_cell final : test::cell {
   }
 };
 
-TEST_CASE("a call to a new method moves its actor, and only during the rollout") {
+TEST_CASE("a call to a new method moves its actor, and only during the rollout" *
+          doctest::test_suite("slow")) {
   const auto outcome = testing::simulate(3, [](simulation& sim) {
     const auto host_new = [store = store_of(sim)](node& host) { host_virtual<test::cell>(host, store, ""); };
     sim.add("old", 2, [store = store_of(sim)](node& host) { host_virtual<old_cell>(host, store, ""); });

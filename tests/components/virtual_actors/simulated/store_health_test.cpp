@@ -273,7 +273,8 @@ TEST_CASE("store health: nodes recover from a restore without a directory and wi
   });
 }
 
-TEST_CASE("store health: nodes do not serve empty actors after their store has been wiped") {
+TEST_CASE("store health: nodes do not serve empty actors after their store has been wiped" *
+          doctest::test_suite("slow")) {
   simulate_cells(1, [](testing::simulation& sim, const cell_client& cells) {
     set_cells(sim, cells, 1);
     restore_rows(sim, {});
