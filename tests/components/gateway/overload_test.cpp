@@ -60,7 +60,8 @@ TEST_CASE("a gateway that makes calls time out sheds and counts them, and then r
   const auto is_hasty_call_shed = [&] {
     raw_http::connection client(address);
     std::string head;
-    for (int i = 0; i < 2; ++i) {  // A connection's first call is never shed.
+    // A connection's first call is never shed, and another one must time out before any is.
+    for (int i = 0; i < 5 && !head.starts_with("HTTP/1.1 429"); ++i) {
       client.send("HEAD /lab.Bench/hold HTTP/1.1\r\nHost: localhost\r\nConnect-Timeout-Ms: 100\r\n\r\n");
       head = client.take_some();
     }
