@@ -18,6 +18,7 @@ TEST_CASE("a node in static storage is destroyed cleanly at exit") {
     static const troupe::node static_node = std::move(local_node);
     std::exit(static_node.name() == "lasting" ? 0 : 1);  // NOLINT(concurrency-mt-unsafe)
   });
+  INFO(child.stderr_text);
   CHECK(child.status == 0);
 }
 
