@@ -13,11 +13,15 @@
 #include "support/forked.hpp"
 
 TEST_CASE("a node in static storage is destroyed cleanly at exit") {
-  const auto child = troupe::test::run_forked([] {
+  if (troupe::test::is_rerun()) {
     troupe::node local_node(lab::options_of("lasting"));
     static const troupe::node static_node = std::move(local_node);
     std::exit(static_node.name() == "lasting" ? 0 : 1);  // NOLINT(concurrency-mt-unsafe)
-  });
+  }
+  // CAF's detached printer thread can briefly outlive the node of an earlier case. Such threads must not
+  // affect the child's leak check, so this node ensures that there are always some.
+  const troupe::node bystander(lab::options_of("bystander"));
+  const auto child = troupe::test::rerun_in_new_process();
   INFO(child.stderr_text);
   CHECK(child.status == 0);
 }
