@@ -65,7 +65,8 @@ class Cluster(TroupeDeployment):
 
     def command(self, service):
         if service == "gateway":
-            return ["troupe", "gateway"]
+            # By default, a gateway would hide "the hotel is full", which comes from a downstream service.
+            return ["troupe", "gateway", "--gateway.error-detail=full"]
         if service == "reservation" and self.uses_actors:
             return [f"hotel_actors_v{self.version}", f"--database={self.database.uri}"]
         return [f"hotel_troupe_v{self.version}", *super().command(service)[1:]]
