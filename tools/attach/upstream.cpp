@@ -66,8 +66,10 @@ upstream::upstream(const options& config, const runtime::node_context& node)
 
 task<> upstream::resolve() {
   auto found = co_await on_thread(look_up, config_.address);
-  if (found) addresses_ = *std::move(found);
-  if (addresses_.empty()) on_dial_failed(found.error().message);
+  if (found)
+    addresses_ = *std::move(found);
+  else if (addresses_.empty())
+    on_dial_failed(found.error().message);
   if (!tls_ || net::now() < tls_read_at_ + 1s) co_return;
   auto tls = co_await on_thread(read_tls_files, std::cref(config_));
   if (tls) tls_ = *std::move(tls);

@@ -498,7 +498,7 @@ void activation_manager::wake(const wakeup& target) {
 // Such a call shares ownership of the activation, and is abandoned when the activation ends. The caller's
 // router then resumes or retries it.
 
-task<> activation_manager::wait_until_stale(activation& actor, bool is_stream) {
+task<> activation_manager::wait_until_stale(activation& actor, bool is_stream) const {
   co_await detail::detach_from_cancellation();  // the handler itself reacts to a cancellation
   // The lease is also checked after each commit, because a late commit may be unknown to the next owner.
   while (!actor.end_reason() && (!is_stream || leases().has_lease(runtime_.now())))

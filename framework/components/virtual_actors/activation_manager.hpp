@@ -125,7 +125,7 @@ class activation_manager {
   /// `redirection` as `acquire` does.
   task<std::variant<activation_ptr, redirection>> find_active(const turn& request);
   /// Completes when `actor` may no longer serve an interleaved call or a stream.
-  task<> wait_until_stale(activation& actor, bool is_stream);
+  task<> wait_until_stale(activation& actor, bool is_stream) const;
   /// Ends the open streams if this replica's lease has expired. If it stays expired for another period, the
   /// store hangs. The actors then stop waiting for it, so that their calls are retried or fail with the
   /// cause.

@@ -13,7 +13,7 @@ namespace troupe::virtual_actors {
 
 namespace {
 
-using enum stored::Actor::Suspect::Phase;
+using work_phase = stored::Actor::Suspect::Phase;
 
 constexpr std::uint32_t max_strikes = 2;  // One crash may come from memory that other work has corrupted.
 
@@ -53,13 +53,13 @@ struct row_editor {
 };
 
 void count_death(actor_storage& stored, suspect& accused) {
-  const bool is_strike = accused.phase == CRASHED || accused.limit == 1;
+  const bool is_strike = accused.phase == work_phase::CRASHED || accused.limit == 1;
   ++accused.deaths;
   accused.strikes += is_strike;
   accused.updated_at = stored.runtime().store_time();
   const bool is_quarantined = is_strike && accused.strikes >= max_strikes;
   auto message = accused.work + " of " + stored.name() +
-                 (accused.phase == CRASHED ? " has crashed its node"
+                 (accused.phase == work_phase::CRASHED ? " has crashed its node"
                   : is_strike ? " was the only suspect on a node that died, possibly for lack of memory"
                               : " was running on a node that died") +
                  (is_quarantined ? "; it is quarantined" : "");
@@ -109,7 +109,7 @@ crash_recorder crash_recorder_for(const actor_storage& stored, std::string work)
                  now = runtime.store_time()](const storage::row& row) -> result<storage::row_update> {
     auto head = actor_record::of(row);
     if (!head) return head.error();
-    add_suspect(*head, work).phase = CRASHED;
+    add_suspect(*head, work).phase = work_phase::CRASHED;
     return replace_head(row, std::move(*head), shard, now);
   };
   return row_editor{
@@ -136,8 +136,9 @@ void review_suspects(actor_storage& stored) {
   for (auto& known : suspects) {
     const bool has_died = shard.previous_death != 0 && shard.previous_death <= known.updated_at &&
                           known.updated_at < shard.last_death;
-    if (known.phase == CRASHED || (known.phase == RUNNING && has_died)) count_death(stored, known);
-    known.phase = IDLE;
+    if (known.phase == work_phase::CRASHED || (known.phase == work_phase::RUNNING && has_died))
+      count_death(stored, known);
+    known.phase = work_phase::IDLE;
   }
   std::erase_if(suspects, [](const suspect& known) { return known.deaths == 0; });
   stored.seal();
@@ -171,7 +172,8 @@ task<result<void>> screen_work(actor_storage& stored, std::string work, std::uin
     co_return result<void>();
   }
   auto& noted = add_suspect(stored.stage().head, work);
-  noted = {std::move(work), RUNNING, noted.deaths, noted.strikes, permit ? *permit : 0, now, permit};
+  noted = {std::move(work), work_phase::RUNNING, noted.deaths, noted.strikes, permit ? *permit : 0, now,
+           permit};
   stored.stage().schedule_cleanup(now + to_micros(2s));  // makes the next owner load the actor and report it
   stored.seal();
   co_await stored.wait_until_durable();

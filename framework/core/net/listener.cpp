@@ -31,7 +31,6 @@ listener::listener(event_loop& loop, owned_fd fd, std::function<void(owned_fd, e
     : watched_fd(loop, std::move(fd)),
       spare_fd_(open_spare_fd()),
       timer_(loop, [this] { on_timer(); }),
-      backlog_(SOMAXCONN),
       on_accept_(std::move(on_accept)),
       on_reject_(std::move(on_reject)) {}
 

@@ -3,6 +3,8 @@
 
 #include <functional>
 
+#include <sys/socket.h>
+
 #include <troupe/endpoint.hpp>
 
 #include "net/event_loop.hpp"
@@ -44,7 +46,7 @@ class listener final : public watched_fd {
 
   owned_fd spare_fd_;
   timer timer_;
-  int backlog_, accepts_left_ = 0;
+  int backlog_ = SOMAXCONN, accepts_left_ = 0;
   time_point resume_at_{}, backlog_grows_at_ = never;
   std::function<void(owned_fd, endpoint)> on_accept_;
   std::function<void()> on_reject_;

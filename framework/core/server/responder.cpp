@@ -130,6 +130,7 @@ rpc::load_report responder::make_load_report(const hosted_service& service, cons
   return load_of(service, session, now);
 }
 
+// NOLINTNEXTLINE(readability-make-member-function-const): it changes the log that this object owns
 void responder::record_status(incoming_request& request, code status) {
   auto& service = *request.dispatch.service;
   if (recent_requests && was_handled(request)) recent_requests->on_request_completed(request, status);

@@ -62,7 +62,8 @@ inline task<> sleep_for(world_fixture& world, duration delay) {
 struct manager_fixture : hook_log, world_fixture {
   explicit manager_fixture(actor_options settings = {}, std::size_t count = 1, std::size_t instances = 1,
                            std::optional<std::uint64_t> result_limit = {})
-      : world_fixture(count, settings, actor_class::of<recording_cell>(static_cast<hook_log*>(this))) {
+      : world_fixture(count, std::move(settings),
+                      actor_class::of<recording_cell>(static_cast<hook_log*>(this))) {
     instance_count = instances;
     if (result_limit) max_result_bytes = *result_limit;
     start_all();

@@ -79,7 +79,7 @@ world_fixture::world_fixture(std::size_t count, actor_options settings, actor_cl
       machines(count),
       actors(std::move(hosted)),
       store(storage::make_memory_store()),
-      settings_(settings) {
+      settings_(std::move(settings)) {
   for (std::size_t i = 0; i < count; ++i) machines[i].id = {i + 1};
 }
 

@@ -285,7 +285,7 @@ TEST_CASE("a connection ends when either side removes the other's CA, and a rota
   const principal server{"lab", "node", "server-1"}, caller{"lab", "client", "test"};
   const scratch_directory directory;
   const auto issue = [&](const principal& subject, const std::string& ca, const std::string& extra_root) {
-    const auto path = (directory.path() / subject.name).string();
+    auto path = (directory.path() / subject.name).string();
     const auto pem = security::issue_certificate(ca, subject, 99 * test::year, issued_at).value();
     REQUIRE(security::write_private_file("the certificate", path, pem + extra_root));
     return path;

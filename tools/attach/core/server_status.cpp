@@ -40,14 +40,13 @@ void server_status::on_health(const std::string& service, const call_result& che
       status == code::resource_exhausted || check.outcome != rpc::attempt_outcome::responded;
   if (phase_ == phase::gone || (is_inconclusive && problems_.contains(service))) return;
   auto& problem = problems_[service];
-  if (status == code::unimplemented || is_unknown_service(check, response))
-    problem = "";  // The server handles calls, and does not report its health.
-  else if (status != code::ok)
+  problem.clear();
+  // Such a server handles calls, and does not report its health.
+  if (status == code::unimplemented || is_unknown_service(check, response)) return;
+  if (status != code::ok)
     problem = "the gRPC server's health check failed with " + check.status.describe();
   else if (protobuf::wire_fields(response).integer(1) != health_serving)
     problem = "the gRPC server's health service reports NOT_SERVING";
-  else
-    problem = "";
   if (status == code::unauthenticated || status == code::permission_denied)
     problem += "; allow health checks without credentials, or pass --ignore-health";
 }

@@ -225,13 +225,15 @@ void merge_enum(pb::EnumDescriptorProto& target, const pb::EnumDescriptorProto& 
 
 /// Gives `kept` 64 bits or presence if `other` has them. Returns true if it now needs the oneof of `other`.
 bool widen(pb::FieldDescriptorProto& kept, const pb::FieldDescriptorProto& other) {
-  for (const auto& [narrow, wide] : {std::pair(kept.TYPE_INT32, kept.TYPE_INT64),
-                                     {kept.TYPE_UINT32, kept.TYPE_UINT64},
-                                     {kept.TYPE_SINT32, kept.TYPE_SINT64}})
+  using proto = pb::FieldDescriptorProto;
+  for (const auto& [narrow, wide] : {std::pair(proto::TYPE_INT32, proto::TYPE_INT64),
+                                     {proto::TYPE_UINT32, proto::TYPE_UINT64},
+                                     {proto::TYPE_SINT32, proto::TYPE_SINT64}})
     if (kept.type() == narrow && other.type() == wide) kept.set_type(wide);
-  if (kept.label() == kept.LABEL_REQUIRED && other.label() != kept.LABEL_REQUIRED)
-    kept.set_label(kept.LABEL_OPTIONAL);
-  if (!other.proto3_optional() || kept.has_oneof_index() || kept.label() != kept.LABEL_OPTIONAL) return false;
+  if (kept.label() == proto::LABEL_REQUIRED && other.label() != proto::LABEL_REQUIRED)
+    kept.set_label(proto::LABEL_OPTIONAL);
+  if (!other.proto3_optional() || kept.has_oneof_index() || kept.label() != proto::LABEL_OPTIONAL)
+    return false;
   kept.set_proto3_optional(true);
   kept.set_oneof_index(other.oneof_index());
   return true;
@@ -251,7 +253,8 @@ void merge_message(pb::DescriptorProto& target, const pb::DescriptorProto& sourc
   for (auto& field : *target.mutable_field())
     if (widen(field, by_number[field.number()])) from_source.push_back(&field);
   for (auto* const field : from_source) {
-    if (field->label() == field->LABEL_REQUIRED) field->set_label(field->LABEL_OPTIONAL);
+    if (field->label() == pb::FieldDescriptorProto::LABEL_REQUIRED)
+      field->set_label(pb::FieldDescriptorProto::LABEL_OPTIONAL);
     if (!field->has_oneof_index() || field->oneof_index() < 0 ||
         field->oneof_index() >= source.oneof_decl_size())
       continue;

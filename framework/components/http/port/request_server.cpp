@@ -344,7 +344,7 @@ void request_server::close(std::function<void()> on_closed) {
   tasks_.spawn(wait_for_clients([this] { return server_->has_unsent_output(); }, std::move(on_closed)));
 }
 
-task<> request_server::wait_for_clients(std::function<bool()> is_busy, std::function<void()> on_done) {
+task<> request_server::wait_for_clients(std::function<bool()> is_busy, std::function<void()> on_done) const {
   const auto grace_end = runtime::now() + client_grace_period;
   co_await sleep(1ms);  // lets the loop read the requests on sockets that it has only just received
   while (!port_.limits.is_idle() || (is_busy() && runtime::now() < grace_end)) co_await sleep(1ms);

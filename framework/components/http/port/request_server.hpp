@@ -61,7 +61,7 @@ class request_server {
   void on_timeout(sender_kind sender, duration waited, time_point arrived_at,
                   std::optional<duration> timeout);
   /// Calls `on_done` when no call is in flight, and `is_busy` is false or the clients' time to react is over.
-  task<> wait_for_clients(std::function<bool()> is_busy, std::function<void()> on_done);
+  task<> wait_for_clients(std::function<bool()> is_busy, std::function<void()> on_done) const;
 
   port_state& port_;
   request_counters& counters_ = port_.metrics.add_loop();

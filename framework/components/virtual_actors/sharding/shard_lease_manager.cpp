@@ -21,11 +21,11 @@ duration reopen_duration(unsigned reopen_count, bool is_urgent) {
 
 }  // namespace
 
-shard_lease_manager::shard_lease_manager(node_id self, std::uint64_t generation,
-                                         const actor_options& settings, std::uint32_t shards)
+shard_lease_manager::shard_lease_manager(node_id self, std::uint64_t generation, actor_options settings,
+                                         std::uint32_t shards)
     : self_(self),
       generation_(generation),
-      settings_(settings),
+      settings_(std::move(settings)),
       watch_(self),
       prober_(self),
       target_owners_(shards),

@@ -60,7 +60,7 @@ enum class phase : std::uint8_t { open, closing, emptying, released };
 class shard_lease_manager {
  public:
   /// `generation` distinguishes this instance of the service from earlier ones in the same process.
-  shard_lease_manager(node_id self, std::uint64_t generation, const actor_options& settings,
+  shard_lease_manager(node_id self, std::uint64_t generation, actor_options settings,
                       std::uint32_t shards = shard_count);
 
   // --- Inputs --------------------------------------------------------------------------------------

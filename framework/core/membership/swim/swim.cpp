@@ -125,7 +125,8 @@ void swim::set_mode(mode new_mode, time_point now, actions& out) {
   release_events(context);
 }
 
-void swim::announce_change(broadcast_priority priority, update_content content, const swim_context& context) {
+void swim::announce_change(broadcast_priority priority, update_content content,
+                           const swim_context& context) const {
   context.emit_event(event_kind::changed, self());
   context.broadcast(self(), priority, content);
   context.gossip_now();

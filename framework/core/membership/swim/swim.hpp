@@ -200,7 +200,8 @@ class swim {
                               const swim_context& context);
   void merge_sync_updates(sync_session& session, const sync_message& message, const swim_context& context);
   void apply_merge_result(const merge_result& merged, const swim_context& context);
-  void announce_change(broadcast_priority priority, update_content content, const swim_context& context);
+  void announce_change(broadcast_priority priority, update_content content,
+                       const swim_context& context) const;
   void renew_epoch(epoch conflicting_epoch, const swim_context& context);
 
   epoch max_epoch_at(time_point now) const;

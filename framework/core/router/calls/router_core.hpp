@@ -106,7 +106,7 @@ class router_core {
   /// RESOURCE_EXHAUSTED.
   call_id begin(const call_spec& spec, time_point now, actions& out);
   /// Finishes the call with CANCELLED. Does nothing if the call has already ended.
-  void cancel(call_id call, time_point now, actions& out);
+  void cancel(call_id id, time_point now, actions& out);
   /// Handles the response to an attempt. Ignored if the attempt is no longer in flight, or if the response
   /// comes from a node other than the attempt's. Returns true if the response is the result of its call.
   bool on_response(attempt_id attempt, const attempt_response& response, time_point now, actions& out);
@@ -136,7 +136,7 @@ class router_core {
   static call_id call_of(attempt_id attempt) { return call_state::call_of(attempt); }
   /// Returns the attempts of a call that is in flight or has just ended. Returns an empty span once the
   /// call's storage has been reused for another call.
-  std::span<const attempt_record> history(call_id call) const;
+  std::span<const attempt_record> history(call_id id) const;
   std::uint32_t calls_in_flight() const { return slab_.live_count(); }
 
   // --- Introspection and runtime configuration --------------------------------------------------------

@@ -26,7 +26,7 @@ struct lease_fixture {
   };
 
   explicit lease_fixture(std::uint64_t count, actor_options initial_settings = {})
-      : settings(initial_settings) {
+      : settings(std::move(initial_settings)) {
     while (members.size() < count) join();
     advance(10s);
   }
