@@ -54,8 +54,8 @@ class event_batch {
     death_batch_deadline_ = never;
     next_release_ = never;
     last_release_ = now;
-    std::ranges::move(pending_, std::back_inserter(events));
-    pending_.clear();
+    // Free the buffer too, because joining a cluster fills it with an event for each member.
+    std::ranges::move(std::exchange(pending_, {}), std::back_inserter(events));
   }
   time_point next_deadline() const { return next_release_; }
 
