@@ -75,8 +75,7 @@ void failure_detector::confirm(member_record& record, const suspicion_report& re
   const bool is_second_reporter =
       had_single_reporter && needs_second_reporter(context) && !suspicions_.find(node)->has_single_reporter();
   if (!shortened && !is_second_reporter) return;
-  auto& stored_report = *context.table.find_report(node);
-  stored_report = {report.reporter, report.reporter_health, stored_report.death_sender};
+  *context.table.find_report(node) = report;
   if (propagation == propagation_mode::rebroadcast) context.broadcast(record, broadcast_priority::failure);
 }
 

@@ -28,8 +28,6 @@ namespace troupe::membership {
 struct suspicion_report {
   node_id reporter{};
   std::uint8_t reporter_health = 0;
-  /// The node that relayed the death of the member, if this node treated that claim as only a suspicion.
-  node_id death_sender{};
 };
 
 /// Local measurements of a peer, which are never gossiped.

@@ -13,6 +13,8 @@ namespace {
 /// The largest valid SWIM incarnation number. The limit keeps the 32-bit counter from wrapping, and takes 68
 /// years to reach at one increment per second.
 constexpr std::uint64_t max_incarnation = std::uint64_t{1} << 31;
+/// Bounds the memory of a suspicion. Once this many have relayed a death early, all senders count as early.
+constexpr std::size_t max_early_death_senders = 16;
 
 /// Describes how a gossiped update about a member differs from this node's current record of that member.
 struct transition {
@@ -155,30 +157,29 @@ struct update_merger {
 
   // --- Deaths --------------------------------------------------------------------------------------
 
-  /// Returns true if a report that a member is dead should only be treated as a suspicion.
-  ///
-  /// That is always the case if this node considers the member alive; otherwise the two sides of a healed
-  /// partition would declare each other dead. If the member is already suspect, it is the case if the report:
-  /// - arrived before the member has had the minimum suspicion timeout to refute, because several members on
-  ///   the other side of a healed partition may still be gossiping its death;
-  /// - arrived in a full state exchange (sync), which may carry stale state;
-  /// - comes from an unhealthy member; or
-  /// - repeats the report that caused the suspicion, from the same sender.
+  /// Returns true if a report that a member is dead should only be treated as a suspicion: it is early, it
+  /// arrived in a full state exchange (sync), which may carry stale state, or its reporter is unhealthy.
   bool should_downgrade_death(const member_record& record) const {
-    if (incoming.state != state::dead || incoming.subject.epoch != record.id.epoch) return false;
-    if (record.state == state::alive) return true;
-    if (record.state != state::suspect) return false;
-    if (context.now - record.state_since < context.suspicion_timeouts().min_timeout) return true;
-    const auto* stored_report = context.table.find_report(record.id.node);
-    const bool is_same_sender = stored_report != nullptr && stored_report->death_sender == source.sender.node;
+    if (incoming.state != state::dead || incoming.subject != record.id || !is_live(record.state))
+      return false;
     const suspicion_report report{incoming.reporter, incoming.reporter_health};
-    return source.transport == channel::stream ||
-           failure_detector::trust_of(report, context.settings) == reporter_trust::untrusted ||
-           is_same_sender;
+    return is_early_death(record) || source.transport == channel::stream ||
+           failure_detector::trust_of(report, context.settings) == reporter_trust::untrusted;
+  }
+
+  /// Returns true if the sender first relayed this death before the live member had had the minimum suspicion
+  /// timeout to refute. If such reports counted, the sides of a healed partition would declare each other
+  /// dead.
+  bool is_early_death(const member_record& record) const {
+    if (record.state == state::alive || incoming.incarnation > record.incarnation) return true;
+    const auto& senders = detector.suspicions().find(record.id.node)->early_death_senders;
+    return context.now - record.state_since < context.suspicion_timeouts().min_timeout ||
+           senders.contains(source.sender.node) || senders.size() == max_early_death_senders;
   }
 
   merge_result merge_death_as_suspicion(member_record& record) {
     const bool was_alive = record.state == state::alive;
+    const bool is_early = incoming.incarnation >= record.incarnation && is_early_death(record);
     update downgraded = incoming;
     downgraded.state = state::suspect;
     if (!downgraded.reporter) downgraded.reporter = source.sender.node;
@@ -190,8 +191,10 @@ struct update_merger {
         entry.confirm(source.sender.node, reporter_trust::untrusted, context.now);
       });
     const auto follow_up = merge_update(downgraded, source, detector, context);
-    if (auto* const report = context.table.find_report(incoming.subject.node); was_alive && report != nullptr)
-      report->death_sender = source.sender.node;
+    detector.suspicions().modify(incoming.subject.node, [&](suspicion& entry) {
+      if (is_early && entry.early_death_senders.size() < max_early_death_senders)
+        entry.early_death_senders.insert(source.sender.node);
+    });
     return follow_up;
   }
 
@@ -209,6 +212,8 @@ struct update_merger {
     if (is_new_epoch) context.table.forget_contact(existing.id.node);
     context.table.modify(existing, [&](member_record& edited) {
       if (is_new_epoch) edited.registration.reset();
+      if (incoming.state == state::suspect)
+        edited.state_since = context.now;  // even if it was suspect before
       edited.id = incoming.subject;
       edited.incarnation = static_cast<std::uint32_t>(incoming.incarnation);
       edited.mode = incoming.mode;

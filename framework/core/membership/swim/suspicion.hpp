@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <vector>
 
 #include <troupe/ids.hpp>
@@ -65,6 +66,9 @@ class suspicion {
   int recheck_count() const { return recheck_count_; }
   /// Restarts the timer and keeps the reporters.
   void restart(time_point now) { started_ = now; }
+
+  /// The nodes that relayed the suspect's death before it had had time to refute.
+  std::set<node_id> early_death_senders;
 
  private:
   struct report {

@@ -122,7 +122,24 @@ TEST_CASE("a death is accepted only after the suspect has had the minimum timeou
   env.merge(make_report(2, state::dead, 4), 4);
   CHECK(env.state_of(2) == state::suspect);
   env.now += 1ms;
-  env.merge(make_report(2, state::dead, 4), 4);
+  env.merge(make_report(2, state::dead, 4), 4);  // A repeat of the early report is no new evidence.
+  CHECK(env.state_of(2) == state::suspect);
+  env.merge(make_report(2, state::dead, 4), 5);
+  CHECK(env.state_of(2) == state::dead);
+}
+
+TEST_CASE("a suspect has the minimum timeout again to refute a death at a later incarnation") {
+  merger_fixture env;
+  env.add_peers(9);
+  env.merge(make_report(2, state::suspect, 3), 3);
+  env.now += 2s;
+  auto death = make_report(2, state::dead, 4);
+  ++death.incarnation;
+  env.merge(death, 4);
+  env.merge(death, 5);
+  CHECK(env.state_of(2) == state::suspect);
+  env.now += 2s;
+  env.merge(death, 6);
   CHECK(env.state_of(2) == state::dead);
 }
 
@@ -131,7 +148,6 @@ TEST_CASE("a death is accepted only from two different senders") {
   env.add_peers(9);
   env.merge(make_report(2, state::dead, 3), 3);
   CHECK(env.state_of(2) == state::suspect);
-  CHECK(env.table.find_report({2})->death_sender == node_id{3});
   env.now += 2s;
   env.merge(make_report(2, state::dead, 3), 3);
   CHECK(env.state_of(2) == state::suspect);
