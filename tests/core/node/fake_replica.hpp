@@ -113,8 +113,11 @@ class fake_replica {
       }
       case kind::sync: {
         const auto sync = membership::decode_sync(wire::read_sync(message), membership::cluster_hash("lab"));
-        sync_pings += sync && sync->kind == membership::sync_kind::ping ? 1 : 0;
-        return;
+        if (!sync || sync->kind != membership::sync_kind::ping) return;
+        ++sync_pings;
+        // This replica ignores UDP probes, so only the pong keeps it from being declared dead.
+        const membership::sync_message pong{.kind = membership::sync_kind::pong, .from = welcome_.from};
+        return peer.send_control(wire::sync_bytes{membership::encode(pong, membership::cluster_hash("lab"))});
       }
       default:
         return;

@@ -1,5 +1,6 @@
 // Tests that real nodes use chunks, load queries, redirects and sync pings, and that they work with peers
 // that lack the optional protocol features.
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -59,21 +60,28 @@ TEST_CASE("nodes exchange calls, chunked messages and load queries without a pro
 }
 
 TEST_CASE("a caller uses redirects, load queries and sync pings whichever features a replica has") {
+  feature_set features;
+  SUBCASE("no features") {}
+  SUBCASE("all features") { features = feature_set::all(); }
   node caller(lab::options_of("caller"));
   // A node that knows no other member ignores gossip about them.
   const auto companion = node::join(to_string(caller.address()), lab::options_of("companion"));
   REQUIRE(eventually([&] { return caller.members().size() == 2; }));
-  const fake_replica full("full", feature_set::all());
-  const fake_replica plain("plain", feature_set{});
-  for (const auto* replica : {&full, &plain}) replica->announce_to(caller);
+  const fake_replica first("first", features);
+  const fake_replica second("second", features);
+  for (const auto* replica : {&first, &second}) replica->announce_to(caller);
   REQUIRE(eventually([&] { return lab::known_replica_count(caller, "lab.Bench") == 2; }));
-  const auto has_received_all = [](const fake_replica& replica) {
-    return replica.requests > 50 && replica.redirectable_requests > 0 && replica.load_queries > 0 &&
-           replica.sync_pings > 0;
-  };
+
   const auto bench = caller.client<lab::Bench>();
-  CHECK(eventually(
-      [&] { return bench.echo("x").result().wait() && has_received_all(full) && has_received_all(plain); }));
+  // The counts are added up because the router may favor the replica that happened to respond faster.
+  const auto call_until_above = [&](int count, std::atomic<int> fake_replica::*messages) {
+    return eventually(
+        [&] { return bench.echo("x").result().wait() && first.*messages + second.*messages > count; });
+  };
+  CHECK(call_until_above(100, &fake_replica::requests));
+  CHECK(call_until_above(0, &fake_replica::redirectable_requests));
+  CHECK(call_until_above(0, &fake_replica::load_queries));
+  CHECK(call_until_above(0, &fake_replica::sync_pings));
 }
 
 TEST_CASE("a server responds to a sync ping") {
