@@ -118,7 +118,7 @@ TEST_CASE("a node needs its actor store to become ready, but not to stay ready" 
   const std::string file = directory.path() / "a.db", moved_file = file + ".moved";
   const auto store = open_store(file);
   std::filesystem::rename(file, moved_file);
-  probed_node probed({});
+  probed_node probed({}, 1min);
   host_virtual<loans>(probed.server, {}, store);
   const auto actor_probe = "/ready/" + std::string(loans::descriptor().service);
   CHECK(eventually(
@@ -129,7 +129,8 @@ TEST_CASE("a node needs its actor store to become ready, but not to stay ready" 
   std::filesystem::rename(moved_file, file);
   CHECK(eventually([&] { return probed.is_ready() && probed.get(actor_probe).status == 200; }));
   std::filesystem::rename(file, moved_file);
-  CHECK(eventually([&] { return probed.get(actor_probe).status == 503; }));
+  CHECK(eventually([&] { return probed.get(actor_probe).body.find("is not ready") != std::string::npos; }));
+  CHECK(probed.get(actor_probe).status == 503);
   CHECK(probed.is_ready());
 }
 
