@@ -198,7 +198,8 @@ class random_schedule {
   }
 
   void check_commit(const storage::row& row) {
-    if (row.service != world_.service) return;
+    const bool is_removal = row.version == 0;  // carries no term
+    if (row.service != world_.service || is_removal) return;
     const auto term = virtual_actors::actor_record::parse(row.bytes).value().term;
     if (term < std::exchange(terms_[row.key], term)) failure_ = "a previous owner saved after a newer owner";
   }
