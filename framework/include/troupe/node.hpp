@@ -120,7 +120,7 @@ class node {
   /// after `stop`.
   ///
   /// `stop` sends an exit message to each event-based actor, and kills those that are alive 500 ms later.
-  /// The reference is valid until the node is destroyed, and actor handles remain safe even after that. If
+  /// The reference is valid until the node is destroyed. After that, nothing may be sent to its actors. If
   /// detached, blocking or scoped actors outlive the node, the system is never freed and a warning is logged.
   caf::actor_system& system();
 

@@ -298,9 +298,9 @@ TEST_CASE_FIXTURE(single_node, "caf: stopping a node stops all event-based actor
   REQUIRE(system.registry().running() == 0);
   CHECK(exits[0].get() == caf::exit_reason::user_shutdown);
   CHECK(exits[3].get() == caf::exit_reason::kill);
-  cluster.kill(0);
+  caf::anon_send(silent, 1);  // The system is usable until the node is destroyed.
+  cluster.kill(0);            // The handles outlive the node.
   CHECK(cluster.log().find("stays in memory") == std::string::npos);
-  caf::anon_send(silent, 1);  // a handle may outlive the node
 }
 
 TEST_CASE_FIXTURE(single_node, "caf: detached, blocking and scoped actors may outlive their node") {
