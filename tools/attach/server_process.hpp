@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include <troupe/time.hpp>
+
 #include "local_cluster/process.hpp"
 
 namespace troupe::attach {
