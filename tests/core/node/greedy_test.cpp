@@ -113,6 +113,7 @@ TEST_CASE("handlers pause while a caller does not read and resume without losing
   for (std::uint64_t i = 1; i <= calls; ++i) {
     auto message = bench_request(i, 11);
     message.payload().initAs<lab::zero_copy::Bench::BulkParams>().setBytes(512u << 10);
+    message.header.remaining_micros = 200'000'000;  // An emulator needs 20 s to encrypt the responses.
     wire::append_frame(batch, message);
   }
   REQUIRE(peer.send(batch));
