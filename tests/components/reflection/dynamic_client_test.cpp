@@ -1,6 +1,7 @@
 // Tests for the dynamic client on real nodes in one process. A method's annotations must have the same effect
 // as they do with a generated stub.
 #include <chrono>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -115,18 +116,23 @@ TEST_CASE("a slow dynamic call is hedged if its method allows hedging") {
   lab::host_bench(second, handler_state);
   REQUIRE(eventually([&] { return lab::known_replica_count(caller, "lab.Bench") == 2; }));
   REQUIRE(caller.set_policy("lab.Bench", balancing::policy_kind::round_robin));
-  const auto time_calls = [&](int count, const char* slow_node) {
+  const auto make_calls = [&](int count, const char* slow_node) {
     {
       const std::lock_guard lock(handler_state->mutex);
       handler_state->slow_node = slow_node;
     }
-    const auto started = std::chrono::steady_clock::now();
     for (int i = 0; i < count; ++i) REQUIRE(call_bench(caller, "swift", "{}"));
-    return std::chrono::steady_clock::now() - started;
   };
-  // A burst of load on the machine can use up even that budget, so warm up again if necessary. Without a
-  // hedge, a call to the slow node takes a third of its timeout.
-  CHECK(eventually([&] { return time_calls(300, ""), time_calls(3, "two") < 5s; }, 60s));
+  const auto gets_past_slow_node = [&] {
+    make_calls(300, "");
+    handler_state->release = false;
+    const auto calls = std::async(std::launch::async, make_calls, 2, "two");
+    const bool are_done = calls.wait_for(1s) == std::future_status::ready;
+    handler_state->release = true;
+    return are_done;
+  };
+  // A burst of load on the machine can use up even that budget, so try again if necessary.
+  CHECK(eventually(gets_past_slow_node, 60s));
   CHECK(eventually([&] { return handler_state->cancelled > 0; }));
 }
 
