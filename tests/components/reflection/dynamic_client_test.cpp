@@ -126,9 +126,10 @@ TEST_CASE("a slow dynamic call is hedged if its method allows hedging") {
   const auto gets_past_slow_node = [&] {
     make_calls(300, "");
     handler_state->release = false;
+    handler_state->cancelled = 0;
     const auto calls = std::async(std::launch::async, make_calls, 2, "two");
     const bool are_done = calls.wait_for(1s) == std::future_status::ready;
-    handler_state->release = true;
+    handler_state->release = !are_done;
     return are_done;
   };
   // A burst of load on the machine can use up even that budget, so try again if necessary.
