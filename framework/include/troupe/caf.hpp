@@ -186,7 +186,8 @@ auto request(const context& ctx, const Handle& receiver, Arguments&&... argument
 /// an asynchronous CAF message. `receiver` is an actor handle or `self`. The tags can identify the call.
 ///
 /// Exactly one message is sent, also if the call fails or the node has stopped. The call keeps `receiver`
-/// reachable until then. Does not block, and may be called from any thread.
+/// reachable until then, but not its actor system, which must outlive the call. Does not block, and may be
+/// called from any thread.
 template <class Receiver, class Results, class Response, class... Tags>
 void send_response(const Receiver& receiver, call<Results, Response>&& outgoing, Tags... tags) {
   auto send = [handle = caf::actor_cast<caf::actor>(receiver),
@@ -205,7 +206,7 @@ void send_response(const Receiver& receiver, call<Results, Response>&& outgoing,
 ///
 /// If the actor exits for any reason, the service restarts as with `restart_service`, and so spawns a new
 /// actor. Requests whose handlers have not started fail over to other replicas. Destroying the link sends the
-/// actor an exit message with the reason `user_shutdown`.
+/// actor an exit message with the reason `user_shutdown`, so the actor's system must outlive the link.
 class actor_link {
  public:
   /// Throws `std::logic_error` if `actor` is null, or if called outside a service.

@@ -24,7 +24,7 @@ struct member {
   std::string name;
   endpoint address;
   membership::registration registration;
-  time_point state_since{};  // when `state` last changed on the local node
+  time_point state_since{};  // when this node last changed `state` or started a new suspicion
   node_id reporter;          // who reported this member as suspect or dead
   duration round_trip{0};    // smoothed round-trip time; 0 until measured
 };

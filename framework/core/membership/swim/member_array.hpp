@@ -37,7 +37,7 @@ struct member_record {
   std::shared_ptr<const membership::attributes> attributes;  // never null
   /// The member's services and zone; null until this node has received them.
   std::shared_ptr<const membership::registration> registration;
-  time_point state_since{};  // when `state` last changed on this node
+  time_point state_since{};  // when this node last changed `state` or started a new suspicion
   std::uint32_t incarnation = 0;
   membership::state state = membership::state::alive;
   membership::mode mode = membership::mode::joining;
