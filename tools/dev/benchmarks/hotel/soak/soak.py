@@ -206,7 +206,7 @@ def disrupt(cluster, generator, seconds):
     sampler.start()
     time.sleep(RECOVERY_SECONDS)
     while (start := elapsed()) < seconds - 2 * RECOVERY_SECONDS:
-        if not cluster.watched and start > seconds / 6:
+        if not cluster.watched and start > seconds / 10:
             cluster.watch_one_replica_of_each_service()
         pending = pending or cluster.rng.sample(DISRUPTIONS, len(DISRUPTIONS))
         disruption = pending.pop()
@@ -274,7 +274,7 @@ def check_resources(samples):
 
 def main():
     parser = argparse.ArgumentParser(prog="tools/dev/bench soak", description=__doc__)
-    parser.add_argument("--minutes", type=int, default=60)
+    parser.add_argument("--minutes", type=int, default=100, help="bounded buffers take half an hour to fill")
     parser.add_argument("--rate", type=int, default=100, help="requests per second, of which 20%% are reservations")
     parser.add_argument("--actors", action="store_true", help="keep the reservations in virtual actors, not in SQL")
     parser.add_argument("--seed", type=int, help="selects the disruptions")
