@@ -19,7 +19,7 @@ constexpr std::size_t bulk_mode_chunks = 64;
 // If small messages keep the output buffer from ever draining, a chunk joins them after this many bytes.
 constexpr std::size_t max_bytes_between_chunks = 4 * wire::chunk_bytes;
 // Up to this many bytes of incomplete frames are not reported through `owner::on_partial_input`, because
-// every connection needs a buffer of this size.
+// any connection may have a buffer of this size.
 constexpr std::size_t max_unreported_input_bytes = 64u << 10;
 // Once this much output is buffered, it is written immediately instead of at the next `event_loop::flush`, so
 // that the peer can start working on it.

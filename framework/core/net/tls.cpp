@@ -48,6 +48,7 @@ std::shared_ptr<SSL_CTX> tls::make_context() const {
   // unnoticed.
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_IGNORE_UNEXPECTED_EOF);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  // OpenSSL frees a connection's buffers when they are empty, so an idle connection needs little memory.
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_session_id_context(context, &session_context, 1);
   SSL_CTX_set_read_ahead(context, 1);

@@ -96,13 +96,6 @@ class tls {
   /// key again.
   void on_accepted_by(const endpoint& peer) { next_key_index_.erase(peer); }
   ssl_ctx_st& context() const { return *context_; }
-  /// Returns a permit for one connection to keep its buffers between messages, or null if all are taken.
-  /// Other connections allocate buffers for each message, so that thousands of idle ones hold little memory.
-  std::shared_ptr<const void> acquire_buffer_permit() const {
-    return buffer_permit_.use_count() <= max_buffer_permits ? buffer_permit_ : nullptr;
-  }
-  /// The buffers of a connection take up to about 200 KiB.
-  static constexpr long max_buffer_permits = 32;
 
  private:
   std::shared_ptr<ssl_ctx_st> make_context() const;
@@ -118,7 +111,6 @@ class tls {
   /// For each peer that rejected a key, the index in `keys_` of the key to offer next.
   std::map<endpoint, std::size_t> next_key_index_;
   std::set<endpoint> plaintext_peers_;  // The peers whose next connection uses plaintext.
-  std::shared_ptr<const void> buffer_permit_ = std::make_shared<char>();  // Each copy is a permit.
 };
 
 }  // namespace troupe::net

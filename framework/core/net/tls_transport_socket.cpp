@@ -164,8 +164,6 @@ io_result tls_transport_socket::continue_handshake() {
     return fail(authenticated.error().message);
   }
   phase_ = phase::open;
-  buffer_permit_ = tls_.acquire_buffer_permit();
-  if (buffer_permit_) SSL_clear_mode(session_.get(), SSL_MODE_RELEASE_BUFFERS);
   // Data that arrived with the last handshake message is already buffered in OpenSSL, so the socket will not
   // become readable for it.
   has_pending_input_ = SSL_has_pending(session_.get()) == 1;
@@ -329,8 +327,7 @@ io_result tls_transport_socket::flush_ciphertext() {
   }
   ciphertext_.clear();
   flushed_bytes_ = 0;
-  if (ciphertext_.capacity() > (buffer_permit_ ? 2 * write_batch_bytes : max_record_bytes))
-    ciphertext_.shrink_to_fit();
+  if (ciphertext_.capacity() > max_record_bytes) ciphertext_.shrink_to_fit();
   return {};
 }
 

@@ -110,7 +110,6 @@ class tls_transport_socket final : public transport_socket {
   /// peer asked for if this node accepted.
   std::optional<tls::pre_shared_key> psk_;
   std::size_t handshake_bytes_ = 0;
-  std::shared_ptr<const void> buffer_permit_;  // See `tls::acquire_buffer_permit`.
   /// The outcome of OpenSSL's last read from `inner_`.
   io_result::status inner_read_status_ = io_result::status::ok;
   std::vector<std::byte> ciphertext_;  // Ciphertext that is waiting to be written.

@@ -21,15 +21,13 @@ namespace {
 // once its frame is complete. Otherwise the connection would hold the memory until it closes.
 constexpr std::size_t slab_bytes = max_unchunked_bytes;
 constexpr std::size_t min_read_bytes = 4 << 10;
+// A connection uses slabs of this size until a read leaves less than `min_read_bytes` free.
+constexpr std::size_t initial_slab_bytes = 2 * min_read_bytes;
 // Receive buffers (slabs) are not reused under ThreadSanitizer, which does not understand memory fences and
 // would report the reuse as a data race.
 constexpr bool slabs_are_reused = !TROUPE_HAS_TSAN;
 // Frames up to this size are copied into memory from `pool_allocator`.
 constexpr std::size_t max_pooled_frame_bytes = 1984;
-
-std::size_t min_slab_bytes(frame_splitter::sender sender_state) {
-  return sender_state == frame_splitter::sender::handshake_pending ? 2 * min_read_bytes : slab_bytes;
-}
 
 std::uint32_t load_u32(const std::byte* source) {
   std::uint32_t value;
@@ -64,7 +62,7 @@ bool looks_like_http(const std::byte* first) {
 }  // namespace
 
 frame_splitter::frame_splitter(const frame_limits& limits, sender initial_state)
-    : limits_(limits), sender_state_(initial_state) {}
+    : limits_(limits), sender_state_(initial_state), min_slab_bytes_(initial_slab_bytes) {}
 frame_splitter::~frame_splitter() = default;
 
 void frame_splitter::complete_handshake() {
@@ -84,7 +82,7 @@ std::span<std::byte> frame_splitter::read_buffer() {
     // that other threads' last reads of those frames happen before the buffer is overwritten.
     std::atomic_thread_fence(std::memory_order_acquire);
     start_ = end_ = 0;
-    if (capacity_ < min_slab_bytes(sender_state_)) slab_ = nullptr;
+    if (capacity_ < min_slab_bytes_) slab_ = nullptr;
   }
   const auto pending = end_ - start_;
   // Allocate the buffer for a large frame at its full size, because growing it would leave copies in memory.
@@ -105,8 +103,7 @@ std::span<std::byte> frame_splitter::read_buffer() {
 void frame_splitter::reallocate_slab(std::size_t min_capacity) {
   const auto pending = end_ - start_;
   const auto capacity =
-      (std::max({min_slab_bytes(sender_state_), min_capacity, pending + min_read_bytes}) + 7) &
-      ~std::size_t{7};
+      (std::max({min_slab_bytes_, min_capacity, pending + min_read_bytes}) + 7) & ~std::size_t{7};
   auto new_slab = allocate_receive_buffer(capacity / sizeof(capnp::word));
   if (pending > 0) std::memcpy(new_slab.get(), bytes() + start_, pending);
   slab_ = std::move(new_slab);
@@ -120,6 +117,7 @@ result<void> frame_splitter::commit(std::size_t size, std::vector<frame>& frames
     commit_chunk_and_header(size, frames);
   else
     end_ += size;
+  if (capacity_ - end_ < min_read_bytes && !is_handshake_pending()) min_slab_bytes_ = slab_bytes;
   pending_frame_bytes_ = 0;
   while (end_ - start_ >= header_bytes) {
     const auto* header_start = bytes() + start_;

@@ -98,6 +98,7 @@ class frame_splitter {
 
   frame_limits limits_;
   sender sender_state_;
+  std::size_t min_slab_bytes_;  // Rises once, when a read after the handshake leaves less than 4 KiB free.
   std::shared_ptr<capnp::word[]> slab_;
   std::size_t capacity_ = 0;             // In bytes.
   std::size_t start_ = 0;                // The offset of the first unconsumed byte.

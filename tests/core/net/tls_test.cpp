@@ -108,22 +108,6 @@ TEST_CASE("frames that are written in place arrive intact and in order over TLS 
   check_large_frames_with_slow_reader(fixture.pair);
 }
 
-TEST_CASE("only a few TLS connections keep their buffers, and the others work without them") {
-  tls client_tls(keyring_of({1})), server_tls(keyring_of({1}));
-  std::vector<std::shared_ptr<const void>> permits(tls::max_buffer_permits - 1);
-  for (auto& permit : permits) permit = client_tls.acquire_buffer_permit();
-  loop_fixture io;
-  {
-    connection_pair last_with_buffers(io, {}, make_tls_factory(client_tls, server_tls));
-    REQUIRE(io.eventually([&] { return last_with_buffers.a_events.opened == 1; }));
-    CHECK(io.on_loop([&] { return client_tls.acquire_buffer_permit() == nullptr; }));
-    connection_pair without_buffers(io, {}, make_tls_factory(client_tls, server_tls));
-    REQUIRE(io.eventually([&] { return without_buffers.b_events.opened == 1; }));
-    check_large_frames_with_slow_reader(without_buffers);
-  }
-  CHECK(io.eventually([&] { return client_tls.acquire_buffer_permit() != nullptr; }));
-}
-
 TEST_CASE("a large message arrives intact if a small one is interleaved while the peer is not reading") {
   for (const bool has_keys : {true, false}) {
     CAPTURE(has_keys);

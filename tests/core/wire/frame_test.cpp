@@ -83,6 +83,12 @@ frame_splitter make_splitter(std::uint32_t max_words = 8u << 20) {
   return frame_splitter(wire::frame_limits{.max_message_size = max_words * sizeof(capnp::word)});
 }
 
+/// Feeds enough data at once that the splitter uses read buffers of the full size from now on.
+void grow_read_buffer(frame_splitter& splitter) {
+  std::vector<frame> frames;
+  REQUIRE(feed(splitter, frame_of(1000, 0), frames));
+}
+
 }  // namespace
 
 TEST_CASE("the same frames result wherever the byte stream is split") {
@@ -165,8 +171,31 @@ TEST_CASE("a large frame is read in small pieces into a buffer that never moves"
   CHECK(reinterpret_cast<const std::byte*>(frames[0].words.data()) == buffer.data());
 }
 
+#if !TROUPE_HAS_TSAN  // Read buffers are never reused under ThreadSanitizer, so each one fills up.
+TEST_CASE("a connection keeps a small read buffer until more than 4 KiB arrive at once") {
+  auto splitter = make_splitter();
+  std::vector<frame> frames;
+  for (std::uint32_t i = 0; i < 1000; ++i) {
+    REQUIRE(feed(splitter, frame_of(100, i), frames));
+    REQUIRE(splitter.read_buffer().size() <= 8u << 10);
+  }
+  grow_read_buffer(splitter);
+  CHECK(splitter.read_buffer().size() == slab_bytes);
+}
+#endif
+
+TEST_CASE("the read buffer does not grow before the handshake is complete") {
+  frame_splitter splitter({}, frame_splitter::sender::handshake_pending);
+  std::vector<std::byte> stream;
+  for (std::uint32_t i = 0; i < 1000; ++i) append(stream, frame_of(10, i));
+  std::vector<frame> frames;
+  REQUIRE(feed(splitter, stream, frames));
+  CHECK(splitter.read_buffer().size() <= 8u << 10);
+}
+
 TEST_CASE("a frame with a 64 KiB payload stays in the buffer that it was read into") {
   auto splitter = make_splitter();
+  grow_read_buffer(splitter);
   std::vector<frame> frames;
   const auto* const buffer = splitter.read_buffer().data();
   REQUIRE(feed(splitter, frame_of((64 << 10) / 8 + 20, 1), frames));
@@ -269,6 +298,7 @@ TEST_CASE("messages with one or many segments survive framing") {
 #if !TROUPE_HAS_TSAN  // Read buffers are never reused under ThreadSanitizer.
 TEST_CASE("holding a small frame does not keep a read buffer alive") {
   auto splitter = make_splitter(1 << 20);
+  grow_read_buffer(splitter);
   std::vector<frame> frames;
   REQUIRE(feed(splitter, frame_of(20, 1), frames, slab_bytes));
   const auto* const buffer = splitter.read_buffer().data();
