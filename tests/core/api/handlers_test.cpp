@@ -175,33 +175,36 @@ TEST_CASE("destroying a pending call cancels the call and its handler") {
   CHECK(eventually([&] { return nodes.state->cancelled == 1; }));
 }
 
+/// Checks that a call times out, and that its handler is cancelled. On a busy machine, the request can expire
+/// before the handler starts, so this repeats the call until it has started.
+static void check_timeout_cancels_handler(const node_pair& nodes, auto make_call) {
+  REQUIRE(eventually([&] {
+    const auto reply = make_call().timeout(100ms).result().wait();
+    REQUIRE_FALSE(reply);
+    CHECK(reply.error().code == code::deadline_exceeded);
+    CHECK(reply.error().elapsed >= 100ms);
+    return nodes.state->executed > 0;
+  }));
+  CHECK(eventually([&] { return nodes.state->cancelled == nodes.state->executed; }));
+}
+
 TEST_CASE("a handler is cancelled if its caller times out or disconnects") {
   const node_pair nodes;
-  const auto reply = nodes.bench.hold().timeout(100ms).result().wait();
-  REQUIRE_FALSE(reply);
-  CHECK(reply.error().code == code::deadline_exceeded);
-  CHECK(reply.error().elapsed >= 100ms);
-  CHECK(eventually([&] { return nodes.state->cancelled == 1; }));
+  check_timeout_cancels_handler(nodes, [&] { return nodes.bench.hold(); });
   // Losing the caller's connection also cancels the handler.
+  const int earlier_calls = nodes.state->executed;
   std::promise<void> completed;
   nodes.bench.charge(1).then([&](auto) { completed.set_value(); });
-  REQUIRE(eventually([&] { return nodes.state->executed == 2; }));
+  REQUIRE(eventually([&] { return nodes.state->executed == earlier_calls + 1; }));
   CHECK(lab::cut_connections_to(nodes.server.address()) > 0);
-  CHECK(eventually([&] { return nodes.state->cancelled == 2; }));
+  CHECK(eventually([&] { return nodes.state->cancelled == earlier_calls + 1; }));
   completed.get_future().wait();
 }
 
 TEST_CASE("a handler is cancelled if a caller on the same node times out") {
   const node_pair nodes;
-  const auto reply = nodes.server.client<lab::Bench>()
-                         .hold()
-                         .to_node(nodes.server.self().node)
-                         .timeout(100ms)
-                         .result()
-                         .wait();
-  REQUIRE_FALSE(reply);
-  CHECK(reply.error().code == code::deadline_exceeded);
-  CHECK(eventually([&] { return nodes.state->cancelled == 1; }));
+  const auto bench = nodes.server.client<lab::Bench>();
+  check_timeout_cancels_handler(nodes, [&] { return bench.hold().to_node(nodes.server.self().node); });
 }
 
 TEST_CASE("handlers of one service never run in parallel but interleave at co_await") {
