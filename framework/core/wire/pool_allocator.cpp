@@ -9,7 +9,7 @@ constinit thread_local block_pool::thread_cache* block_pool::cache_ = nullptr;
 void block_pool::thread_cache::clear() noexcept {
   for (auto& head : lists)
     while (head != nullptr) ::operator delete(std::exchange(head, head->next));
-  bytes = 0;
+  *this = {};
 }
 
 bool block_pool::create_cache() noexcept {

@@ -16,7 +16,7 @@ using troupe::detail::pool_allocator;
 
 namespace {
 
-struct pooled_object : detail::pool_allocated {
+struct pooled_object : pool_allocated {
   std::size_t words[8] = {};
 };
 
@@ -52,16 +52,26 @@ TEST_CASE("a thread that frees blocks of many sizes keeps few of them") {
   CHECK(::mallinfo2().uordblks < used_before + (2u << 20));
 }
 
+TEST_CASE("a thread that only frees blocks of one size keeps few of them") {
+  std::vector<void*> blocks(2000);
+  const auto used_before = ::mallinfo2().uordblks;
+  for (auto& block : blocks) block = block_pool::allocate(200);
+  std::thread([&] {
+    for (auto* const block : blocks) block_pool::deallocate(block, 200);
+    CHECK(::mallinfo2().uordblks < used_before + (100u << 10));
+  }).join();
+}
+
 TEST_CASE("a new or reused block has at least the requested size") {
   for (int round = 0; round < 2; ++round)
     for (std::size_t size = 1; size < 3000; ++size) {
-      auto* const block = static_cast<unsigned char*>(detail::block_pool::allocate(size));
+      auto* const block = static_cast<unsigned char*>(block_pool::allocate(size));
       std::fill_n(block, size, static_cast<unsigned char>(size));
       CHECK(block[size - 1] == static_cast<unsigned char>(size));
-      detail::block_pool::deallocate(block, size);
+      block_pool::deallocate(block, size);
     }
-  std::list<int, detail::pool_allocator<int>> numbers = {1, 2, 3};
+  std::list<int, pool_allocator<int>> numbers = {1, 2, 3};
   numbers.pop_front();
   numbers.push_back(4);
-  CHECK(numbers == std::list<int, detail::pool_allocator<int>>{2, 3, 4});
+  CHECK(numbers == std::list<int, pool_allocator<int>>{2, 3, 4});
 }

@@ -11,9 +11,9 @@
 
 namespace troupe::detail {
 
-/// An allocator that keeps freed blocks of up to 2 KiB for reuse. Each thread caches up to 512 KiB, and
-/// empties its cache when that is full, because a thread may free many blocks of sizes that it never
-/// allocates. Caching is disabled under AddressSanitizer, so that use-after-free is still detected.
+/// An allocator that keeps freed blocks of up to 2 KiB for reuse. A thread may free many blocks of sizes that
+/// it never allocates. It therefore caches at most 256 blocks of each size, and empties its cache when that
+/// exceeds 512 KiB. Caching is disabled under AddressSanitizer, so that use-after-free is still detected.
 class block_pool {
  public:
   static void* allocate(std::size_t size) {
@@ -24,6 +24,7 @@ class block_pool {
     auto* const block = cache_->lists[size_class];
     cache_->lists[size_class] = block->next;
     cache_->bytes -= block_size(size_class);
+    --cache_->lengths[size_class];
     return block;
   }
   /// Releases a block that `allocate` returned for the same `size`. Any thread may release it.
@@ -32,6 +33,8 @@ class block_pool {
     if (max_cached_bytes == 0 || size_class >= size_class_count || (cache_ == nullptr && !create_cache()))
       return ::operator delete(block);
     auto& cache = *cache_;
+    if (cache.lengths[size_class] == max_list_length) return ::operator delete(block);
+    ++cache.lengths[size_class];
     cache.lists[size_class] = ::new (block) free_block{cache.lists[size_class]};
     cache.bytes += block_size(size_class);
     if (cache.bytes > max_cached_bytes) cache.clear();
@@ -42,6 +45,7 @@ class block_pool {
   static constexpr std::size_t size_class_of(std::size_t size) { return (size + 7) / 16; }
   static constexpr std::size_t block_size(std::size_t size_class) { return size_class * 16 + 8; }
   static constexpr std::size_t size_class_count = 129;
+  static constexpr unsigned max_list_length = 256;
 #if TROUPE_HAS_ASAN
   static constexpr std::size_t max_cached_bytes = 0;
 #else
@@ -56,6 +60,7 @@ class block_pool {
 
     std::size_t bytes = 0;
     free_block* lists[size_class_count] = {};
+    unsigned lengths[size_class_count] = {};
   };
 
   /// Sets `cache_`. Returns false if the thread is exiting, or if memory is short.
