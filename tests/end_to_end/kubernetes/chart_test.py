@@ -24,6 +24,7 @@ MISTAKES = {
     "defaults: {image: {tag: 'sha256:0a'}}": "tag",
     "defaults: {image: {repository: 'demo:v1'}}": "repository",
     "defaults: {resources: {limits: {memory: 512m}}}": "memory",
+    "defaults: {disruptionBudget: {maxUnavailable: 150%}}": "maxUnavailable",
     "defaults: {options: {cluster_key: secret}}": "the option cluster_key",
     "defaults: {options: {drain_timeout: 1m}}": "the option drain_timeout",
     "defaults: {options: {drain-timeout: 1m}}": "drain-timeout",
@@ -38,14 +39,22 @@ MISTAKES = {
     "services: {cart: {storeOption: store}}": "no database",
     "services: {greeter: {grpcServer: {image: {repository: a, tag: b}, port: 1}}}": "grpcServer.command",
     "gateway: {service: {type: LoadBalancer}}": "without TLS",
+    "gateway: {enabled: null}": "enabled",
+    "gateway: {service: {port: null}}": "port",
     "gateway: {shutdownDelaySeconds: 25}": "no time to drain",
     "gateway: {options: {gateway.listen: '0.0.0.0:80'}}": "gateway.listen",
     "postgresql: {url: 'postgresql://ann:secret@db/shop'}": "contains a password",
+    "postgresql: {url: 'postgresql://ann:se/cret@db/shop'}": "contains a password",
+    "postgresql: {url: 'postgresql://ann:se?cret@db/shop'}": "contains a password",
+    "postgresql: {url: 'postgresql://ann@db:secret@db/shop'}": "contains a password",
+    "postgresql: {bundled: {enabled: null}}": "enabled",
     "postgresql: {url: 'postgresql://db/shop', bundled: {enabled: true}}": "choose one",
     "trafficPolicies: {a.B: {timeuot: 1s}}": "timeuot",
     "trafficPolicies: {a.B: {method: {get: {timeout: 5}}}}": "timeout",
     "trafficPolicies: {a.B: {canary: {v2: 60, v3: 60}}}": "more than 100",
     "trafficPolicies: {a.B: {canary: {v2: 33.333}}}": "canary",
+    "{defaults: {options: {version_label: '1.10'}}, trafficPolicies: {a.B: {canary: {1.10: 5}}}}": 'key as "1.10"',
+    "{defaults: {options: {version_label: '2.0'}}, trafficPolicies: {a.B: {canary: {2.0: 5}}}}": 'key as "2.0"',
     "trafficPolicies: {a.B: {replicas: {cart-1: 12.5}}}": "integer",
     "trafficPolicies: {a.B: {metrics: {queue: {max: 5}}}}": "weight",
     "trafficPolicies: {a.B: {hedge: true, hedge_on_stall: false}}": "conflicts",
@@ -102,6 +111,13 @@ class Chart(unittest.TestCase):
                             "timeout": "24h", "weights": {"load": 13.2}}}
         text = render(json.dumps({"trafficPolicies": policies}))["ConfigMap/demo-policies"]["data"]["policies.toml"]
         self.assertEqual(repr(tomllib.loads(text)), repr({"service": policies}))
+
+    def test_a_canary_may_have_no_pods_yet_or_resemble_another_version(self):
+        render("{defaults: {options: {version_label: '1.10'}}, trafficPolicies: {a.B: {canary: {'1.11': 5}}}}")
+        render("""
+            defaults: {options: {version_label: '1.10'}}
+            services: {cart: {options: {version_label: '1.1'}}}
+            trafficPolicies: {a.B: {canary: {'1.1': 5}}}""")
 
     def test_the_schema_has_the_keys_of_the_defaults(self):
         defaults = list(yaml.safe_load((CHART / "values.yaml").read_text())["defaults"])

@@ -2,11 +2,12 @@
 
 {{- $postgresql := .Values.postgresql }}
 {{- $secrets := dict "keyringSecret" .Values.keyringSecret }}
+{{- $versions := list }}
 
 {{- if and $postgresql.url $postgresql.bundled.enabled }}
   {{- fail "postgresql.url and postgresql.bundled.enabled are both set; choose one database" }}
 {{- end }}
-{{- if regexMatch "://[^/@]*:[^/@]*@|[?&]password=" $postgresql.url }}
+{{- if regexMatch "://[^?]*:([^?]*|[^/]*)@|[?&]password=" $postgresql.url }}
   {{- fail "postgresql.url contains a password, which the pods' specs would show; use postgresql.passwordSecret" }}
 {{- end }}
 {{- if or $postgresql.url $postgresql.bundled.enabled }}
@@ -20,6 +21,7 @@
 {{- range $name, $workload := include "troupe.workloads" . | fromYaml }}
   {{- $_ := set . "root" $ }}
   {{- $_ := set . "name" $name }}
+  {{- $versions = append $versions (get .options "version_label") }}
   {{- if not (and .image.repository .image.tag) }}
     {{- fail (printf "%s has no image; set defaults.image.repository and defaults.image.tag" $name) }}
   {{- end }}
@@ -86,8 +88,14 @@
     {{- fail (printf "the weights of %s add up to %v with the defaults; keep the sum below 16" $service $weight) }}
   {{- end }}
   {{- $percent := 0.0 }}
-  {{- range $policy.canary }}
-    {{- $percent = addf $percent . }}
+  {{- range $label, $share := $policy.canary }}
+    {{- $percent = addf $percent $share }}
+    {{- /* Helm reads an unquoted key 1.10 as 1.1, which would give the version 1.10 a full share of the calls. */}}
+    {{- range $versions }}
+      {{- if and (eq (toString (fromYaml (print "label: " .)).label) $label) (not (has $label $versions)) }}
+        {{- fail (printf "%s has a canary %s, but the version_label is %s; write the key as %q" $service $label . .) }}
+      {{- end }}
+    {{- end }}
   {{- end }}
   {{- if gt $percent 100.0 }}
     {{- fail (printf "the canaries of %s get %v%%, which is more than 100%%; lower them" $service $percent) }}
