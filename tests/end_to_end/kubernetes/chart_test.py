@@ -25,6 +25,9 @@ MISTAKES = {
     "defaults: {image: {repository: 'demo:v1'}}": "repository",
     "defaults: {resources: {limits: {memory: 512m}}}": "memory",
     "defaults: {disruptionBudget: {maxUnavailable: 150%}}": "maxUnavailable",
+    "defaults: {disruptionBudget: {maxUnavailable: null}}": "maxUnavailable",
+    "defaults: {podSecurityContext: null}": "podSecurityContext",
+    "defaults: {resources: null}": "resources",
     "defaults: {options: {cluster_key: secret}}": "the option cluster_key",
     "defaults: {options: {drain_timeout: 1m}}": "the option drain_timeout",
     "defaults: {options: {drain-timeout: 1m}}": "drain-timeout",
@@ -45,16 +48,18 @@ MISTAKES = {
     "gateway: {options: {gateway.listen: '0.0.0.0:80'}}": "gateway.listen",
     "postgresql: {url: 'postgresql://ann:secret@db/shop'}": "contains a password",
     "postgresql: {url: 'postgresql://ann:se/cret@db/shop'}": "contains a password",
-    "postgresql: {url: 'postgresql://ann:se?cret@db/shop'}": "contains a password",
+    "postgresql: {url: 'postgresql://ann:s/e?cret@db/shop'}": "contains a password",
     "postgresql: {url: 'postgresql://ann@db:secret@db/shop'}": "contains a password",
+    "postgresql: {url: 'postgresql://db/shop?sslpassword=secret'}": "contains a password",
     "postgresql: {bundled: {enabled: null}}": "enabled",
+    "postgresql: {bundled: {enabled: true, image: {tag: null}}}": "has no image",
     "postgresql: {url: 'postgresql://db/shop', bundled: {enabled: true}}": "choose one",
     "trafficPolicies: {a.B: {timeuot: 1s}}": "timeuot",
     "trafficPolicies: {a.B: {method: {get: {timeout: 5}}}}": "timeout",
     "trafficPolicies: {a.B: {canary: {v2: 60, v3: 60}}}": "more than 100",
     "trafficPolicies: {a.B: {canary: {v2: 33.333}}}": "canary",
     "{defaults: {options: {version_label: '1.10'}}, trafficPolicies: {a.B: {canary: {1.10: 5}}}}": 'key as "1.10"',
-    "{defaults: {options: {version_label: '2.0'}}, trafficPolicies: {a.B: {canary: {2.0: 5}}}}": 'key as "2.0"',
+    "{defaults: {options: {version_label: '2027.1231'}}, trafficPolicies: {a.B: {canary: {2027.1231: 5}}}}": "key as",
     "trafficPolicies: {a.B: {replicas: {cart-1: 12.5}}}": "integer",
     "trafficPolicies: {a.B: {metrics: {queue: {max: 5}}}}": "weight",
     "trafficPolicies: {a.B: {hedge: true, hedge_on_stall: false}}": "conflicts",
@@ -102,6 +107,9 @@ class Chart(unittest.TestCase):
         objects = render("{postgresql: {url: 'postgresql://ann@db:5432/shop'}, services: {cart: {storeOption: db}}}")
         self.assertIn("--db=postgresql://ann@db:5432/shop", pod_of(objects, "cart")["containers"][0]["args"])
         self.assertEqual([key for key, item in objects.items() if "postgresql" in str(item)], ["Deployment/demo-cart"])
+
+    def test_an_empty_override_and_a_url_with_an_at_sign_are_not_mistakes(self):
+        render("{gateway: {disruptionBudget: {}}, postgresql: {url: 'postgresql://ann@db:5432?application_name=a@b'}}")
 
     def test_the_gateway_is_optional(self):
         self.assertNotIn("gateway", str(render("gateway: {enabled: false}")))

@@ -7,8 +7,11 @@
 {{- if and $postgresql.url $postgresql.bundled.enabled }}
   {{- fail "postgresql.url and postgresql.bundled.enabled are both set; choose one database" }}
 {{- end }}
-{{- if regexMatch "://[^?]*:([^?]*|[^/]*)@|[?&]password=" $postgresql.url }}
+{{- if regexMatch "://[^/@]*:[^/@]*@|://[^?]*:([^?]*|[^=]*)@|[?&](ssl)?password=" $postgresql.url }}
   {{- fail "postgresql.url contains a password, which the pods' specs would show; use postgresql.passwordSecret" }}
+{{- end }}
+{{- if not (and $postgresql.bundled.image.repository $postgresql.bundled.image.tag) }}
+  {{- fail "postgresql.bundled has no image; set its image.repository and image.tag" }}
 {{- end }}
 {{- if or $postgresql.url $postgresql.bundled.enabled }}
   {{- $_ := set $secrets "postgresql.passwordSecret" $postgresql.passwordSecret }}
@@ -92,7 +95,7 @@
     {{- $percent = addf $percent $share }}
     {{- /* Helm reads an unquoted key 1.10 as 1.1, which would give the version 1.10 a full share of the calls. */}}
     {{- range $versions }}
-      {{- if and (eq (toString (fromYaml (print "label: " .)).label) $label) (not (has $label $versions)) }}
+      {{- if and (hasKey (fromYaml (print . ": 0")) $label) (not (has $label $versions)) }}
         {{- fail (printf "%s has a canary %s, but the version_label is %s; write the key as %q" $service $label . .) }}
       {{- end }}
     {{- end }}
