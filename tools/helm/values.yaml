@@ -19,7 +19,7 @@ defaults:
   # The number or percentage of pods that evictions may take at once. A rollout always starts a new pod first.
   disruptionBudget: {maxUnavailable: 1}
   # Node options and the program's own options, by their full names with underscores, as in `retry.max_attempts: 2`.
-  # Quote text, because Helm turns 1.10 into 1.1, and NO into false. The gateway and the sidecars get these too.
+  # The gateway and the sidecars get these too. Quote strings and long numbers: Helm reads 1.10 as 1.1, and NO as false.
   options:
     log_format: json
   # Environment variables. A value is a string, or a source such as {secretKeyRef: {name: api, key: token}}.
@@ -89,7 +89,7 @@ postgresql:
   url: ""
   passwordSecret: {name: "", key: postgresql-password}
   # A single server without a standby, TLS or backups, for trials and test environments with up to 30 actor pods.
-  # An upgrade can change neither its major version nor its volume.
+  # Do not change its major version, storage or storageClassName after the installation.
   bundled:
     enabled: false
     image: {repository: docker.io/library/postgres, tag: "17", pullPolicy: IfNotPresent}

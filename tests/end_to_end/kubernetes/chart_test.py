@@ -50,7 +50,7 @@ MISTAKES = {
     "postgresql: {url: 'postgresql://ann:se/cret@db/shop'}": "contains a password",
     "postgresql: {url: 'postgresql://ann:s/e?cret@db/shop'}": "contains a password",
     "postgresql: {url: 'postgresql://ann@db:secret@db/shop'}": "contains a password",
-    "postgresql: {url: 'postgresql://db/shop?sslpassword=secret'}": "contains a password",
+    "postgresql: {url: 'postgresql://db/shop?sslpassword=secret'}": "contains sslpassword",
     "postgresql: {bundled: {enabled: null}}": "enabled",
     "postgresql: {bundled: {enabled: true, image: {tag: null}}}": "has no image",
     "postgresql: {url: 'postgresql://db/shop', bundled: {enabled: true}}": "choose one",

@@ -7,8 +7,12 @@
 {{- if and $postgresql.url $postgresql.bundled.enabled }}
   {{- fail "postgresql.url and postgresql.bundled.enabled are both set; choose one database" }}
 {{- end }}
-{{- if regexMatch "://[^/@]*:[^/@]*@|://[^?]*:([^?]*|[^=]*)@|[?&](ssl)?password=" $postgresql.url }}
+{{- /* Matches USER:PASSWORD@, even with an unescaped /, ? or @ in it, and the query parameter `password`. */}}
+{{- if regexMatch "://[^/@]*:[^/@]*@|://[^?]*:([^?]*|[^=]*)@|[?&]password=" $postgresql.url }}
   {{- fail "postgresql.url contains a password, which the pods' specs would show; use postgresql.passwordSecret" }}
+{{- end }}
+{{- if regexMatch "[?&]sslpassword=" $postgresql.url }}
+  {{- fail "postgresql.url contains sslpassword, which the pods' specs would show; put the decrypted key in a Secret" }}
 {{- end }}
 {{- if not (and $postgresql.bundled.image.repository $postgresql.bundled.image.tag) }}
   {{- fail "postgresql.bundled has no image; set its image.repository and image.tag" }}
