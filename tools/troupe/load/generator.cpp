@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <condition_variable>
 #include <mutex>
+#include <utility>
 
 #include <sys/prctl.h>
 
@@ -22,12 +23,13 @@ struct generator_state : std::enable_shared_from_this<generator_state> {
     while (!calls.is_stopped()) {
       const auto now = runtime::now();
       const auto wakeup = std::max(calls.next_due(), last_send + batch_interval);
-      if (wakeup == never)
-        changed.wait(lock);
+      is_blocked = wakeup == never;
+      if (is_blocked)
+        unblocked.wait(lock);
       else if (now < wakeup)
-        changed.wait_for(lock, wakeup - now);
+        unblocked.wait_for(lock, wakeup - now);
       else if (is_sending)
-        changed.wait_for(lock, batch_interval);
+        unblocked.wait_for(lock, batch_interval);
       else if (is_closed_loop)
         return send_due(lock, now);  // The responses start all further calls.
       else
@@ -45,15 +47,21 @@ struct generator_state : std::enable_shared_from_this<generator_state> {
       lock.lock();
     }
     is_sending = false;
-    if (calls.is_stopped()) changed.notify_all();
+    notify();
   }
 
   void complete(ticket call, const outcome& call_outcome, time_point now) {
     std::unique_lock lock(mutex);
-    const bool was_full = calls.next_due() == never;
     calls.complete_call(call, now, call_outcome);
     if (!is_sending && (is_closed_loop || batch_interval > 0ns)) send_due(lock, now);
-    if (is_idle() || (was_full && calls.next_due() != never)) changed.notify_all();
+    notify();
+  }
+
+  /// Wakes a thread only if it has something to do, because a wakeup costs more CPU time than a call.
+  void notify() {
+    if (calls.is_stopped() || (calls.next_due() != never && std::exchange(is_blocked, false)))
+      unblocked.notify_one();
+    if (is_idle()) finished.notify_all();
   }
 
   bool is_idle() const { return calls.is_finished() && !is_sending; }
@@ -61,10 +69,12 @@ struct generator_state : std::enable_shared_from_this<generator_state> {
   const call_starter start_call;
   const bool is_closed_loop;
   const duration batch_interval;
-  std::mutex mutex;  // Guards all members below.
-  std::condition_variable changed;
+  std::mutex mutex;                   // Guards all members below.
+  std::condition_variable unblocked;  // Only the generator's thread waits for this.
+  std::condition_variable finished;
   tracker calls;
   bool is_sending = false;  // True while a thread is in `send_due`.
+  bool is_blocked = false;  // True while the generator's thread waits for room below `max_in_flight`.
   time_point last_send{};
 };
 
@@ -81,7 +91,7 @@ void generator::complete_call(ticket call) { state_->complete(call, {}, runtime:
 void generator::stop() {
   const std::lock_guard lock(state_->mutex);
   state_->calls.stop();
-  state_->changed.notify_all();
+  state_->notify();
 }
 
 report generator::finish(duration timeout) {
@@ -89,20 +99,20 @@ report generator::finish(duration timeout) {
   if (!wait_for(timeout)) {
     const std::lock_guard lock(state_->mutex);
     state_->calls.abandon_calls();
-    state_->changed.notify_all();
+    state_->notify();
   }
   return wait();
 }
 
 report generator::wait() const {
   std::unique_lock lock(state_->mutex);
-  state_->changed.wait(lock, [this] { return state_->is_idle(); });
+  state_->finished.wait(lock, [this] { return state_->is_idle(); });
   return state_->calls.results();
 }
 
 bool generator::wait_for(duration timeout) const {
   std::unique_lock lock(state_->mutex);
-  return state_->changed.wait_for(lock, timeout, [this] { return state_->is_idle(); });
+  return state_->finished.wait_for(lock, timeout, [this] { return state_->is_idle(); });
 }
 
 bool generator::is_finished() const {
