@@ -87,8 +87,8 @@ void request_queue::push(const queued_request& request, time_point now) {
   }
   const duration timeout = timeout_of(request);
   // Timeouts are similar if those of the top-level calls are within the same power of four.
-  const auto chain_timeout = chain_timeout_of(request, timeout);
-  const std::uint64_t range = std::bit_width(static_cast<std::uint64_t>(chain_timeout.count())) / 2;
+  const auto chain_timeout = static_cast<std::uint64_t>(chain_timeout_of(request, timeout).count());
+  const auto range = static_cast<std::uint64_t>(std::bit_width(chain_timeout)) / 2;
   const auto key = std::uint64_t{request.method} << 16 | range << 8 | request.depth;
   lane& target = lanes_.try_emplace(key, request.depth, clock_offset_).first->second;
   if (target.waiting.empty()) {
