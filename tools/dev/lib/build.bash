@@ -163,6 +163,10 @@ oldest_suitable_boost() { apt-cache pkgnames libboost1. | sort -V | awk -F '[.-]
 
 first_and_last_core() { python3 -c 'import os; cores = os.sched_getaffinity(0); print(min(cores), max(cores))'; }
 
+# Debian 13's GCC works, but Clang builds the demo and the tests much faster. Builds that may be installed keep the
+# default compiler, which the applications that link them will also use.
+prefers_clang() { [ "$troupe_preset" = quick ] && [ -z "${CXX:-}" ] && grep -qs '^13' /etc/debian_version; }
+
 configure() {
   if ! mkdir -p "$troupe_root/build" 2>/dev/null || [ ! -w "$troupe_root/build" ]; then
     say "Cannot write to $troupe_root/build. If root created it, run: sudo chown -R $(id -un) '$troupe_root'"
@@ -170,6 +174,10 @@ configure() {
   fi
   command -v cmake >/dev/null || { say "cmake was not found. Install CMake 3.25 or later, and Ninja."; exit 1; }
   ! "$needs_components" || unpack_boost
+  if prefers_clang; then
+    (packages=(clang-19) && install_packages)
+    ! command -v clang++-19 >/dev/null || local -x CXX=clang++-19
+  fi
   say "Configuring $troupe_build"
   cmake -S "$troupe_root" --preset "$troupe_preset" ${TROUPE_WERROR:+"-DTROUPE_WERROR=$TROUPE_WERROR"} \
     --log-level=WARNING "$@" >/dev/null
