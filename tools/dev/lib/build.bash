@@ -163,8 +163,8 @@ oldest_suitable_boost() { apt-cache pkgnames libboost1. | sort -V | awk -F '[.-]
 
 first_and_last_core() { python3 -c 'import os; cores = os.sched_getaffinity(0); print(min(cores), max(cores))'; }
 
-# Debian 13's GCC works, but Clang builds the demo and the tests much faster. Builds that may be installed keep the
-# default compiler, which the applications that link them will also use.
+# Debian 13's GCC works, but Clang builds the demo and the tests much faster. The other presets keep GCC, so that
+# an installed Troupe has the same compiler as the applications that link it.
 prefers_clang() { [ "$troupe_preset" = quick ] && [ -z "${CXX:-}" ] && grep -qs '^13' /etc/debian_version; }
 
 configure() {

@@ -74,7 +74,7 @@ struct generator_state : std::enable_shared_from_this<generator_state> {
   std::condition_variable finished;
   tracker calls;
   bool is_sending = false;  // True while a thread is in `send_due`.
-  bool is_blocked = false;  // True while the generator's thread waits for room below `max_in_flight`.
+  bool is_blocked = false;  // True while the generator's thread waits because `max_in_flight` is reached.
   time_point last_send{};
 };
 
