@@ -11,6 +11,7 @@
 #include "command_line.hpp"
 #include "fan_out.hpp"
 #include "load/chart.hpp"
+#include "node/node_access.hpp"
 #include "output.hpp"
 #include "until_interrupted.hpp"
 
@@ -45,11 +46,11 @@ curve latency_percentile_curve(const std::string& name, const load::histogram& l
 }
 
 /// Runs `plan` until it ends or the user interrupts it. Throws `command_error` if a call cannot be created.
-load::report run_with_progress(load::plan plan, const call_source& source) {
+load::report run_with_progress(load::plan plan, const call_source& source, net::event_loop& loop) {
   const until_interrupted running(duration::max());
   result<void> status;
   std::atomic<bool> has_failed = false;
-  load::generator calls(std::move(plan), [&](std::uint64_t number, load::completion done) {
+  const auto start_call = [&](std::uint64_t number, load::completion done) {
     if (has_failed) return done(code::cancelled);
     auto pending = source(number);
     if (!pending) {
@@ -58,7 +59,8 @@ load::report run_with_progress(load::plan plan, const call_source& source) {
       return done(code::cancelled);
     }
     std::move(*pending).then(std::move(done));
-  });
+  };
+  load::generator calls(std::move(plan), start_call, runtime::now(), &loop);
   progress_line progress;
   while (!calls.wait_for(100ms)) {
     if (!running.should_continue()) std::signal(SIGINT, SIG_DFL);  // a second Ctrl+C exits immediately
@@ -105,8 +107,6 @@ load_run::load_run(const connection& cluster, const std::string& service, const 
     : service_(service), options_(options) {
   const auto pinned_node = options.node.empty() ? node_id{} : cluster.require_node(options.node);
   plan.max_in_flight = plan.scheduled_time ? max_load_concurrency : std::max(options.concurrency, 1u);
-  // At high rates, one wakeup per call would cost more than the calls themselves.
-  plan.batch_interval = 100us;
   const auto make_call = [&](std::uint64_t number) {
     auto pending = source(number);
     if (!pending) return pending;
@@ -126,7 +126,7 @@ load_run::load_run(const connection& cluster, const std::string& service, const 
     return cluster.admin().node().to_node(member.id.node).timeout(admin_call_timeout);
   });
 
-  result_ = run_with_progress(std::move(plan), make_call);
+  result_ = run_with_progress(std::move(plan), make_call, node_access(cluster.observer()).engine().loop());
 
   std::map<node_id, std::string> names{{node_id{}, "(not sent)"}};
   for (const auto& members : {serving, cluster.members()})

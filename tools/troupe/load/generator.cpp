@@ -7,91 +7,104 @@
 
 #include <sys/prctl.h>
 
+#include "net/event_loop.hpp"
+
 namespace troupe::load {
 
 struct generator_state : std::enable_shared_from_this<generator_state> {
-  generator_state(plan load_plan, call_starter starter, time_point start_time)
+  generator_state(plan load_plan, call_starter starter, time_point start_time, net::event_loop* sending_loop)
       : start_call(std::move(starter)),
         is_closed_loop(!load_plan.scheduled_time),
-        batch_interval(load_plan.batch_interval),
+        loop(sending_loop),
         calls(std::move(load_plan), start_time) {}
 
-  void run() {
+  void run_thread() {
     // Use a timer slack of 1 ns. The default would add 50 us to each sleep, and so to each call's latency.
     ::prctl(PR_SET_TIMERSLACK, 1);
     std::unique_lock lock(mutex);
     while (!calls.is_stopped()) {
-      const auto now = runtime::now();
-      const auto wakeup = std::max(calls.next_due(), last_send + batch_interval);
-      is_blocked = wakeup == never;
-      if (is_blocked)
-        unblocked.wait(lock);
-      else if (now < wakeup)
-        unblocked.wait_for(lock, wakeup - now);
-      else if (is_sending)
-        unblocked.wait_for(lock, batch_interval);
-      else if (is_closed_loop)
-        return send_due(lock, now);  // The responses start all further calls.
+      if (wakeup == never)
+        wakeup_changed.wait(lock);
+      else if (const auto now = runtime::now(); now < wakeup)
+        wakeup_changed.wait_for(lock, wakeup - now);
       else
-        send_due(lock, now);
+        on_wakeup(lock);
     }
   }
 
-  /// An open loop sends only the calls that were due at `now`, so that it returns even if it cannot keep up.
-  void send_due(std::unique_lock<std::mutex>& lock, time_point now) {
-    is_sending = true;
-    while (const auto call = calls.start_call(is_closed_loop ? runtime::now() : now)) {
-      last_send = now;
+  void on_wakeup(std::unique_lock<std::mutex>& lock) {
+    wakeup = never;
+    send_due(lock);
+  }
+
+  void send_due(std::unique_lock<std::mutex>& lock) {
+    if (std::exchange(is_sending, true)) return;
+    for (std::uint64_t sent = 0; is_closed_loop || sent < generator::max_batch; ++sent) {
+      const auto call = calls.start_call(runtime::now());
+      if (!call) break;
       lock.unlock();
       start_call(call->number, {shared_from_this(), *call});
       lock.lock();
     }
     is_sending = false;
-    notify();
+    update();
   }
 
   void complete(ticket call, const outcome& call_outcome, time_point now) {
     std::unique_lock lock(mutex);
     calls.complete_call(call, now, call_outcome);
-    if (!is_sending && (is_closed_loop || batch_interval > 0ns)) send_due(lock, now);
-    notify();
+    if (is_closed_loop)
+      send_due(lock);
+    else
+      update();
   }
 
-  /// Wakes a thread only if it has something to do, because a wakeup costs more CPU time than a call.
-  void notify() {
-    if (calls.is_stopped() || (calls.next_due() != never && std::exchange(is_blocked, false)))
-      unblocked.notify_one();
-    if (is_idle()) finished.notify_all();
+  /// Arranges a wakeup for the next call, or reports the end of the test. `send_due` does so when it returns.
+  void update() {
+    if (is_sending) return;
+    if (calls.is_stopped()) wakeup_changed.notify_one();
+    if (calls.is_finished()) finished.notify_all();
+    if (wakeup != never || calls.next_due() == never) return;
+    // With a time in the past, the event loop would not poll its sockets first.
+    wakeup = std::max(calls.next_due(), runtime::now());
+    if (loop == nullptr) return wakeup_changed.notify_one();
+    loop->post_at(wakeup, [self = shared_from_this()] {
+      std::unique_lock lock(self->mutex);
+      self->on_wakeup(lock);
+    });
   }
 
   bool is_idle() const { return calls.is_finished() && !is_sending; }
 
   const call_starter start_call;
   const bool is_closed_loop;
-  const duration batch_interval;
-  std::mutex mutex;                   // Guards all members below.
-  std::condition_variable unblocked;  // Only the generator's thread waits for this.
+  net::event_loop* const loop;             // Null if the generator has its own thread.
+  std::mutex mutex;                        // Guards all members below.
+  std::condition_variable wakeup_changed;  // Only the generator's thread waits for this.
   std::condition_variable finished;
   tracker calls;
-  bool is_sending = false;  // True while a thread is in `send_due`.
-  bool is_blocked = false;  // True while the generator's thread waits because `max_in_flight` is reached.
-  time_point last_send{};
+  bool is_sending = false;    // True while a thread is in `send_due`.
+  time_point wakeup = never;  // When `on_wakeup` will run.
 };
 
 void completion::complete(const outcome& call_outcome) const {
   state_->complete(call_, call_outcome, runtime::now());
 }
 
-generator::generator(plan load_plan, call_starter start_call, time_point start_time)
-    : state_(std::make_shared<generator_state>(std::move(load_plan), std::move(start_call), start_time)),
-      thread_(&generator_state::run, state_.get()) {}
+generator::generator(plan load_plan, call_starter start_call, time_point start_time, net::event_loop* loop)
+    : state_(
+          std::make_shared<generator_state>(std::move(load_plan), std::move(start_call), start_time, loop)) {
+  if (loop == nullptr) thread_ = std::jthread(&generator_state::run_thread, state_.get());
+  const std::lock_guard lock(state_->mutex);
+  state_->update();
+}
 
 void generator::complete_call(ticket call) { state_->complete(call, {}, runtime::now()); }
 
 void generator::stop() {
   const std::lock_guard lock(state_->mutex);
   state_->calls.stop();
-  state_->notify();
+  state_->update();
 }
 
 report generator::finish(duration timeout) {
@@ -99,7 +112,7 @@ report generator::finish(duration timeout) {
   if (!wait_for(timeout)) {
     const std::lock_guard lock(state_->mutex);
     state_->calls.abandon_calls();
-    state_->notify();
+    state_->update();
   }
   return wait();
 }

@@ -16,6 +16,10 @@
 #include "actors/clock.hpp"
 #include "tracker.hpp"
 
+namespace troupe::net {
+class event_loop;
+}
+
 namespace troupe::load {
 
 struct generator_state;
@@ -44,15 +48,23 @@ class completion {
 };
 
 /// Sends one call, and arranges for `done` to be invoked once. It must not throw. Invocations never overlap.
-/// They run on the generator's thread or, in a closed loop or with `plan::batch_interval`, also inside the
-/// `completion` of another call.
+/// They run on the generator's thread or event loop. In a closed loop, they also run inside the `completion`
+/// of another call.
 using call_starter = std::function<void(std::uint64_t number, completion done)>;
 
 /// Thread-safe.
 class generator {
  public:
+  /// An open-loop test sends at most this many calls before its event loop reads responses again.
+  static constexpr std::uint64_t max_batch = 64;
+
   /// Starts the test. The times in the plan are relative to `start_time`.
-  generator(plan load_plan, call_starter start_call, time_point start_time = runtime::now());
+  ///
+  /// The generator sends from its own thread, or from `loop`, which must outlive it. For high rates, pass the
+  /// event loop that receives the responses. Calls that the client is too busy to send then wait in the
+  /// schedule, where they cost nothing. A thread would send them anyway, which slows the client further.
+  generator(plan load_plan, call_starter start_call, time_point start_time = runtime::now(),
+            net::event_loop* loop = nullptr);
   generator(const generator&) = delete;
   generator& operator=(const generator&) = delete;
   ~generator() { finish(); }

@@ -30,9 +30,6 @@ struct plan {
   /// The test ends after this many measured calls or this much time after the warm-up, whichever comes first.
   std::uint64_t max_calls = unlimited;
   duration max_duration = duration::max();
-  /// If not 0, an open loop sleeps at least this long between sends, and also sends the calls that are due
-  /// whenever a response arrives. This saves CPU time at high rates, but adds up to this much latency.
-  duration batch_interval{0};
   /// Keeps 24 bytes per call, so that any time window can be summarized.
   bool keep_history = false;
 };

@@ -1,6 +1,8 @@
 // Tests the load generator against an in-process node.
 #include "load/generator.hpp"
 
+#include <algorithm>
+#include <cstdint>
 #include <future>
 #include <string>
 
@@ -10,6 +12,8 @@
 #include <troupe/troupe.hpp>
 
 #include "components/reflection/vault.hpp"
+#include "net/event_loop.hpp"
+#include "node/node_access.hpp"
 #include "vault.troupe.hpp"
 
 using namespace troupe;
@@ -42,10 +46,11 @@ struct vault_fixture {
             done(reply);
           });
     };
-    return load::generator(std::move(load_plan), start_call).wait();
+    return load::generator(std::move(load_plan), start_call, runtime::now(), loop).wait();
   }
 
   node local_node;
+  net::event_loop* loop = nullptr;
   int completed = 0;
 };
 
@@ -61,16 +66,50 @@ TEST_CASE_FIXTURE(vault_fixture, "the latency of a delayed call is measured from
 
 TEST_CASE_FIXTURE(vault_fixture,
                   "an open loop sends every scheduled call and measures only those after the warm-up") {
-  duration batch_interval{0};
-  SUBCASE("without batching") {}
-  SUBCASE("with batching") { batch_interval = 3ms; }
+  SUBCASE("from its own thread") {}
+  SUBCASE("from the client's event loop") { loop = &node_access(local_node).engine().loop(); }
   const auto report = run_load("{}", {.scheduled_time = [](auto number) { return duration(1ms * number); },
                                       .max_in_flight = 100,
                                       .warm_up = 10ms,
-                                      .max_duration = 30ms,
-                                      .batch_interval = batch_interval});
+                                      .max_duration = 30ms});
   CHECK(completed == 40);
   CHECK(report.by_replica.at(node_id_of(local_node.cluster(), local_node.name())).calls == 30);
+}
+
+TEST_CASE("an open loop that is behind its schedule lets its event loop handle responses between batches") {
+  net::event_loop loop;
+  std::uint64_t in_flight = 0, most_in_flight = 0;
+  const auto start_call = [&](auto, auto done) {
+    most_in_flight = std::max(most_in_flight, ++in_flight);
+    loop.post([&in_flight, done] {
+      --in_flight;
+      done(code::ok);
+    });
+  };
+  const load::generator calls(
+      {.scheduled_time = [](auto) { return 0ns; }, .max_in_flight = load::unlimited, .max_calls = 10'000},
+      start_call, runtime::now(), &loop);
+  CHECK(calls.wait().all.calls == 10'000);
+  CHECK(most_in_flight == load::generator::max_batch);
+}
+
+TEST_CASE("an open loop keeps sending while no response arrives, and resumes below its limit") {
+  net::event_loop own_loop;
+  net::event_loop* loop = nullptr;
+  SUBCASE("from its own thread") {}
+  SUBCASE("from an event loop") { loop = &own_loop; }
+  constexpr std::uint64_t limit = 3 * load::generator::max_batch;
+  std::promise<load::completion> reached_limit;
+  std::promise<void> resumed;
+  const auto start_call = [&](auto number, auto done) {
+    if (number == limit - 1) reached_limit.set_value(done);
+    if (number == limit) resumed.set_value();
+  };
+  load::generator calls({.scheduled_time = [](auto) { return 0ns; }, .max_in_flight = limit}, start_call,
+                        runtime::now(), loop);
+  reached_limit.get_future().get()(code::ok);
+  resumed.get_future().wait();
+  CHECK(calls.finish(0s).abandoned_calls == limit);
 }
 
 TEST_CASE("a call without a response counts as failed, even if the response arrives after the test") {
