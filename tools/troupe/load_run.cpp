@@ -162,9 +162,11 @@ void load_run::print() const {
                to_string(failure.code) + ", first error: " + failure.message);
   if (const auto lag = result_.schedule_lag.quantile(.99);
       lag > 1ms && lag > total().latencies.quantile(.99) / 10)
-    print_line("\n1% of calls were sent at least " + format_duration(lag) +
-               " late, because this machine is busy or the rate is too high; the latencies above include "
-               "that delay");
+    print_line("\n1% of calls were sent at least " + format_duration(lag) + " late, because " +
+               (result_.has_reached_max_in_flight
+                    ? std::to_string(max_load_concurrency) + " calls were waiting for a response"
+                    : "this command could not build and send them fast enough") +
+               "; the latencies above include that delay");
 }
 
 nlohmann::ordered_json load_run::as_json() const {

@@ -39,12 +39,14 @@ struct generator_state : std::enable_shared_from_this<generator_state> {
 
   void send_due(std::unique_lock<std::mutex>& lock) {
     if (std::exchange(is_sending, true)) return;
-    for (std::uint64_t sent = 0; is_closed_loop || sent < generator::max_batch; ++sent) {
-      const auto call = calls.start_call(runtime::now());
-      if (!call) break;
+    auto now = runtime::now();
+    const auto batch_end = loop != nullptr ? now + generator::batch_time : never;
+    while (const auto call = now < batch_end ? calls.start_call(now) : std::nullopt) {
       lock.unlock();
       start_call(call->number, {shared_from_this(), *call});
+      now = runtime::now();
       lock.lock();
+      calls.record_send(*call, now);
     }
     is_sending = false;
     update();

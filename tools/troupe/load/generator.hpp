@@ -55,8 +55,8 @@ using call_starter = std::function<void(std::uint64_t number, completion done)>;
 /// Thread-safe.
 class generator {
  public:
-  /// An open-loop test sends at most this many calls before its event loop reads responses again.
-  static constexpr std::uint64_t max_batch = 64;
+  /// After starting calls for this long, the generator lets its event loop send them and read responses.
+  static constexpr duration batch_time = 100us;
 
   /// Starts the test. The times in the plan are relative to `start_time`.
   ///

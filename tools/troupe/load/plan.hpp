@@ -17,7 +17,7 @@ namespace troupe::load {
 inline constexpr auto unlimited = std::numeric_limits<std::uint64_t>::max();
 
 /// Returns the time at which a call should start, relative to the start of the test. Invoked once per call,
-/// in order from number 0. The times must not decrease.
+/// in order from number 0, and once for the call that would follow the last. The times must not decrease.
 using schedule = std::function<duration(std::uint64_t number)>;
 
 struct plan {

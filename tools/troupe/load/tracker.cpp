@@ -12,10 +12,11 @@ tracker::tracker(plan load_plan, time_point start_time)
 
 void tracker::schedule_next() {
   is_stopped_ = measured_calls_ == plan_.max_calls;
-  if (is_stopped_ || !plan_.scheduled_time) return;
+  if (!plan_.scheduled_time) return;
   next_due_ = start_time_ + plan_.scheduled_time(started_calls_);
-  is_stopped_ = next_due_ - warm_up_end_ >= plan_.max_duration;
-  if (is_stopped_) results_.elapsed = std::max(results_.elapsed, plan_.max_duration);
+  const auto scheduled_span = std::min(next_due_ - warm_up_end_, plan_.max_duration);
+  is_stopped_ |= scheduled_span == plan_.max_duration;
+  results_.elapsed = std::max(results_.elapsed, scheduled_span);
 }
 
 std::optional<ticket> tracker::start_call(time_point now) {
@@ -24,13 +25,15 @@ std::optional<ticket> tracker::start_call(time_point now) {
   if (now < next_due()) return std::nullopt;
   ++started_calls_;
   ++in_flight_;
-  if (call.due >= warm_up_end_) {
-    ++measured_calls_;
-    if (plan_.scheduled_time) results_.schedule_lag.add(now - call.due);
-  }
+  if (call.due >= warm_up_end_) ++measured_calls_;
+  results_.has_reached_max_in_flight |= in_flight_ == plan_.max_in_flight;
   if (plan_.keep_history) history_.push_back({call.due});
   schedule_next();
   return call;
+}
+
+void tracker::record_send(ticket call, time_point now) {
+  if (plan_.scheduled_time && call.due >= warm_up_end_) results_.schedule_lag.add(now - call.due);
 }
 
 void tracker::complete_call(ticket call, time_point now, const outcome& call_outcome) {

@@ -35,10 +35,11 @@ struct report {
   call_stats all;
   std::map<node_id, call_stats> by_replica;  // Keyed by the replica that responded.
   std::vector<error> first_errors;           // The first error with each code, oldest first.
-  histogram schedule_lag;  // The delay between each call's scheduled and actual start, in an open loop.
+  histogram schedule_lag;  // The delay between each call's scheduled time and its sending, in an open loop.
+  bool has_reached_max_in_flight = false;
   std::uint64_t abandoned_calls = 0;  // Calls that never completed.
-  /// The measured time, from the end of the warm-up to the last response. If an open-loop test runs to its
-  /// time limit, this is at least `plan::max_duration`. It is never 0, so it is safe to divide by.
+  /// The measured time, from the end of the warm-up to the last response. In an open loop, it lasts at
+  /// least until the next call would be due, or until the time limit. It is never 0.
   duration elapsed{1};
 
   /// Returns an empty string if no call failed.
@@ -59,6 +60,8 @@ class tracker {
 
   /// Returns the next call if it may start now. The caller must send it, and pass it to `complete_call` once.
   std::optional<ticket> start_call(time_point now);
+  /// Records that `call` has been built and passed to the client, for `report::schedule_lag`.
+  void record_send(ticket call, time_point now);
   void complete_call(ticket call, time_point now, const outcome& call_outcome = {});
   /// Starts no more calls.
   void stop() { is_stopped_ = true; }

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <future>
 #include <string>
+#include <thread>
 
 #include <doctest/doctest.h>
 
@@ -76,21 +77,34 @@ TEST_CASE_FIXTURE(vault_fixture,
   CHECK(report.by_replica.at(node_id_of(local_node.cluster(), local_node.name())).calls == 30);
 }
 
-TEST_CASE("an open loop that is behind its schedule lets its event loop handle responses between batches") {
+TEST_CASE("a generator that is slow to build calls lets its event loop handle responses in between") {
+  load::plan plan{.max_in_flight = 10, .max_calls = 20};
+  SUBCASE("in a closed loop") {}
+  SUBCASE("in an open loop") {
+    plan.scheduled_time = [](auto) { return 0ns; };
+  }
   net::event_loop loop;
-  std::uint64_t in_flight = 0, most_in_flight = 0;
+  int in_flight = 0, most_in_flight = 0;
   const auto start_call = [&](auto, auto done) {
     most_in_flight = std::max(most_in_flight, ++in_flight);
+    std::this_thread::sleep_for(load::generator::batch_time);
     loop.post([&in_flight, done] {
       --in_flight;
       done(code::ok);
     });
   };
-  const load::generator calls(
-      {.scheduled_time = [](auto) { return 0ns; }, .max_in_flight = load::unlimited, .max_calls = 10'000},
-      start_call, runtime::now(), &loop);
-  CHECK(calls.wait().all.calls == 10'000);
-  CHECK(most_in_flight == load::generator::max_batch);
+  const auto report = load::generator(plan, start_call, runtime::now(), &loop).wait();
+  CHECK(report.all.calls == 20);
+  CHECK(most_in_flight < 10);
+}
+
+TEST_CASE("the time that it takes to build a call counts as schedule lag") {
+  const auto start_call = [](auto, auto done) {
+    std::this_thread::sleep_for(5ms);
+    done(code::ok);
+  };
+  const load::generator calls({.scheduled_time = load::evenly_spaced(1), .max_calls = 1}, start_call);
+  CHECK(calls.wait().schedule_lag.quantile(1) >= 5ms);
 }
 
 TEST_CASE("an open loop keeps sending while no response arrives, and resumes below its limit") {
@@ -98,7 +112,7 @@ TEST_CASE("an open loop keeps sending while no response arrives, and resumes bel
   net::event_loop* loop = nullptr;
   SUBCASE("from its own thread") {}
   SUBCASE("from an event loop") { loop = &own_loop; }
-  constexpr std::uint64_t limit = 3 * load::generator::max_batch;
+  constexpr std::uint64_t limit = 1000;
   std::promise<load::completion> reached_limit;
   std::promise<void> resumed;
   const auto start_call = [&](auto number, auto done) {
@@ -109,7 +123,9 @@ TEST_CASE("an open loop keeps sending while no response arrives, and resumes bel
                         runtime::now(), loop);
   reached_limit.get_future().get()(code::ok);
   resumed.get_future().wait();
-  CHECK(calls.finish(0s).abandoned_calls == limit);
+  const auto report = calls.finish(0s);
+  CHECK(report.abandoned_calls == limit);
+  CHECK(report.has_reached_max_in_flight);
 }
 
 TEST_CASE("a call without a response counts as failed, even if the response arrives after the test") {

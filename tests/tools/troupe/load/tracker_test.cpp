@@ -32,3 +32,12 @@ TEST_CASE("a closed loop replaces each completed call until its time is over") {
   CHECK(calls.is_finished());
   CHECK(calls.results().all.calls == 2);
 }
+
+TEST_CASE("an open loop that ends after a number of calls does not overstate its rate") {
+  const time_point start{1h};
+  load::tracker calls({.scheduled_time = load::evenly_spaced(1), .max_in_flight = 2, .max_calls = 2}, start);
+  for (const auto now : {start, start + 1s}) calls.complete_call(calls.start_call(now).value(), now + 1ms);
+  CHECK(calls.is_finished());
+  CHECK(calls.results().elapsed == 2s);
+  CHECK_FALSE(calls.results().has_reached_max_in_flight);
+}

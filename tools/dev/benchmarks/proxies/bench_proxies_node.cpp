@@ -81,7 +81,9 @@ void make_calls(const settings& config, const std::string& address, balancing::p
     while (caller.members().size() < config.replicas) std::this_thread::sleep_for(50ms);
 
   const auto start = steady_now() + 1s;
-  const auto due = [&](std::uint64_t number) { return from_seconds(calls[number].due_seconds); };
+  const auto due = [&](std::uint64_t number) {
+    return from_seconds((number < calls.size() ? calls[number] : calls.back()).due_seconds);
+  };
   const auto send = [&](std::uint64_t number, const load::completion& done) {
     auto& call = calls[number];
     const auto record = [&call, done, sent = start + due(number)](auto reply) {
