@@ -29,7 +29,6 @@ class connection {
   explicit connection(const common_options& common);
 
   node& observer() { return *observer_; }
-  const node& observer() const { return *observer_; }
   const std::string& cluster_name() const { return cluster_name_; }
   /// Returns true if the cluster's connections are neither encrypted nor authenticated.
   bool is_insecure() const { return !observer_->is_encrypted(); }

@@ -11,7 +11,6 @@
 #include "command_line.hpp"
 #include "fan_out.hpp"
 #include "load/chart.hpp"
-#include "node/node_access.hpp"
 #include "output.hpp"
 #include "until_interrupted.hpp"
 
@@ -46,7 +45,7 @@ curve latency_percentile_curve(const std::string& name, const load::histogram& l
 }
 
 /// Runs `plan` until it ends or the user interrupts it. Throws `command_error` if a call cannot be created.
-load::report run_with_progress(load::plan plan, const call_source& source, net::event_loop& loop) {
+load::report run_with_progress(load::plan plan, const call_source& source, net::event_loop* loop) {
   const until_interrupted running(duration::max());
   result<void> status;
   std::atomic<bool> has_failed = false;
@@ -60,7 +59,7 @@ load::report run_with_progress(load::plan plan, const call_source& source, net::
     }
     std::move(*pending).then(std::move(done));
   };
-  load::generator calls(std::move(plan), start_call, runtime::now(), &loop);
+  load::generator calls(std::move(plan), start_call, runtime::now(), loop);
   progress_line progress;
   while (!calls.wait_for(100ms)) {
     if (!running.should_continue()) std::signal(SIGINT, SIG_DFL);  // a second Ctrl+C exits immediately
@@ -103,7 +102,7 @@ CLI::Option* add_load_options(CLI::App* command, load_options& options) {
 }
 
 load_run::load_run(const connection& cluster, const std::string& service, const load_options& options,
-                   load::plan plan, const call_source& source)
+                   load::plan plan, const call_source& source, net::event_loop* loop)
     : service_(service), options_(options) {
   const auto pinned_node = options.node.empty() ? node_id{} : cluster.require_node(options.node);
   plan.max_in_flight = plan.scheduled_time ? max_load_concurrency : std::max(options.concurrency, 1u);
@@ -126,7 +125,7 @@ load_run::load_run(const connection& cluster, const std::string& service, const 
     return cluster.admin().node().to_node(member.id.node).timeout(admin_call_timeout);
   });
 
-  result_ = run_with_progress(std::move(plan), make_call, node_access(cluster.observer()).engine().loop());
+  result_ = run_with_progress(std::move(plan), make_call, loop);
 
   std::map<node_id, std::string> names{{node_id{}, "(not sent)"}};
   for (const auto& members : {serving, cluster.members()})
@@ -165,7 +164,7 @@ void load_run::print() const {
     print_line("\n1% of calls were sent at least " + format_duration(lag) + " late, because " +
                (result_.has_reached_max_in_flight
                     ? std::to_string(max_load_concurrency) + " calls were waiting for a response"
-                    : "this command could not build and send them fast enough") +
+                    : "this machine is busy, or this command cannot build them fast enough") +
                "; the latencies above include that delay");
 }
 

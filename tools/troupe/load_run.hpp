@@ -37,9 +37,9 @@ CLI::Option* add_load_options(CLI::App* command, load_options& options);
 class load_run {
  public:
   /// Runs `plan` until it finishes or the user interrupts it. `options` must outlive this object. Throws
-  /// `command_error` on failure.
+  /// `command_error` on failure. `loop` may be null; see `load::generator`.
   load_run(const connection& cluster, const std::string& service, const load_options& options,
-           load::plan plan, const call_source& source);
+           load::plan plan, const call_source& source, net::event_loop* loop);
 
   void print() const;
   nlohmann::ordered_json as_json() const;

@@ -10,6 +10,7 @@
 #include "../output.hpp"
 #include "../parameters.hpp"
 #include "load/params_template.hpp"
+#include "node/node_access.hpp"
 
 namespace troupe::command {
 
@@ -63,7 +64,10 @@ void run_bench(const common_options& common, const bench_options& options) {
     if (!call_params) return call_params.error();
     return client.start(method, *call_params);
   };
-  const load_run run(cluster, target.service, options.load, make_bench_plan(options), make_call);
+  // Only small calls can reach a high rate. Building a large one would hold up the event loop.
+  const bool is_high_rate = options.rate * to_seconds(load::generator::batch_time) > 1;
+  const load_run run(cluster, target.service, options.load, make_bench_plan(options), make_call,
+                     is_high_rate ? &node_access(cluster.observer()).engine().loop() : nullptr);
   if (common.format == format::json)
     print_json(run.as_json());
   else

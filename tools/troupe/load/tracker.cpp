@@ -26,14 +26,14 @@ std::optional<ticket> tracker::start_call(time_point now) {
   ++started_calls_;
   ++in_flight_;
   if (call.due >= warm_up_end_) ++measured_calls_;
-  results_.has_reached_max_in_flight |= in_flight_ == plan_.max_in_flight;
+  results_.has_reached_max_in_flight |= plan_.scheduled_time && in_flight_ == plan_.max_in_flight;
   if (plan_.keep_history) history_.push_back({call.due});
   schedule_next();
   return call;
 }
 
 void tracker::record_send(ticket call, time_point now) {
-  if (plan_.scheduled_time && call.due >= warm_up_end_) results_.schedule_lag.add(now - call.due);
+  if (call.due >= warm_up_end_) results_.schedule_lag.add(now - call.due);
 }
 
 void tracker::complete_call(ticket call, time_point now, const outcome& call_outcome) {

@@ -35,9 +35,9 @@ struct report {
   call_stats all;
   std::map<node_id, call_stats> by_replica;  // Keyed by the replica that responded.
   std::vector<error> first_errors;           // The first error with each code, oldest first.
-  histogram schedule_lag;  // The delay between each call's scheduled time and its sending, in an open loop.
-  bool has_reached_max_in_flight = false;
-  std::uint64_t abandoned_calls = 0;  // Calls that never completed.
+  histogram schedule_lag;  // The delay between the time that each call is due and its sending.
+  bool has_reached_max_in_flight = false;  // Only in an open loop.
+  std::uint64_t abandoned_calls = 0;       // Calls that never completed.
   /// The measured time, from the end of the warm-up to the last response. In an open loop, it lasts at
   /// least until the next call would be due, or until the time limit. It is never 0.
   duration elapsed{1};
