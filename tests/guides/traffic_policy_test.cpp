@@ -261,6 +261,20 @@ TEST_CASE("traffic policy: a replica reports an applied policy that names an unk
   });
 }
 
+TEST_CASE("traffic policy: a node reports a table in its file for as long as the service has no replica") {
+  const scratch_directory directory;
+  check_seeds(1, [&](simulation& sim) {
+    sim.options.traffic_policy = directory.write("policy.toml", header + "max_attempts = 1").string();
+    sim.add("other", 1, [](troupe::node&) {});
+    sim.wait(5s);
+    CHECK(contains(sim.log("other-1"), "no replica of it is running"));
+    host_stock(sim, 1);
+    sim.wait(5s);
+    CHECK(contains(sim.log("other-1"), "the traffic policies of shop.Stock agree again"));
+    CHECK_FALSE(contains(sim.log("stock-1"), "differ"));
+  });
+}
+
 TEST_CASE("traffic policy: explaining a service does not advance a policy that the node has set") {
   check_seeds(1, [](simulation& sim) {
     host_stock(sim, 3);

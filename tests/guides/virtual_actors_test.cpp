@@ -10,6 +10,7 @@
 #include <troupe/testing/virtual_actors.hpp>
 #include <troupe/troupe.hpp>
 
+#include "support/contains.hpp"
 #include "virtual_actors.troupe.hpp"
 
 namespace guides::virtual_actors {
@@ -140,6 +141,20 @@ TEST_CASE("virtual actors: every acknowledged call and message takes effect once
     for (int i = 0; i < 100 && read_sum(counters, "sent") < placed; ++i) sim.wait(5s);
     sim.wait(5s);
     sim.check(read_sum(counters, "sent") == placed, "each committed message takes effect once");
+  });
+}
+
+TEST_CASE("virtual actors: a replica reports a canary percentage, which cannot limit its share") {
+  run_simulation(1, [](simulation& sim) {
+    sim.add("node", 1,
+            [store = store_of(sim)](troupe::node& node) { troupe::host_virtual<counter>(node, store); });
+    const auto is_reported = [&](const std::string& setting) {
+      sim.apply_traffic_policy("[service.\"docs.Counter\"]\n" + setting);
+      sim.wait(5s);
+      return contains(sim.log("node-1"), "does not apply to virtual actors");
+    };
+    sim.check(!is_reported("max_attempts = 2"), "a key that applies is not reported");
+    sim.check(is_reported("canary.v2 = 0"), "the canary is reported");
   });
 }
 

@@ -25,10 +25,6 @@ struct policy_problem {
 };
 using policy_problems = std::vector<policy_problem>;
 
-bool has_retry_codes(const rpc::method_policy& method) {
-  return method.retry_on && method.retry_on->bits != 0;
-}
-
 /// `settings` are the method's own, and `effective` includes those for all methods.
 void check_method_policy(const reflection::method_view& method, const rpc::method_policy& settings,
                          const rpc::method_policy& effective, policy_problems& problems) {
@@ -42,7 +38,7 @@ void check_method_policy(const reflection::method_view& method, const rpc::metho
     const std::string reason = "the method is not idempotent; remove the key, or declare $Troupe.idempotency";
     if (settings.hedge == rpc::hedging::on) refuse("hedge", reason);
     if (settings.hedge_on_stall == rpc::stall_hedging::on) refuse("hedge_on_stall", reason);
-    if (has_retry_codes(settings)) refuse("retry_on", reason);
+    if (settings.retry_on && settings.retry_on->bits != 0) refuse("retry_on", reason);
     return;
   }
   effective.apply_to(traits);
@@ -50,27 +46,6 @@ void check_method_policy(const reflection::method_view& method, const rpc::metho
     refuse("hedge", traits.is_long_poll
                         ? "the method is a long poll; remove the key"
                         : "hedge_on_stall is false for it; set hedge_on_stall = true as well");
-}
-
-void check_virtual_actor_policy(const std::string& service, const rpc::traffic_policy& policy,
-                                policy_problems& problems) {
-  const auto refuse_if = [&](bool is_set, const std::string& key) {
-    if (is_set)
-      problems.push_back({key, service + " is a virtual actor service; its calls always go to the actor's " +
-                                   "owner, so '" + key + "' does not apply"});
-  };
-  const auto refuse_repetition = [&](const rpc::method_policy& method, const std::string& prefix) {
-    refuse_if(method.hedge == rpc::hedging::on, prefix + "hedge");
-    refuse_if(method.hedge_on_stall == rpc::stall_hedging::on, prefix + "hedge_on_stall");
-    refuse_if(has_retry_codes(method), prefix + "retry_on");
-  };
-  refuse_if(policy.policy.has_value(), "policy");
-  refuse_if(!policy.weights.empty(), "weights");
-  refuse_if(!policy.metrics.empty(), "metrics");
-  refuse_if(!policy.shares.canaries.empty(), "canary");
-  refuse_if(!policy.shares.replica_weights.empty(), "replicas");
-  refuse_repetition(policy.all_methods, "");
-  for (const auto& [name, method] : policy.methods) refuse_repetition(method, "method." + name + ".");
 }
 
 /// `declared_policy` is the IDL's, and may be empty. The callers' options are not known here.
@@ -91,7 +66,9 @@ void check_score_is_used(std::string_view declared_policy, const rpc::traffic_po
 void check_against_schema(const reflection::interface_view& interface, const rpc::traffic_policy& policy,
                           policy_problems& problems) {
   if (interface.policy() == rpc::owner_policy)
-    check_virtual_actor_policy(interface.service(), policy, problems);
+    for (const auto& key : keys_ignored_by_virtual_actors(policy))
+      problems.push_back({key, interface.service() + " is a virtual actor service; its calls always go to " +
+                                   "the actor's owner, so '" + key + "' does not apply"});
   std::vector<std::string> names;
   for (const auto& method : interface.methods()) names.push_back(method.info.name);
   for (const auto& [name, settings] : policy.methods)

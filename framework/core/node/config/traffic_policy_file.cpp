@@ -434,6 +434,23 @@ std::vector<std::string> policy_settings_of(std::string_view text) {
   return strings::split(text, "\n");
 }
 
+std::vector<std::string> keys_ignored_by_virtual_actors(const rpc::traffic_policy& policy) {
+  std::vector<std::string> keys;
+  const auto add_method_keys = [&](const rpc::method_policy& method, const std::string& prefix) {
+    if (method.hedge == rpc::hedging::on) keys.push_back(prefix + "hedge");
+    if (method.hedge_on_stall == rpc::stall_hedging::on) keys.push_back(prefix + "hedge_on_stall");
+    if (method.retry_on && method.retry_on->bits != 0) keys.push_back(prefix + "retry_on");
+  };
+  if (!policy.shares.canaries.empty()) keys.emplace_back("canary");
+  if (!policy.shares.replica_weights.empty()) keys.emplace_back("replicas");
+  if (policy.policy) keys.emplace_back("policy");
+  if (!policy.weights.empty()) keys.emplace_back("weights");
+  if (!policy.metrics.empty()) keys.emplace_back("metrics");
+  add_method_keys(policy.all_methods, "");
+  for (const auto& [name, method] : policy.methods) add_method_keys(method, "method." + name + ".");
+  return keys;
+}
+
 std::vector<std::string> code_names_of(rpc::code_set codes) {
   std::vector<std::string> names;
   for (int number = 1; number <= last_code; ++number)

@@ -56,6 +56,8 @@ std::string format_traffic_policy(const std::string& service, const rpc::traffic
 std::string format_policy_table(const std::string& service, std::string_view text);
 /// Returns the lines of a canonical text, without the header.
 std::vector<std::string> policy_settings_of(std::string_view text);
+/// Returns the keys that are set in `policy`, but have no effect on a service of virtual actors.
+std::vector<std::string> keys_ignored_by_virtual_actors(const rpc::traffic_policy& policy);
 /// Returns the gRPC names of `codes`, in the order of their numbers.
 std::vector<std::string> code_names_of(rpc::code_set codes);
 
