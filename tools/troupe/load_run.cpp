@@ -138,6 +138,13 @@ double load_run::per_second(const load::call_stats& stats) const {
   return static_cast<double>(stats.calls) / to_seconds(result_.elapsed);
 }
 
+/// In a closed loop, a call's schedule lag is the time that it took to build.
+bool load_run::is_client_bound() const {
+  const auto& lag = result_.schedule_lag;
+  return options_.concurrency > 0 && total().latencies.quantile(.5) > 1ms &&
+         lag.quantile(.5) * lag.count() > result_.elapsed / 2;
+}
+
 void load_run::print() const {
   std::vector<column> columns{
       {"REPLICA"}, {"CALLS", align::right}, {"CALLS/S", align::right}, {"ERRORS", align::right}};
@@ -166,6 +173,10 @@ void load_run::print() const {
                     ? std::to_string(max_load_concurrency) + " calls were waiting for a response"
                     : "this machine is busy, or this command cannot build them fast enough") +
                "; the latencies above include that delay");
+  else if (is_client_bound())
+    print_line(
+        "\nThis command spent most of its time building calls, and cannot read responses meanwhile; the "
+        "latencies above include that delay, so lower --concurrency");
 }
 
 nlohmann::ordered_json load_run::as_json() const {

@@ -50,6 +50,7 @@ class load_run {
 
  private:
   double per_second(const load::call_stats& stats) const;
+  bool is_client_bound() const;
 
   std::string service_;
   const load_options& options_;
