@@ -7,4 +7,5 @@ $Cxx.namespace("guides::traffic_policy");
 
 interface Stock $Troupe.service("shop.Stock") {
   count @0 (delayMillis :UInt32) -> (servedBy :Text) $Troupe.idempotency(readOnly);
+  take @1 ();
 }

@@ -29,6 +29,7 @@ class stock_service final : public StockService {
     co_await ctx.sleep(delay_millis * 1ms);
     co_return name_;
   }
+  troupe::task<void> take(troupe::context&) override { co_return; }
 
  private:
   std::string name_;
@@ -250,15 +251,27 @@ TEST_CASE("traffic policy: the file of a node that does not host a service affec
   });
 }
 
-TEST_CASE("traffic policy: a replica reports an applied policy that names an unknown method") {
-  check_seeds(1, [](simulation& sim) {
-    host_stock(sim, 1);
-    for (const std::string method : {"count", "cuont"}) {
-      sim.apply_traffic_policy(header + "method." + method + ".max_attempts = 1");
-      sim.wait(5s);
-      CHECK(contains(sim.log("stock-1"), "names the method " + method) == (method == "cuont"));
-    }
-  });
+TEST_CASE("traffic policy: a replica reports a key that has no effect, in a file or an applied policy") {
+  const std::map<std::string, std::string> reports{
+      {"method.count.hedge = true\nweights.load = 1", ""},
+      {"method.cuont.max_attempts = 1", "no such method; did you mean 'count'?"},
+      {"method.take.hedge = true", "'method.take.hedge' has no effect, because the method is not idempotent"},
+      {"method.take.retry_on = [\"ABORTED\"]", "'method.take.retry_on' has no effect"},
+      {"hedge_on_stall = false\nmethod.count.hedge = true", "hedge_on_stall is false"},
+      {"policy = \"round_robin\"\nweights.load = 1", "'weights' has no effect"}};
+  const scratch_directory directory;
+  for (const auto& entry : reports)
+    for (const bool is_in_file : {true, false})
+      check_seeds(1, [&](simulation& sim) {
+        const auto& [settings, report] = entry;
+        if (is_in_file)
+          sim.options.traffic_policy = directory.write("policy.toml", header + settings).string();
+        host_stock(sim, 1);
+        if (!is_in_file) sim.apply_traffic_policy(header + settings);
+        sim.wait(5s);
+        CHECK(contains(sim.log("stock-1"), report));
+        CHECK(contains(sim.log("stock-1"), "has no effect") == !report.empty());
+      });
 }
 
 TEST_CASE("traffic policy: a node reports a table in its file for as long as the service has no replica") {
@@ -267,7 +280,7 @@ TEST_CASE("traffic policy: a node reports a table in its file for as long as the
     sim.options.traffic_policy = directory.write("policy.toml", header + "max_attempts = 1").string();
     sim.add("other", 1, [](troupe::node&) {});
     sim.wait(5s);
-    CHECK(contains(sim.log("other-1"), "no replica of it is running"));
+    CHECK(contains(sim.log("other-1"), "this node sees no replica of it"));
     host_stock(sim, 1);
     sim.wait(5s);
     CHECK(contains(sim.log("other-1"), "the traffic policies of shop.Stock agree again"));

@@ -151,7 +151,7 @@ TEST_CASE("virtual actors: a replica reports a canary percentage, which cannot l
     const auto is_reported = [&](const std::string& setting) {
       sim.apply_traffic_policy("[service.\"docs.Counter\"]\n" + setting);
       sim.wait(5s);
-      return contains(sim.log("node-1"), "does not apply to virtual actors");
+      return contains(sim.log("node-1"), "'canary' has no effect");
     };
     sim.check(!is_reported("max_attempts = 2"), "a key that applies is not reported");
     sim.check(is_reported("canary.v2 = 0"), "the canary is reported");

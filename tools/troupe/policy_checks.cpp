@@ -4,10 +4,8 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
-#include "balancing/policy_kind.hpp"
 #include "fan_out.hpp"
 #include "output.hpp"
 #include "wire/text.hpp"
@@ -25,58 +23,15 @@ struct policy_problem {
 };
 using policy_problems = std::vector<policy_problem>;
 
-/// `settings` are the method's own, and `effective` includes those for all methods.
-void check_method_policy(const reflection::method_view& method, const rpc::method_policy& settings,
-                         const rpc::method_policy& effective, policy_problems& problems) {
-  const auto refuse = [&](const std::string& key, const std::string& reason) {
-    problems.push_back(
-        {"method." + method.info.name + "." + key,
-         key + " has no effect on " + method.info.service + "." + method.info.name + ", because " + reason});
-  };
-  auto traits = method.info.traits;
-  if (traits.idempotency == rpc::idempotency::none) {
-    const std::string reason = "the method is not idempotent; remove the key, or declare $Troupe.idempotency";
-    if (settings.hedge == rpc::hedging::on) refuse("hedge", reason);
-    if (settings.hedge_on_stall == rpc::stall_hedging::on) refuse("hedge_on_stall", reason);
-    if (settings.retry_on && settings.retry_on->bits != 0) refuse("retry_on", reason);
-    return;
-  }
-  effective.apply_to(traits);
-  if (settings.hedge == rpc::hedging::on && traits.hedge == rpc::hedging::off)
-    refuse("hedge", traits.is_long_poll
-                        ? "the method is a long poll; remove the key"
-                        : "hedge_on_stall is false for it; set hedge_on_stall = true as well");
-}
-
-/// `declared_policy` is the IDL's, and may be empty. The callers' options are not known here.
-void check_score_is_used(std::string_view declared_policy, const rpc::traffic_policy& policy,
-                         policy_problems& problems) {
-  const std::string name(policy.policy ? balancing::to_string(*policy.policy) : declared_policy);
-  if (name.empty() || uses_score(name)) return;
-  const auto warn = [&](const std::string& key) {
-    problems.push_back({key,
-                        "'" + key + "' has no effect, because " + name +
-                            " does not use the score; remove the key, or set policy = \"dynamic_score\"",
-                        false});
-  };
-  if (!policy.weights.empty()) warn("weights");
-  if (!policy.metrics.empty()) warn("metrics");
-}
-
 void check_against_schema(const reflection::interface_view& interface, const rpc::traffic_policy& policy,
                           policy_problems& problems) {
-  if (interface.policy() == rpc::owner_policy)
-    for (const auto& key : keys_ignored_by_virtual_actors(policy))
-      problems.push_back({key, interface.service() + " is a virtual actor service; its calls always go to " +
-                                   "the actor's owner, so '" + key + "' does not apply"});
-  std::vector<std::string> names;
-  for (const auto& method : interface.methods()) names.push_back(method.info.name);
-  for (const auto& [name, settings] : policy.methods)
-    if (const auto* const method = interface.find(name))
-      check_method_policy(*method, settings, policy.for_method(name), problems);
-    else
-      problems.push_back({"method." + name, interface.service() + " has no method '" + name + "'" +
-                                                format_alternatives(name, names)});
+  std::vector<method_descriptor> methods;
+  for (const auto& method : interface.methods())
+    methods.push_back({.name = method.info.name, .traits = method.info.traits});
+  const bool is_virtual = interface.policy() == rpc::owner_policy;
+  for (const auto& [key, message] :
+       find_ineffective_keys(policy, {.methods = methods, .policy = interface.policy()}))
+    problems.push_back({key, message, is_virtual || (key != "weights" && key != "metrics")});
 }
 
 void check_against_replicas(const std::string& service, const std::vector<membership::member>& replicas,
@@ -147,11 +102,6 @@ void warn_about_unreported_metrics(const connection& cluster, const policy_table
 
 }  // namespace
 
-bool uses_score(const std::string& policy) {
-  if (policy == rpc::owner_policy) return false;
-  return !balancing::parse_policy_kind(policy) || policy == to_string(balancing::policy_kind::dynamic_score);
-}
-
 void check_policy(const connection& cluster, const policy_table& proposed,
                   const rpc::traffic_policy& current) {
   if (proposed.text.empty()) return;
@@ -167,8 +117,6 @@ void check_policy(const connection& cluster, const policy_table& proposed,
   const auto problems_of = [&](const rpc::traffic_policy& policy) {
     policy_problems problems;
     if (interface) check_against_schema(*interface, policy, problems);
-    if (!interface || interface->policy() != rpc::owner_policy)
-      check_score_is_used(interface ? std::string(interface->policy()) : "", policy, problems);
     if (!replicas.empty()) check_against_replicas(proposed.service, replicas, policy.shares, problems);
     return problems;
   };

@@ -2,16 +2,10 @@
 // not know.
 #pragma once
 
-#include <string>
-
 #include "connection.hpp"
 #include "node/config/traffic_policy_file.hpp"
 
 namespace troupe::command {
-
-/// Returns true if the load-balancing policy named `policy` ranks replicas by their score. Custom policies
-/// are assumed to use the score.
-bool uses_score(const std::string& policy);
 
 /// Throws `command_error` if a setting of `proposed` cannot work, and warns on stderr if one has no effect
 /// yet. A problem that the `current` policy has too is only a warning, so that it cannot block an urgent

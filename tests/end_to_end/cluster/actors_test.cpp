@@ -28,7 +28,7 @@ TEST_CASE("a virtual actor survives the loss of its node and a restart of the cl
   CHECK(location.at("owner").get<std::string>() != owner);
   CHECK(cli.run_ok("actor stats bank.Account -o json").as_json().at("nodes").size() == 2);
   CHECK(contains(cli.run("actor stats troupe.Admin").err, "is not a virtual actor service"));
-  CHECK(contains(cli.run("policy bank.Account round_robin").err, "its calls always go to the actor's owner"));
+  CHECK(contains(cli.run("policy bank.Account round_robin").err, "always goes to its owner"));
   const auto long_key_command =
       R"(call bank.Account.statement '{"account": ")" + std::string(1025, 'a') + "\"}'";
   CHECK(contains(cli.run(long_key_command).err, "but the limit is 1024"));

@@ -17,13 +17,18 @@
 #include "../connection.hpp"
 #include "../fan_out.hpp"
 #include "../output.hpp"
-#include "../policy_checks.hpp"
 #include "balancing/policy_kind.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::command {
 
 namespace {
+
+/// Custom policies are assumed to use the score.
+bool uses_score(const std::string& policy) {
+  if (policy == rpc::owner_policy) return false;
+  return !balancing::parse_policy_kind(policy) || policy == to_string(balancing::policy_kind::dynamic_score);
+}
 
 using json = nlohmann::ordered_json;
 using wire::text_of;

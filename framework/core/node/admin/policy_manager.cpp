@@ -43,20 +43,6 @@ std::shared_ptr<const rpc::traffic_policy> load_revision(const policy_revision& 
   return std::make_shared<const rpc::traffic_policy>(std::move(table->policy));
 }
 
-/// Completes a sentence about the first setting in `text` that has no effect on `interface`, if there is one.
-std::string describe_misfit(const std::string& text, const interface_descriptor& interface) {
-  const auto table = parse_service_policy(std::string(interface.service), text, "", unknown_keys::ignored);
-  if (!table) return "";
-  if (interface.policy == rpc::owner_policy)
-    if (const auto keys = keys_ignored_by_virtual_actors(table->policy); !keys.empty())
-      return " sets '" + keys.front() + "', which does not apply to virtual actors; remove it" +
-             (keys.front() == "canary" ? ", and give the canary a low hosting.weight" : "");
-  for (const auto& entry : table->policy.methods)
-    if (std::ranges::count(interface.methods, entry.first, &method_descriptor::name) == 0)
-      return " names the method " + entry.first + ", which this replica lacks; correct the name";
-  return "";
-}
-
 }  // namespace
 
 policy_manager::policy_manager(managed_node& node, std::shared_ptr<spdlog::logger> log)
@@ -273,8 +259,10 @@ std::string policy_manager::find_disagreement(const std::string& service) const 
                  : node_.options.traffic_policy;
   const auto text = is_applied ? applied.front().text : own != file_texts_.end() ? own->second : "";
   const auto* const interface = node_.interface_of(service);
-  if (const auto misfit = interface != nullptr ? describe_misfit(text, *interface) : ""; !misfit.empty())
-    return source + misfit;
+  if (const auto table = parse_service_policy(service, text, "", unknown_keys::ignored);
+      table && interface != nullptr)
+    if (const auto messages = find_ineffective_keys(table->policy, *interface); !messages.empty())
+      return "in " + source + ", " + messages.begin()->second;
   if (is_applied)
     return own == file_texts_.end() ? ""
                                     : source + " overrides " + node_.options.traffic_policy +
@@ -282,7 +270,7 @@ std::string policy_manager::find_disagreement(const std::string& service) const 
   bool has_replicas = false;
   node_.replicas.for_each(service, [&](const auto&) { has_replicas = true; });
   if (own != file_texts_.end() && !has_replicas && interface == nullptr)
-    return source + " names this service, but no replica of it is running; start one, or check the name";
+    return source + " names this service, but this node sees no replica of it; start one, or check the name";
   const auto vote = votes_.contains(service) ? votes_.at(service) : replica_vote();
   const bool differs =
       own == file_texts_.end() ? vote.includes_this_node : has_replicas && own->second != vote.text;

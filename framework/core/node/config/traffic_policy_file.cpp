@@ -10,6 +10,7 @@
 
 #include <toml++/toml.h>
 
+#include "balancing/policy_kind.hpp"
 #include "base/admin_services.hpp"
 #include "base/did_you_mean.hpp"
 #include "base/json_writer.hpp"
@@ -434,21 +435,49 @@ std::vector<std::string> policy_settings_of(std::string_view text) {
   return strings::split(text, "\n");
 }
 
-std::vector<std::string> keys_ignored_by_virtual_actors(const rpc::traffic_policy& policy) {
-  std::vector<std::string> keys;
-  const auto add_method_keys = [&](const rpc::method_policy& method, const std::string& prefix) {
-    if (method.hedge == rpc::hedging::on) keys.push_back(prefix + "hedge");
-    if (method.hedge_on_stall == rpc::stall_hedging::on) keys.push_back(prefix + "hedge_on_stall");
-    if (method.retry_on && method.retry_on->bits != 0) keys.push_back(prefix + "retry_on");
+std::map<std::string, std::string> find_ineffective_keys(const rpc::traffic_policy& policy,
+                                                         const interface_descriptor& interface) {
+  std::map<std::string, std::string> messages;
+  const auto add_if = [&](bool is_set, const std::string& key, const std::string& reason) {
+    if (is_set) messages.emplace(key, "'" + key + "' has no effect, because " + reason);
   };
-  if (!policy.shares.canaries.empty()) keys.emplace_back("canary");
-  if (!policy.shares.replica_weights.empty()) keys.emplace_back("replicas");
-  if (policy.policy) keys.emplace_back("policy");
-  if (!policy.weights.empty()) keys.emplace_back("weights");
-  if (!policy.metrics.empty()) keys.emplace_back("metrics");
-  add_method_keys(policy.all_methods, "");
-  for (const auto& [name, method] : policy.methods) add_method_keys(method, "method." + name + ".");
-  return keys;
+  const auto add_repetition = [&](const auto& method, const std::string& prefix, const std::string& reason) {
+    add_if(method.hedge == rpc::hedging::on, prefix + "hedge", reason);
+    add_if(method.hedge_on_stall == rpc::stall_hedging::on, prefix + "hedge_on_stall", reason);
+    add_if(method.retry_on && method.retry_on->bits != 0, prefix + "retry_on", reason);
+  };
+  const std::string owner = "a call to a virtual actor always goes to its owner; remove the key";
+  const bool is_virtual = interface.policy == rpc::owner_policy;
+  add_if(is_virtual && !policy.shares.canaries.empty(), "canary", owner + ", and lower hosting.weight");
+  add_if(is_virtual && !policy.shares.replica_weights.empty(), "replicas", owner);
+  add_if(is_virtual && policy.policy, "policy", owner);
+  if (is_virtual) add_repetition(policy.all_methods, "", owner);
+
+  const auto kind = policy.policy ? *policy.policy : balancing::parse_policy_kind(interface.policy);
+  const bool is_unscored = is_virtual || (kind && *kind != balancing::policy_kind::dynamic_score);
+  const auto unscored = is_virtual ? owner : "the policy does not use the score; choose dynamic_score";
+  add_if(is_unscored && !policy.weights.empty(), "weights", unscored);
+  add_if(is_unscored && !policy.metrics.empty(), "metrics", unscored);
+
+  std::vector<std::string_view> names;
+  for (const auto& method : interface.methods) names.push_back(method.name);
+  for (const auto& [name, settings] : policy.methods) {
+    const auto key = "method." + name;
+    const auto method = std::ranges::find(interface.methods, name, &method_descriptor::name);
+    add_if(method == interface.methods.end(), key,
+           "the service has no such method" + did_you_mean(name, names));
+    if (method == interface.methods.end()) continue;
+    auto traits = method->traits;
+    if (is_virtual) add_repetition(settings, key + ".", owner);
+    if (traits.idempotency == rpc::idempotency::none)
+      add_repetition(settings, key + ".",
+                     "the method is not idempotent; declare $Troupe.idempotency if it is");
+    policy.for_method(name).apply_to(traits);
+    add_if(settings.hedge == rpc::hedging::on && traits.hedge == rpc::hedging::off, key + ".hedge",
+           traits.is_long_poll ? "the method is a long poll; remove the key"
+                               : "hedge_on_stall is false; enable it too");
+  }
+  return messages;
 }
 
 std::vector<std::string> code_names_of(rpc::code_set codes) {

@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/interface.hpp>
 #include <troupe/result.hpp>
 
 #include "base/rpc/traffic_policy.hpp"
@@ -56,8 +57,9 @@ std::string format_traffic_policy(const std::string& service, const rpc::traffic
 std::string format_policy_table(const std::string& service, std::string_view text);
 /// Returns the lines of a canonical text, without the header.
 std::vector<std::string> policy_settings_of(std::string_view text);
-/// Returns the keys that are set in `policy`, but have no effect on a service of virtual actors.
-std::vector<std::string> keys_ignored_by_virtual_actors(const rpc::traffic_policy& policy);
+/// Returns the keys that are set in `policy` but have no effect on `interface`, each with a message.
+std::map<std::string, std::string> find_ineffective_keys(const rpc::traffic_policy& policy,
+                                                         const interface_descriptor& interface);
 /// Returns the gRPC names of `codes`, in the order of their numbers.
 std::vector<std::string> code_names_of(rpc::code_set codes);
 
