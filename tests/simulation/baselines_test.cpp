@@ -10,9 +10,9 @@
 
 #include <doctest/doctest.h>
 
-#include "balancing/policy_kind.hpp"
 #include "simulator/balance/baselines/peak_ewma.hpp"
 #include "simulator/balance/baselines/prequal.hpp"
+#include "support/policy_kinds.hpp"
 
 namespace {
 

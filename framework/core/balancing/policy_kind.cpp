@@ -8,12 +8,6 @@
 
 namespace troupe::balancing {
 
-std::vector<policy_kind> policy_kinds() {
-  std::vector<policy_kind> kinds;
-  for (const auto& choice : policy_names) kinds.push_back(static_cast<policy_kind>(choice.value));
-  return kinds;
-}
-
 std::string_view to_string(policy_kind value) {
   for (const auto& choice : policy_names)
     if (choice.value == static_cast<std::uint8_t>(value)) return choice.name;

@@ -5,7 +5,6 @@
 #include <array>
 #include <cstdint>
 #include <string_view>
-#include <vector>
 
 #include <troupe/options/routing.hpp>
 #include <troupe/result.hpp>
@@ -26,9 +25,6 @@ inline constexpr std::array policy_names = {
     option_choice{"least_request", policy_kind::least_request},
     option_choice{"consistent_hash", policy_kind::consistent_hash},
 };
-
-/// Returns all built-in policies, in enumeration order.
-std::vector<policy_kind> policy_kinds();
 
 std::string_view to_string(policy_kind value);
 /// Parses a policy name. If the name is unknown, returns `invalid_argument` with the valid names and a

@@ -5,8 +5,8 @@
 
 #include <doctest/doctest.h>
 
-#include "balancing/policy_kind.hpp"
 #include "core/balancing/replica_set_fixture.hpp"
+#include "support/policy_kinds.hpp"
 
 namespace {
 

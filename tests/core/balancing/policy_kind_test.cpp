@@ -9,6 +9,8 @@
 
 #include <troupe/balancing/policy.hpp>
 
+#include "support/policy_kinds.hpp"
+
 using namespace troupe;
 using namespace troupe::balancing;
 

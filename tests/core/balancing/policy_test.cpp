@@ -6,8 +6,8 @@
 
 #include <troupe/balancing/policy.hpp>
 
-#include "balancing/policy_kind.hpp"
 #include "core/balancing/policy_fixture.hpp"
+#include "support/policy_kinds.hpp"
 
 using namespace troupe;
 using namespace troupe::balancing;

@@ -124,7 +124,7 @@ void run_policy(const common_options& common, const policy_options& options) {
 /// Returns the names of the built-in policies, separated by commas.
 std::string policy_names() {
   std::vector<std::string> names;
-  for (const auto kind : balancing::policy_kinds()) names.emplace_back(to_string(kind));
+  for (const auto& choice : balancing::policy_names) names.emplace_back(choice.name);
   return join_strings(names);
 }
 

@@ -18,8 +18,8 @@
 
 #include <troupe/random.hpp>
 
-#include "balancing/policy_kind.hpp"
 #include "router_fixture.hpp"
+#include "support/policy_kinds.hpp"
 
 namespace {
 

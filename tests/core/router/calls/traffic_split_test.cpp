@@ -11,8 +11,8 @@
 
 #include <doctest/doctest.h>
 
-#include "balancing/policy_kind.hpp"
 #include "router_fixture.hpp"
+#include "support/policy_kinds.hpp"
 
 namespace troupe::router::test::canary {
 
