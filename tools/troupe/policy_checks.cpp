@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "balancing/policy_kind.hpp"
 #include "fan_out.hpp"
 #include "output.hpp"
 #include "wire/text.hpp"
@@ -23,15 +24,21 @@ struct policy_problem {
 };
 using policy_problems = std::vector<policy_problem>;
 
-void check_against_schema(const reflection::interface_view& interface, const rpc::traffic_policy& policy,
-                          policy_problems& problems) {
+/// Without an `interface`, checks only the keys that do not depend on it.
+void check_keys(const std::optional<reflection::interface_view>& interface, rpc::traffic_policy policy,
+                policy_problems& problems) {
   std::vector<method_descriptor> methods;
-  for (const auto& method : interface.methods())
-    methods.push_back({.name = method.info.name, .traits = method.info.traits});
-  const bool is_virtual = interface.policy() == rpc::owner_policy;
-  for (const auto& [key, message] :
-       find_ineffective_keys(policy, {.methods = methods, .policy = interface.policy()}))
-    problems.push_back({key, message, is_virtual || (key != "weights" && key != "metrics")});
+  if (interface)
+    for (const auto& method : interface->methods())
+      methods.push_back({.name = method.info.name, .traits = method.info.traits});
+  else
+    policy.methods.clear();
+  const std::string declared(interface ? interface->policy() : "");
+  // Most callers keep the IDL's policy, so the operator should hear if that one ignores the weights.
+  if (const auto kind = balancing::parse_policy_kind(declared); kind && !policy.policy) policy.policy = *kind;
+  for (const auto& [key, message] : find_ineffective_keys(policy, {.methods = methods, .policy = declared}))
+    problems.push_back(
+        {key, message, declared == rpc::owner_policy || (key != "weights" && key != "metrics")});
 }
 
 void check_against_replicas(const std::string& service, const std::vector<membership::member>& replicas,
@@ -116,7 +123,7 @@ void check_policy(const connection& cluster, const policy_table& proposed,
   }
   const auto problems_of = [&](const rpc::traffic_policy& policy) {
     policy_problems problems;
-    if (interface) check_against_schema(*interface, policy, problems);
+    check_keys(interface, policy, problems);
     if (!replicas.empty()) check_against_replicas(proposed.service, replicas, policy.shares, problems);
     return problems;
   };

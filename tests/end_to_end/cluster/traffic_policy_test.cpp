@@ -59,6 +59,11 @@ TEST_CASE("policy checks a file against the running services and names the line"
   CHECK(contains(unreported.err, "no member has recently received the load metric 'lagg'"));
   CHECK(contains(apply("weights.load = 1\npolicy = \"round_robin\"").err, "does not use the score"));
   CHECK(contains(apply("metrics.lag.weight = 1\npolicy = \"round_robin\"").err, "does not use the score"));
+  for (const std::string table :
+       {"[service.\"shop.Inventory\"]", "[service.\"shop.Absent\"]\npolicy = \"round_robin\""}) {
+    cli.directory().write("policy.toml", table + "\nweights.load = 1\n");
+    CHECK(contains(cli.run("policy diff policy.toml").err, "does not use the score"));
+  }
 }
 
 TEST_CASE("a cluster file can name a policy file, and describe tells its settings from the options") {

@@ -10,7 +10,6 @@
 
 #include <toml++/toml.h>
 
-#include "balancing/policy_kind.hpp"
 #include "base/admin_services.hpp"
 #include "base/did_you_mean.hpp"
 #include "base/json_writer.hpp"
@@ -453,8 +452,9 @@ std::map<std::string, std::string> find_ineffective_keys(const rpc::traffic_poli
   add_if(is_virtual && policy.policy, "policy", owner);
   if (is_virtual) add_repetition(policy.all_methods, "", owner);
 
-  const auto kind = policy.policy ? *policy.policy : balancing::parse_policy_kind(interface.policy);
-  const bool is_unscored = is_virtual || (kind && *kind != balancing::policy_kind::dynamic_score);
+  // The policy in the IDL does not count, because a caller's options can override it.
+  constexpr auto scored = balancing::policy_kind::dynamic_score;
+  const bool is_unscored = is_virtual || policy.policy.value_or(scored) != scored;
   const auto unscored = is_virtual ? owner : "the policy does not use the score; choose dynamic_score";
   add_if(is_unscored && !policy.weights.empty(), "weights", unscored);
   add_if(is_unscored && !policy.metrics.empty(), "metrics", unscored);
