@@ -13,7 +13,7 @@ namespace {
 log_index read_log(stored::Actor::Log::Reader source) {
   KJ_REQUIRE(source.getFirst() <= source.getEnd(), "the index of a log is invalid");
   log_index log{source.getCollection(), source.getFirst(), source.getEnd()};
-  for (const auto segment : source.getSegments()) {
+  for (const auto segment : checked_list(source.getSegments())) {
     KJ_REQUIRE(segment.getEnd() > log.first, "a segment of a log is empty");
     log.segments.push_back({segment.getEnd(), segment.getBytes(), segment.getExpiresAt()});
   }
@@ -33,7 +33,6 @@ void write_log(stored::Actor::Log::Builder target, const log_index& log) {
 }
 
 suspect read_suspect(stored::Actor::Suspect::Reader source) {
-  KJ_REQUIRE(source.hasWork(), "a suspect has no name");
   return {wire::text_of(source.getWork()),
           source.getPhase(),
           source.getDeaths(),
@@ -73,11 +72,11 @@ result<actor_record> actor_record::parse(std::string_view bytes) {
     record.held_senders = root.getHeldSenders();
     record.may_have_entries = root.getMayHaveEntries();
     record.is_purging = root.getIsPurging();
-    for (const auto call : root.getCalls())
+    for (const auto call : checked_list(root.getCalls()))
       record.calls.push_back(std::make_shared<const logged_call>(logged_call::read(call)));
-    for (const auto log : root.getLogs()) record.logs.push_back(read_log(log));
-    for (const auto known : root.getSuspects()) record.suspects.push_back(read_suspect(known));
-    for (const auto sweep : root.getSweeps())
+    for (const auto log : checked_list(root.getLogs())) record.logs.push_back(read_log(log));
+    for (const auto known : checked_list(root.getSuspects())) record.suspects.push_back(read_suspect(known));
+    for (const auto sweep : checked_list(root.getSweeps()))
       record.sweeps.push_back({sweep.getCollection(), sweep.getGeneration(), sweep.getHasGarbage()});
     return record;
   });

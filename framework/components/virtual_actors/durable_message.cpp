@@ -23,8 +23,7 @@ router::call_ptr durable_message::to_call(std::uint64_t delivery) const {
   outgoing->metadata = read_metadata(source.getMetadata());
   if (source.hasUserSubject()) {
     end_user user(wire::text_of(source.getUserSubject()), wire::text_of(source.getUserIssuer()));
-    for (const auto claim : source.getUserClaims())
-      user.add_claim(wire::text_of(claim.getKey()), wire::text_of(claim.getValue()));
+    for (const auto& [name, value] : read_metadata(source.getUserClaims())) user.add_claim(name, value);
     outgoing->set_user(user);
   }
   const auto sender_actor = wire::view_of(source.getSenderActor());
@@ -78,6 +77,7 @@ result<durable_message> durable_message::parse(std::string_view bytes) {
     KJ_REQUIRE(
         target.getService().size() > 0 && target.getMethod().size() > 0 && target.getSenderActor().size() > 0,
         "a message has no receiver or no sender");
+    for (const auto list : {target.getMetadata(), target.getUserClaims()}) (void)checked_list(list);
     return durable_message{flat_struct(target), source.getSender(), source.getNumber(),
                            source.getHoldsSender(), retry_state::read(source.getRetry())};
   });

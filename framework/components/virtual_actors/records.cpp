@@ -55,11 +55,10 @@ result<sharding::directory> parse_directory(std::string_view bytes, std::uint32_
   using std::chrono::microseconds;
   return read_stored_row<stored::Directory>(bytes, [&](stored::Directory::Reader root) {
     KJ_REQUIRE(root.getShards().size() == shards, "it does not assign every shard");
-    KJ_REQUIRE(root.getReplicas().size() <= bytes.size() / sizeof(capnp::word), "it has too many replicas");
     sharding::directory parsed;
     parsed.cluster = wire::text_of(root.getCluster());
     parsed.last_rollback = root.getLastRollback();
-    for (const auto entry : root.getReplicas()) {
+    for (const auto entry : checked_list(root.getReplicas())) {
       parsed.replicas.push_back({{{entry.getNode()}, {entry.getEpoch()}},
                                  entry.getGeneration(),
                                  wire::text_of(entry.getName()),
@@ -67,8 +66,7 @@ result<sharding::directory> parse_directory(std::string_view bytes, std::uint32_
                                  microseconds(entry.getLease()),
                                  entry.getHeartbeatSlot()});
       auto& reporters = parsed.replicas.back().unreachable_from;
-      for (const auto node : entry.getUnreachableFrom())
-        if (reporters.size() < root.getReplicas().size()) reporters.push_back({node});
+      for (const auto node : entry.getUnreachableFrom()) reporters.push_back({node});
     }
     for (const auto entry : root.getShards())
       parsed.shards.push_back({{entry.getOwner()},

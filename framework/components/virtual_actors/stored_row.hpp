@@ -50,6 +50,12 @@ result<Value> read_stored_row(std::string_view bytes, Convert convert) {
   return converted;
 }
 
+/// Throws if a list has structs of size zero, because a tiny corrupt row could hold millions of them.
+auto checked_list(auto list) {
+  KJ_REQUIRE(list.totalSize().wordCount >= list.size(), "the elements of a list are too small");
+  return list;
+}
+
 /// Fails with `data_loss` if `bytes` is corrupt.
 inline result<flat_struct> parse_struct(std::string_view bytes) {
   return read_stored_row<capnp::AnyStruct>(bytes, [](auto root) { return flat_struct(root); });
@@ -63,7 +69,6 @@ std::string serialize_struct(std::size_t size_hint, Build build) {
   return std::string(flat_struct(builder.getRoot<Root>().asReader()).bytes());
 }
 
-/// The stored form of metadata.
 using stored_metadata = capnp::List<stored::MessageCall::Entry>;
 
 inline capnp::uint count_of(const auto& elements) { return static_cast<capnp::uint>(elements.size()); }
@@ -78,10 +83,8 @@ inline void write_metadata(stored_metadata::Builder list, const metadata_list& e
 
 inline metadata_list read_metadata(stored_metadata::Reader list) {
   metadata_list entries;
-  for (const auto entry : list) {
-    KJ_REQUIRE(entry.hasKey(), "stored metadata has no key");
+  for (const auto entry : checked_list(list))
     entries.emplace_back(wire::text_of(entry.getKey()), wire::text_of(entry.getValue()));
-  }
   return entries;
 }
 

@@ -10,6 +10,7 @@ troupe_add_test(virtual_actors
     schedule_test.cpp
     state_test.cpp
     store_monitor_test.cpp
+    stored_row_test.cpp
     world_fixture.cpp
   LINKS troupe_test_schemas troupe_static_sqlite troupe_static_postgres
   OPTIMIZED SECONDS 480 LOOPS

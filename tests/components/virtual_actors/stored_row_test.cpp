@@ -1,0 +1,71 @@
+// Tests that the parsers of stored rows accept large valid rows, and reject tiny rows that claim to be large.
+#include "virtual_actors/stored_row.hpp"
+
+#include <doctest/doctest.h>
+
+#include "virtual_actors/actor_record.hpp"
+#include "virtual_actors/durable_message.hpp"
+#include "virtual_actors/records.hpp"
+
+using namespace troupe;
+
+namespace {
+
+/// Makes the pointer `field` of `owner` a list of a million structs that occupy no space.
+void init_empty_structs(auto owner, capnp::uint field) {
+  capnp::AnyStruct::Builder(std::move(owner))
+      .getPointerSection()[field]
+      .initAsListOfAnyStruct(0, 0, 1'000'000);
+}
+
+bool has_empty_structs(const auto& parsed) {
+  return !parsed && parsed.error().code == code::data_loss &&
+         parsed.error().message.find("the elements of a list are too small") != std::string::npos;
+}
+
+}  // namespace
+
+TEST_CASE("a tiny actor row whose list claims a million elements is corrupt") {
+  const capnp::uint calls = 1, logs = 2, suspects = 3, sweeps = 4;
+  for (const auto field : {calls, logs, suspects, sweeps}) {
+    CAPTURE(field);
+    const auto bytes = virtual_actors::serialize_struct<stored::Actor>(
+        0, [&](stored::Actor::Builder root) { init_empty_structs(root, field); });
+    CHECK(has_empty_structs(virtual_actors::actor_record::parse(bytes)));
+  }
+}
+
+TEST_CASE("a tiny durable message whose list claims a million elements is corrupt") {
+  const capnp::uint metadata = 3, user_claims = 6;
+  for (const auto field : {metadata, user_claims}) {
+    CAPTURE(field);
+    const auto bytes = virtual_actors::serialize_struct<stored::Message>(0, [&](auto root) {
+      auto call = root.initCall();
+      call.setService("test.Cell");
+      call.setMethod("add");
+      call.setSenderActor("test.Cell '1'");
+      init_empty_structs(call, field);
+    });
+    CHECK(has_empty_structs(virtual_actors::durable_message::parse(bytes)));
+  }
+}
+
+TEST_CASE("a tiny shard directory that claims a million replicas is corrupt") {
+  const auto bytes = virtual_actors::serialize_struct<stored::Directory>(
+      0, [](stored::Directory::Builder root) { init_empty_structs(root, 0); });
+  CHECK(has_empty_structs(virtual_actors::parse_directory(bytes, 0)));
+}
+
+TEST_CASE("a shard directory can be loaded if none of its 250 replicas can connect to another") {
+  constexpr std::uint64_t count = 250;
+  sharding::directory written;
+  for (std::uint64_t node = 1; node <= count; ++node) {
+    auto& replica = written.replicas.emplace_back();
+    replica.id = {{node}, {1}};
+    for (std::uint64_t other = 1; other <= count; ++other)
+      if (other != node) replica.unreachable_from.push_back({other});
+  }
+  const auto loaded = virtual_actors::parse_directory(virtual_actors::serialize_directory(written), 0);
+  REQUIRE(loaded);
+  CHECK(*loaded == written);
+}
