@@ -35,6 +35,19 @@ TEST_CASE("a tiny actor row whose list claims a million elements is corrupt") {
   }
 }
 
+TEST_CASE("a tiny actor row whose logged call claims a million metadata entries is corrupt") {
+  const capnp::uint headers = 3, trailers = 4;
+  for (const auto field : {headers, trailers}) {
+    CAPTURE(field);
+    const auto bytes = virtual_actors::serialize_struct<stored::Actor>(0, [&](stored::Actor::Builder root) {
+      auto call = root.initCalls(1)[0];
+      call.initCaller(8);
+      init_empty_structs(call, field);
+    });
+    CHECK(has_empty_structs(virtual_actors::actor_record::parse(bytes)));
+  }
+}
+
 TEST_CASE("a tiny durable message whose list claims a million elements is corrupt") {
   const capnp::uint metadata = 3, user_claims = 6;
   for (const auto field : {metadata, user_claims}) {
