@@ -103,9 +103,11 @@ TEST_CASE("a service that fills up sheds sheddable requests first and critical r
   CHECK(is_rejected(nodes.bench.hold().timeout(2s).result().wait()));
   REQUIRE(fill_to(10, [&] { return nodes.bench.major("hold"); }));
   CHECK(is_rejected(nodes.bench.major("hold").timeout(2s).result().wait()));
-  CHECK(nodes.state->executed == 10);
+  // A request is in flight before its handler starts.
+  CHECK(eventually([&] { return nodes.state->executed == 10; }));
   nodes.state->release = true;
   CHECK(eventually([&] { return completed == 10; }));
+  CHECK(nodes.state->executed == 10);
 }
 
 TEST_CASE("a full queue evicts sheddable requests in favor of critical requests that arrive later") {
