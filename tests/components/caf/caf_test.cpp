@@ -13,6 +13,7 @@
 #include <doctest/doctest.h>
 
 #include <troupe/caf.hpp>
+#include <troupe/detail/sanitizers.hpp>
 #include <troupe/testing/cluster.hpp>
 #include <troupe/testing/simulation.hpp>
 #include <troupe/troupe.hpp>
@@ -228,6 +229,10 @@ TEST_CASE_FIXTURE(single_node, "caf: a request ends on cancellation and leaves n
 TEST_CASE("caf: a handler awaits an actor of the application's own actor system") {
   single_node fixture;
   caf::actor_system_config config;
+#if TROUPE_HAS_TSAN && TROUPE_CAF_VERSION < 1800
+  // ThreadSanitizer cannot see the spinlocks of the default scheduler, because CAF is not instrumented.
+  config.set("scheduler.policy", caf::atom("sharing"));
+#endif
   caf::actor_system own_system(config);  // its destructor must not wait for the node's threads
   const auto actor = own_system.spawn(adder);
   const script body = [&](troupe::context& ctx) -> troupe::task<> {
