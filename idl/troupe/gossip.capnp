@@ -184,6 +184,7 @@ struct Service {
     ready @0;
     starting @1;
     notReady @2;
+    refused @3;
   }
 }
 

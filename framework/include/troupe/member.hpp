@@ -24,12 +24,16 @@ enum class ready_state : std::uint8_t {
   ready = 0,
   starting = 1,   // `service::on_start` has not returned yet
   not_ready = 2,  // the service has called `context::set_ready(false)`
+  refused = 3,    // its schema conflicts with that of the serving replicas; see guides/rolling-upgrades.md
 };
 
 std::string_view to_string(member_state value);
 std::string_view to_string(member_mode value);
 constexpr std::string_view to_string(ready_state value) {
-  return value == ready_state::ready ? "ready" : value == ready_state::starting ? "starting" : "not ready";
+  return value == ready_state::ready      ? "ready"
+         : value == ready_state::starting ? "starting"
+         : value == ready_state::refused  ? "refused"
+                                          : "not ready";
 }
 
 /// One service that a member hosts.

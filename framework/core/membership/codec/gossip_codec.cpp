@@ -143,8 +143,9 @@ service_entry read(idl::Service::Reader reader) {
                         .weight = reader.getWeight(),
                         .stuck = reader.getStuck(),
                         // A state that a newer release has added counts as not ready.
-                        .readiness = static_cast<ready_state>(
-                            std::min(reader.getReadiness(), idl::Service::Readiness::NOT_READY)),
+                        .readiness = reader.getReadiness() > idl::Service::Readiness::REFUSED
+                                         ? ready_state::not_ready
+                                         : static_cast<ready_state>(reader.getReadiness()),
                         .schema_digest = reader.getSchemaDigest(),
                         .access_rules = text_of(reader.getAccessRules()),
                         .config = text_of(reader.getConfig()),
