@@ -9,12 +9,12 @@
 #include "base/escape.hpp"
 #include "reflection/schema_text.hpp"
 #include "reflection/schema_union.hpp"
-#include "reflection/schema_validation.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/layout.hpp"
 #include "wire/marked_field.hpp"
 #include "wire/schema_nodes.hpp"
+#include "wire/schemas/schema_validation.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::reflection {

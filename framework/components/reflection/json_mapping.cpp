@@ -11,16 +11,6 @@ namespace troupe::reflection {
 
 namespace {
 
-/// The id of `$Json.name` in Cap'n Proto's /capnp/compat/json.capnp.
-constexpr std::uint64_t json_name_annotation_id = 0xfa5b1fd61c2e7c3d;
-
-std::string_view json_name_of_member(auto member) {
-  if (member.hasAnnotations())
-    if (const auto name = wire::text_annotation(member.getAnnotations(), json_name_annotation_id))
-      return *name;
-  return wire::view_of(member.getName());
-}
-
 map_key to_map_key(const capnp::DynamicValue::Reader& key) {
   if (key.getType() == capnp::DynamicValue::TEXT) return wire::view_of(key.as<capnp::Text>());
   const auto value = unwrap(key);
@@ -30,12 +20,6 @@ map_key to_map_key(const capnp::DynamicValue::Reader& key) {
 }
 
 }  // namespace
-
-std::string_view json_name(capnp::schema::Field::Reader field) { return json_name_of_member(field); }
-
-std::string_view json_name(capnp::schema::Enumerant::Reader enumerant) {
-  return json_name_of_member(enumerant);
-}
 
 std::vector<std::string_view> enum_json_names(capnp::Type type) {
   std::vector<std::string_view> names;
@@ -49,16 +33,6 @@ std::vector<std::string_view> enum_json_names(capnp::Type type) {
   return names;
 }
 
-capnp::Type innermost_type(capnp::Type type) {
-  while (type.isList()) type = type.asList().getElementType();
-  return type;
-}
-
-bool is_opaque(capnp::Type type) {
-  const auto innermost = innermost_type(type);
-  return innermost.isAnyPointer() || innermost.isInterface();
-}
-
 capnp::DynamicValue::Reader read_pointer(capnp::AnyPointer::Reader pointer, capnp::Type type) {
   if (type.isStruct()) return pointer.getAs<capnp::DynamicStruct>(type.asStruct());
   if (type.isList()) return pointer.getAs<capnp::DynamicList>(type.asList());
@@ -66,25 +40,11 @@ capnp::DynamicValue::Reader read_pointer(capnp::AnyPointer::Reader pointer, capn
   return pointer.getAs<capnp::Data>();
 }
 
-bool is_union_member(capnp::schema::Field::Reader field) {
-  return field.getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT;
-}
-
 bool is_nullable_member(capnp::StructSchema::Field member) {
   if (is_plain_wrapper(member)) return false;
   const auto type = member.getType();
   return member.getProto().isSlot() && (type.isVoid() || type.isText() || type.isData() || type.isList() ||
                                         type.isStruct() || is_opaque(type));
-}
-
-bool has_explicit_default(capnp::schema::Field::Reader field) {
-  if (!field.isSlot() || !field.getSlot().getHadExplicitDefault()) return false;
-  const auto value = field.getSlot().getDefaultValue();
-  if (value.isText()) return value.hasText();
-  if (value.isData()) return value.hasData();
-  if (value.isList()) return value.hasList();
-  if (value.isStruct()) return value.hasStruct();
-  return !value.isAnyPointer() && !value.isInterface();
 }
 
 std::optional<kj::Array<kj::byte>> decode_base64(std::string_view text) {
@@ -100,20 +60,8 @@ std::optional<kj::Array<kj::byte>> decode_base64(std::string_view text) {
   return kj::Array<kj::byte>(std::move(bytes));
 }
 
-bool may_be_absent(capnp::StructSchema::Field field) {
-  const auto proto = field.getProto();
-  if (!wire::is_optional(field) || !proto.isSlot() || has_explicit_default(proto)) return false;
-  const auto type = field.getType();
-  return type.isText() || type.isData() || type.isList() || type.isStruct();
-}
-
 bool is_plain_wrapper(capnp::StructSchema::Field field) {
   return wire::wrapped_value(field.getType()) && !may_be_absent(field);
-}
-
-std::optional<wire::map_fields> typed_map_of(capnp::Type type) {
-  const auto map = wire::map_of(type);
-  return map && !is_opaque(map->value.getType()) ? map : std::nullopt;
 }
 
 capnp::DynamicValue::Reader unwrap(const capnp::DynamicValue::Reader& wrapper) {

@@ -20,22 +20,12 @@
 #include <troupe/result.hpp>
 
 #include "wire/annotations.hpp"
+#include "wire/schemas/type_properties.hpp"
 
 namespace troupe::reflection {
 
-/// Returns the name of a field, group, union or enumerant in JSON: its `$Json.name`, or else its name in the
-/// schema. The names in an `interface_view` are printable UTF-8, and unique within their struct or enum.
-std::string_view json_name(capnp::schema::Field::Reader field);
-std::string_view json_name(capnp::schema::Enumerant::Reader enumerant);
-
 /// Returns the names that the values of an enum or of a `$Proto.enum` struct have in JSON.
 std::vector<std::string_view> enum_json_names(capnp::Type type);
-
-/// Strips all list levels from a type, so that `List(List(T))` becomes `T`.
-capnp::Type innermost_type(capnp::Type type);
-
-/// Returns true for an AnyPointer, a capability, and a list of these. JSON cannot represent their values.
-bool is_opaque(capnp::Type type);
 
 /// Calls `visit` with a zero of the C++ type that matches `type`. REQUIRES: `is_integer(type)`.
 auto visit_integer_type(capnp::Type type, const auto& visit) {
@@ -55,14 +45,9 @@ inline bool is_integer(capnp::Type type) {
 /// REQUIRES: `type` is a struct, a list, Text or Data.
 capnp::DynamicValue::Reader read_pointer(capnp::AnyPointer::Reader pointer, capnp::Type type);
 
-bool is_union_member(capnp::schema::Field::Reader field);
-
 /// Returns true if `null` is one of the JSON values of a union member of this type, and therefore selects it.
 /// That is the case for Void and for pointers, except for a wrapper that is not optional.
 bool is_nullable_member(capnp::StructSchema::Field member);
-
-/// Returns true if the schema gives the field a default value other than a null pointer.
-bool has_explicit_default(capnp::schema::Field::Reader field);
 
 /// Returns a field's default value as JSON, as the schema spells it out: the defaults of nested pointer
 /// fields are not added. Fails as `to_json_line` does. REQUIRES: the field is neither opaque nor a member of
@@ -77,15 +62,9 @@ std::optional<kj::Array<kj::byte>> decode_base64(std::string_view text);
 // They are declared in idl/troupe/annotations.capnp. A declaration that breaks the rules given there is
 // treated as an ordinary field or struct, because a peer's schema may not have passed the code generator.
 
-/// Returns true if the field is validly marked `$Troupe.optional`, so a null pointer means "absent".
-bool may_be_absent(capnp::StructSchema::Field field);
-
 /// Returns true if the field has a wrapper type and is not optional. Like a number, it then always has a
 /// value.
 bool is_plain_wrapper(capnp::StructSchema::Field field);
-
-/// Like `wire::map_of`, but also returns nullopt if the values are AnyPointers or capabilities.
-std::optional<wire::map_fields> typed_map_of(capnp::Type type);
 
 /// Returns the value inside a wrapper. REQUIRES: `wire::wrapped_value` accepts the wrapper's type.
 capnp::DynamicValue::Reader unwrap(const capnp::DynamicValue::Reader& wrapper);

@@ -10,7 +10,6 @@
 #include <capnp/schema.capnp.h>
 
 #include "base/json_writer.hpp"
-#include "base/strings.hpp"
 #include "reflection/json_mapping.hpp"
 #include "wire/annotations.hpp"
 #include "wire/text.hpp"
@@ -20,17 +19,6 @@ namespace troupe::reflection {
 namespace schema = capnp::schema;
 
 namespace {
-
-/// Returns the type's name with its generic arguments, such as "Box(Item)".
-std::string name_with_arguments(capnp::Schema type) {
-  std::string name = type.getUnqualifiedName().cStr();
-  const auto proto = type.getProto();
-  if (proto.getParameters().size() == 0) return name;
-  std::string arguments;
-  for (const auto argument : type.getBrandArgumentsAtScope(proto.getId()))
-    arguments += (arguments.empty() ? "" : ", ") + type_name(argument);
-  return name + "(" + arguments + ")";
-}
 
 class type_lister {
  public:
@@ -176,34 +164,6 @@ class example_writer {
 };
 
 }  // namespace
-
-std::string type_name(capnp::Type type) {
-  if (type.isList()) return "List(" + type_name(type.asList().getElementType()) + ")";
-  if (type.isEnum()) return type.asEnum().getUnqualifiedName().cStr();
-  if (type.isStruct()) return name_with_arguments(type.asStruct());
-  if (type.isInterface()) return name_with_arguments(type.asInterface());
-  if (type.isAnyPointer()) return "AnyPointer";
-  return std::string(
-      strings::enum_name(type.which(), {"Void", "Bool", "Int8", "Int16", "Int32", "Int64", "UInt8", "UInt16",
-                                        "UInt32", "UInt64", "Float32", "Float64", "Text", "Data"}));
-}
-
-std::string path_of(capnp::Schema type) {
-  const std::string display_name = type.getProto().getDisplayName().cStr();
-  return display_name.substr(display_name.rfind(':') + 1);
-}
-
-std::string fields_text(capnp::StructSchema type) {
-  std::string text;
-  for (const auto field : wire::visible_fields(type)) {
-    text += text.empty() ? "" : ", ";
-    text += field.getProto().getName().cStr();
-    text += field.getProto().isGroup() ? " :group " + fields_text(field.getType().asStruct())
-                                       : " :" + type_name(field.getType());
-    if (may_be_absent(field)) text += " $Troupe.optional";
-  }
-  return "(" + text + ")";
-}
 
 std::vector<std::string> types_text(const std::vector<capnp::StructSchema>& roots) {
   type_lister lister;

@@ -5,9 +5,9 @@
 #include <capnp/schema-loader.h>
 
 #include "reflection/json_mapping.hpp"
-#include "reflection/schema_validation.hpp"
 #include "wire/annotations.hpp"
 #include "wire/schema_nodes.hpp"
+#include "wire/schemas/schema_validation.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::reflection {

@@ -9,11 +9,11 @@
 #include <troupe/values.hpp>
 
 #include "reflection/schema_text.hpp"
-#include "reflection/schema_validation.hpp"
-#include "reflection/type_changes.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/schema_nodes.hpp"
+#include "wire/schemas/schema_validation.hpp"
+#include "wire/schemas/type_changes.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::reflection {

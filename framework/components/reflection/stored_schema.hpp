@@ -13,7 +13,7 @@
 
 #include <troupe/result.hpp>
 
-#include "reflection/schema_change.hpp"
+#include "wire/schemas/schema_change.hpp"
 
 namespace troupe::reflection {
 

@@ -11,11 +11,11 @@
 
 #include "base/rpc/annotation_table.hpp"
 #include "protobuf_changes.hpp"
-#include "reflection/type_changes.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/layout.hpp"
 #include "wire/schema_nodes.hpp"
+#include "wire/schemas/type_changes.hpp"
 
 namespace troupe::idl_check {
 
@@ -117,7 +117,8 @@ class service_changes {
       compare_annotations(old_method, *new_method);
       compare_error_ids(old_method, *new_method);
       compare_layouts(old_method, *new_method);
-      types_.compare_method(name_of(old_method), old_method, *new_method);
+      types_.compare_method(name_of(old_method), {old_method.params, old_method.results},
+                            {new_method->params, new_method->results});
       mappings.compare_method(name_of(old_method), old_method, *new_method);
     }
     for (const auto& new_method : after_.methods()) {

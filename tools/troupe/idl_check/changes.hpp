@@ -9,8 +9,8 @@
 
 #include <troupe/result.hpp>
 
-#include "reflection/schema_change.hpp"
 #include "release.hpp"
+#include "wire/schemas/schema_change.hpp"
 
 namespace troupe::idl_check {
 

@@ -12,7 +12,7 @@
 #include <troupe/result.hpp>
 
 #include "gateway/protobuf/proto_file.hpp"
-#include "reflection/schema_change.hpp"
+#include "wire/schemas/schema_change.hpp"
 
 namespace troupe::idl_check {
 

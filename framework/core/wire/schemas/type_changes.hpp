@@ -18,11 +18,14 @@
 
 #include <capnp/schema.h>
 
-#include <troupe/reflection/interface_view.hpp>
-
-#include "reflection/schema_change.hpp"
+#include "wire/schemas/schema_change.hpp"
 
 namespace troupe::idl_check {
+
+/// The parameters and the results of one version of a method.
+struct method_types {
+  capnp::StructSchema params, results;
+};
 
 /// Collects the type changes between two releases. Methods throw `kj::Exception` if a schema is malformed.
 class type_changes {
@@ -32,8 +35,7 @@ class type_changes {
 
   /// Compares a method's parameters and results, and all types reachable from them. `name` is the qualified
   /// method name, such as "shop.Cart.add".
-  void compare_method(const std::string& name, const reflection::method_view& before,
-                      const reflection::method_view& after);
+  void compare_method(const std::string& name, const method_types& before, const method_types& after);
   /// Compares two versions of a stored struct. Each must also preserve the other's data if it rewrites a
   /// value.
   void compare_stored(capnp::StructSchema before, capnp::StructSchema after);

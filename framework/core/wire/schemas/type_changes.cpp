@@ -1,4 +1,4 @@
-#include "reflection/type_changes.hpp"
+#include "wire/schemas/type_changes.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -8,10 +8,9 @@
 #include <capnp/schema-loader.h>
 #include <kj/debug.h>
 
-#include "reflection/json_mapping.hpp"
-#include "reflection/schema_text.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
+#include "wire/schemas/type_properties.hpp"
 
 namespace troupe::idl_check {
 
@@ -200,8 +199,8 @@ std::string type_changes::struct_pair::location_of(const std::string& field) con
 
 // --- Traversal ----------------------------------------------------------------------------------------
 
-void type_changes::compare_method(const std::string& name, const reflection::method_view& before,
-                                  const reflection::method_view& after) {
+void type_changes::compare_method(const std::string& name, const method_types& before,
+                                  const method_types& after) {
   for (const auto& structs :
        {struct_pair{before.params, after.params, {old_callers, new_callers}, name},
         struct_pair{before.results, after.results, {new_callers, old_callers}, name + " -> "}}) {

@@ -9,9 +9,9 @@
 #include <kj/encoding.h>
 
 #include "base/escape.hpp"
-#include "reflection/json_mapping.hpp"
-#include "reflection/schema_validation.hpp"
 #include "wire/annotations.hpp"
+#include "wire/schemas/schema_validation.hpp"
+#include "wire/schemas/type_properties.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::reflection {

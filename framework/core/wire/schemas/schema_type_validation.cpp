@@ -5,11 +5,10 @@
 
 #include <capnp/dynamic.h>
 
-#include "reflection/json_mapping.hpp"
-#include "reflection/schema_text.hpp"
-#include "reflection/schema_validation.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
+#include "wire/schemas/schema_validation.hpp"
+#include "wire/schemas/type_properties.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::reflection {
