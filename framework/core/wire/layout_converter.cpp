@@ -203,7 +203,11 @@ std::uint64_t take_number(const layout_field& field, std::string_view& input) {
     return load_bits(kj::arrayPtr(bytes.data(), bytes.size()).asBytes(), 0, field.bits());
   }
   auto bits = take_varint(input);
-  if (field.kind == value_kind::sint32) bits = static_cast<std::uint32_t>(bits);
+  // Protobuf would silently truncate the value of a field that has 64 bits in the other version.
+  const auto magnitude = field.kind == value_kind::int32 ? bits + (1ull << 31) : bits;
+  KJ_REQUIRE(field.bits() != 32 || magnitude >> 32 == 0,
+             "a number does not fit into a field that has 32 bits in another version of the schema",
+             field.number);
   const bool is_zigzag = field.kind == value_kind::sint32 || field.kind == value_kind::sint64;
   return is_zigzag ? (bits >> 1) ^ (0 - (bits & 1)) : bits;
 }

@@ -20,7 +20,8 @@ namespace troupe::wire {
 
 /// Immutable, and therefore thread-safe. The conversions accept untrusted messages. They throw
 /// `kj::Exception` if a message is malformed, has more than 100 levels, has a known field among its unknown
-/// ones, or would grow by more than 64 MiB or out of proportion to its size.
+/// ones, has a number that the other version would truncate, or would grow by more than 64 MiB or out of
+/// proportion to its size.
 class layout_converter {
  public:
   /// Returns null if one of the encoded layouts is malformed, or if that of the caller is far larger than

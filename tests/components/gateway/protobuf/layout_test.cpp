@@ -83,7 +83,6 @@ TEST_CASE("versions that were imported separately understand each other") {
   const std::vector<std::pair<std::string, std::string>> changes = {
       {"string a = 1; bool b = 2; string c = 3;", "string c = 3; sfixed32 d = 4;"},
       {"M a = 1; int32 c = 9;", "M a = 1; int32 b = 5; int32 c = 9; map<sint64, fixed32> d = 7;"},
-      {"int32 a = 1; repeated sint32 b = 2;", "int64 a = 1; repeated sint64 b = 2;"},
       {"int32 a = 1; string b = 2;", "optional int32 a = 1; oneof o { string b = 2; }"},
       {"string a = 1; M b = 2;", "repeated string a = 1; repeated M b = 2;"},
       {"int64 a = 1;", "double a = 1;"},
@@ -93,6 +92,24 @@ TEST_CASE("versions that were imported separately understand each other") {
     schema_version before(change.first), after(change.second);
     check_random_calls(before, after);
     check_random_calls(after, before);
+  }
+}
+
+TEST_CASE("a number arrives intact in a version with fewer bits, or the conversion fails") {
+  for (const std::string kind : {"int", "uint", "sint"}) {
+    INFO(kind);
+    const auto fields_with = [&](const std::string& bits) {
+      return kind + bits + " a = 1; repeated " + kind + bits + " b = 2;";
+    };
+    schema_version narrow(fields_with("32")), wide(fields_with("64"));
+    check_random_calls(narrow, wide);
+    capnp::MallocMessageBuilder message;
+    message.initRoot<capnp::DynamicStruct>(wide.method.method().params).set("a", 5'000'000'000);
+    const auto converter = layout_converter::create(narrow.layout(), wide.layout());
+    const bool has_failed = kj::runCatchingExceptions([&] {
+                              converter->convert_request(message.getRoot<capnp::AnyPointer>());
+                            }) != nullptr;
+    CHECK(has_failed);
   }
 }
 
