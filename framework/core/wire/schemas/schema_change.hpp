@@ -30,6 +30,8 @@ struct change {
   party affects = no_party;
   std::string location;     // For example "shop.Cart.add(user)" or "Item.count".
   std::string description;  // For example "changed from UInt32 to Text; add a new field instead".
+  /// True if one release merely lacks a field or a value that the other has, as after a rollback.
+  bool is_removal = false;
 
   friend bool operator==(const change&, const change&) = default;
 };

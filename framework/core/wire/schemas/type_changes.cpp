@@ -10,6 +10,7 @@
 
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
+#include "wire/schemas/schema_validation.hpp"
 #include "wire/schemas/type_properties.hpp"
 
 namespace troupe::idl_check {
@@ -159,6 +160,19 @@ struct type_changes::slot {
   bool in_union() const { return union_depth > 0; }
   std::uint16_t ordinal() const { return field.getProto().getOrdinal().getExplicit(); }
 
+  /// Returns true if both fields use some of the same bits or the same pointer.
+  bool overlaps(const slot& other) const {
+    const auto extent_of = [](const slot& subject) {
+      const auto stored = subject.field.getProto().getSlot();
+      const auto width = reflection::width_in_bits(stored.getType());
+      return std::tuple(reflection::is_pointer(stored.getType()), stored.getOffset() * width,
+                        (stored.getOffset() + 1ull) * width);
+    };
+    const auto [is_pointer, begin, end] = extent_of(*this);
+    const auto [is_other_pointer, other_begin, other_end] = extent_of(other);
+    return is_pointer == is_other_pointer && begin < other_end && other_begin < end;
+  }
+
   static void collect(capnp::StructSchema schema, const slot& outer, std::size_t depth,
                       std::vector<slot>& slots) {
     KJ_REQUIRE(depth < max_group_depth, "groups are nested too deeply");
@@ -299,18 +313,24 @@ void type_changes::compare_structs(const struct_pair& structs) {
   slot::collect(structs.after, {}, 0, after);
   for (const auto& old_slot : before) {
     const auto location = structs.location_of(old_slot.name);
+    const auto is_added_in_place = [&](const slot& other) {
+      return other.overlaps(old_slot) && other.find_counterpart(after, before) == nullptr;
+    };
     if (const auto* new_slot = old_slot.find_counterpart(before, after))
       compare_slots(location, old_slot, *new_slot, structs.direction);
     else if (wire::item_type(old_slot.field))
       changes_.push_back(
           {breaks::wire, all_callers, location,
            "stream removed, which changes how the method is called; add a new method instead"});
+    else if (const auto heir = std::ranges::find_if(after, is_added_in_place); heir != after.end())
+      changes_.push_back({breaks::wire, structs.direction.either(), location,
+                          "removed, and " + heir->name + " is stored in its place; keep the field"});
     else if (old_slot.in_union())
-      changes_.push_back({breaks::wire, structs.direction.old_writes, location,
-                          "removed, but old programs still set it; keep the field"});
+      add_removal(structs.direction.old_writes, location,
+                  "removed, but old programs still set it; keep the field");
     else
-      changes_.push_back({breaks::wire, structs.direction.new_writes, location,
-                          "removed, but old programs still read it; keep the field"});
+      add_removal(structs.direction.new_writes, location,
+                  "removed, but old programs still read it; keep the field");
   }
   for (const auto& new_slot : after) {
     if (new_slot.find_counterpart(after, before) != nullptr) continue;
@@ -413,8 +433,16 @@ bool type_changes::compare_types(const std::string& location, capnp::Type before
     compare_enums(before.asEnum(), after.asEnum(), direction);
   } else if (before.isList()) {
     const auto old_element = before.asList().getElementType(), new_element = after.asList().getElementType();
-    if (old_element.isStruct() || !new_element.isStruct())
+    if (old_element.isStruct() == new_element.isStruct())
       return compare_types(location, old_element, new_element, direction);
+    if (old_element.isStruct()) {
+      const auto kept_type = upgradable_value_type(old_element.asStruct());
+      if (!kept_type || !compare_types(location, *kept_type, new_element, direction)) return false;
+      add_removal(direction.either(), location,
+                  describe_change(reflection::type_name(before), reflection::type_name(after)) +
+                      "; add a new field instead");
+      return true;
+    }
     if (direction.old_writes == stored_data) return false;  // an old program would drop the new fields
     const auto value_type = upgradable_value_type(new_element.asStruct());
     return value_type && compare_types(location, old_element, *value_type, direction) && add_source_break();
@@ -458,8 +486,8 @@ void type_changes::compare_enums(capnp::EnumSchema before, capnp::EnumSchema aft
     } else if (is_new(i)) {
       add(breaks::source, prefix + old_names[i], "renamed to " + new_names[i]);
     } else {
-      changes_.push_back({breaks::wire, direction.old_writes, prefix + old_names[i],
-                          "removed, but old programs still set it; keep the enumerant"});
+      add_removal(direction.old_writes, prefix + old_names[i],
+                  "removed, but old programs still set it; keep the enumerant");
     }
   }
   for (auto i = old_names.size(); i < new_names.size(); ++i)

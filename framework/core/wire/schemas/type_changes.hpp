@@ -68,6 +68,9 @@ class type_changes {
   void add(breaks severity, const std::string& location, const std::string& description) {
     changes_.push_back({severity, no_party, location, description});
   }
+  void add_removal(party affects, const std::string& location, const std::string& description) {
+    changes_.push_back({breaks::wire, affects, location, description, true});
+  }
   /// Reports a change after which both releases can read each other's values, but an old program that
   /// rewrites a value can damage it.
   void add_rewrite_hazard(data_flow direction, const std::string& location, const std::string& description);

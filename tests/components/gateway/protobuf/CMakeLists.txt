@@ -12,6 +12,7 @@ troupe_add_test(protobuf
     imported_messages_test.cpp
     layout_test.cpp
     limits_test.cpp
+    misreads_test.cpp
     proto_file_test.cpp
     round_trip_test.cpp
     standard_forms_test.cpp
