@@ -20,7 +20,7 @@ troupe_optimize_fully(troupe_admission troupe_api troupe_balancing troupe_net tr
 troupe_optimize_lightly(troupe_base_os troupe_net_security troupe_membership troupe_membership_codec
   troupe_membership_encryption troupe_membership_swim troupe_node troupe_node_admin troupe_node_admin_cluster_view
   troupe_node_config troupe_node_logging troupe_virtual_actors_hosting troupe_virtual_actors_storage troupe_monitoring
-  troupe_dashboard_core troupe_traffic_policy troupe_wire_schemas)
+  troupe_dashboard_core troupe_traffic_policy troupe_wire_schemas troupe_node_versions)
 
 # Most of a module's compile time is spent on headers. The modules that see a whole node also share the node's headers.
 if(CMAKE_UNITY_BUILD)

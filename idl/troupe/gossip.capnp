@@ -170,7 +170,7 @@ struct Service {
   # Identifies the schema that `Admin.describe` returns, including its annotations. 0 for the admin services.
 
   accessRules @7 :Text;
-  # The replica's own access rules, which the other replicas enforce too. Each line has the methods of one rule,
+  # The replica's own access rules, which newer versions enforce too. Each line has the methods of one rule,
   # separated by commas, and then its principals, each after a space. A method is listed by its name and by its key in
   # hexadecimal. The key of an imported method is the XXH3-64 hash of its signature. Roles are expanded.
 
@@ -179,6 +179,11 @@ struct Service {
 
   storeId @9 :UInt64;
   # For a virtual actor service, the id of its store. 0 until the replica has checked it against the other replicas.
+
+  servingSince @10 :UInt64;
+  # When the replica's version first took calls, in Unix microseconds, or 0 if it has not yet. It orders the versions. A
+  # version is a combination of `schemaDigest`, `accessRules`, `config` and the node's `versionLabel`. A replica copies
+  # the earliest value of its version. The first one chooses a value above all that it sees, whatever its clock says.
 
   enum Readiness {
     ready @0;

@@ -6,7 +6,6 @@
 #include <troupe/actor_key.hpp>
 #include <troupe/reflection/interface_view.hpp>
 
-#include "base/escape.hpp"
 #include "reflection/schema_text.hpp"
 #include "reflection/schema_union.hpp"
 #include "wire/annotations.hpp"
@@ -106,11 +105,6 @@ void hide_inherited_methods(capnp::InterfaceSchema interface, bool is_hidden,
   const bool hides_bases = is_hidden || !read_expose(node.getAnnotations()).value_or(true);
   for (const auto base : interface.getSuperclasses())
     hide_inherited_methods(base, hides_bases, methods, seen);
-}
-
-error unreadable_schema(const std::string& service, const std::string& reason) {
-  return {code::data_loss,
-          escape_control_characters("invalid schema for service " + service + ": " + reason)};
 }
 
 /// Orders the versions of a schema by their number of members, and then arbitrarily.

@@ -183,7 +183,7 @@ bool cluster::views_agree(down_nodes requirement) {
         return requirement == down_nodes::ignored || entry->state == member_state::dead ||
                entry->state == member_state::left;
       return entry->id == slot.running->self() && entry->state == member_state::alive &&
-             entry->mode == member_mode::ready && node_access(*slot.running).impl().health.check_started() &&
+             entry->mode == member_mode::ready && !node_access(*slot.running).impl().health.is_starting() &&
              std::none_of(entry->services.begin(), entry->services.end(),
                           [](const auto& service) { return service.readiness == ready_state::starting; });
     });

@@ -21,7 +21,11 @@ task<result<std::vector<storage::row>>> load_schemas(const runtime_context& runt
 task<result<void>> store_catalog::verify() {
   if (rejection_) co_return *rejection_;
   result<void> status;
-  if (!std::exchange(is_verified_, true)) status = co_await verify_store();
+  // The node can become a member during the checks, and must not take shards before it has recorded.
+  while (status && (!std::exchange(is_verified_, true) || (is_member() && !has_recorded_))) {
+    has_recorded_ = is_member();
+    status = co_await verify_store();
+  }
   if (!status) {
     // If the store was wiped, its old id stays announced, so that a restarted replica rejects it too.
     is_verified_ = false;
@@ -31,7 +35,7 @@ task<result<void>> store_catalog::verify() {
   status = compare_with_replicas();
   if (!status) rejection_ = status.error();
   // Before this node has joined, it has not seen the other replicas.
-  const auto id = status && membership_.find(runtime_.self) != nullptr ? id_ : 0;
+  const auto id = status && is_member() ? id_ : 0;
   if (std::exchange(announced_id_, id) != id) runtime_.announce_store(id);
   co_return status;
 }
@@ -102,6 +106,8 @@ task<result<void>> store_catalog::register_schema(std::string name, reflection::
                                         : reflection::schema_history();
     if (!history) co_return history.error();
     if (auto status = history->admit(runtime_.service, own); !status) co_return status;
+    // A release that never serves must not constrain later ones.
+    if (!has_recorded_) co_return result<void>();
     history->interface_id = claims_interface ? runtime_.interface_id : 0;
     history->file_id = claims_interface ? runtime_.actors.file_id : 0;
     storage::row_update update{{schema_service, name, stored->version + 1, history->serialize()},

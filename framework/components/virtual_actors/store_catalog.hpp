@@ -24,9 +24,9 @@ class store_catalog {
   store_catalog(const runtime_context& runtime, const sharding::membership_snapshot& membership)
       : runtime_(runtime), membership_(membership) {}
 
-  /// Runs the checks, and records this program's schemas. After a success, it no longer uses the store. Any
-  /// error but `unavailable` is final, so that a replica with the wrong store does not take over when the
-  /// others stop.
+  /// Runs the checks. Once this node is in `membership`, also records its schemas, and then no longer uses
+  /// the store. Any error but `unavailable` is final, so that a replica with the wrong store does not take
+  /// over when the others stop.
   task<result<void>> verify();
   /// Returns true if `verify` has succeeded since this node joined, and so has seen the other replicas.
   bool is_confirmed() const { return announced_id_ != 0 && !rejection_; }
@@ -34,17 +34,18 @@ class store_catalog {
   void invalidate() { is_verified_ = false; }
 
  private:
+  bool is_member() const { return membership_.find(runtime_.self) != nullptr; }
   task<result<void>> verify_store();
   task<result<void>> read_id();
   result<void> compare_with_replicas() const;
-  /// Adds `own` to the history in the row `name`.
+  /// Checks `own` against the history in the row `name`, and adds it if `has_recorded_` is set.
   task<result<void>> register_schema(std::string name, reflection::stored_schema own);
   task<result<void>> check_for_rename() const;
 
   const runtime_context& runtime_;
   const sharding::membership_snapshot& membership_;
   std::uint64_t id_ = 0, announced_id_ = 0;
-  bool is_verified_ = false;
+  bool is_verified_ = false, has_recorded_ = false;
   std::optional<error> rejection_;
 };
 

@@ -120,6 +120,7 @@ class service_admission {
   /// Requests are rejected unless the service is `serving` and `ready`.
   service_phase phase = service_phase::starting;
   ready_state readiness = ready_state::ready;
+  bool is_withheld = false;  // The node keeps the service from starting to serve.
   injected_fault fault;
 
  private:

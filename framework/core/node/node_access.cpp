@@ -73,7 +73,7 @@ result<void> node_access::replace_interface(const std::string& service,
                                             const interface_descriptor* interface) const {
   const std::lock_guard lock(impl_.hosting_mutex);
   if (impl_.stopped()) return {code::unavailable, "the node is stopping"};
-  return impl_.replace_interface(service, interface);
+  return impl_.hosted().replace_interface(service, interface);
 }
 
 }  // namespace troupe

@@ -10,7 +10,6 @@
 #include <variant>
 #include <vector>
 
-#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include "actors/clock.hpp"
@@ -30,7 +29,6 @@
 #include "node/config/options.hpp"
 #include "node/keyring_loader.hpp"
 #include "node/logging/stderr_sink.hpp"
-#include "wire/schema_nodes.hpp"
 
 namespace troupe {
 
@@ -159,14 +157,6 @@ std::optional<net::listening_socket> listen_if_set(const std::string& option, co
   return *std::move(listener);
 }
 
-std::vector<server::request_format> request_formats_of(const interface_descriptor& interface) {
-  std::vector<server::request_format> formats;
-  for (const auto& method : interface.methods)
-    formats.push_back({interface.loaded != nullptr ? interface.loaded->cost_function_of(method) : method.cost,
-                       method.layout});
-  return formats;
-}
-
 duration time_until(time_point deadline) { return std::max<duration>(deadline - runtime::now(), 0s); }
 
 void warn_about_tls_mode(tls_mode mode, spdlog::logger& log) {
@@ -194,6 +184,7 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   policies_ = or_start_error(policy_manager::create(*this, log, credentials));
   const auto certified = credentials ? std::optional(credentials->subject) : std::nullopt;
   authorization_ = std::make_unique<node_authorization>(options.trust, certified, log);
+  hosted_ = std::make_unique<local_replicas>(*this, *authorization_);
   auto sockets = or_start_error(net::os_interface::current().listen(parse_endpoint(options.listen).value()));
   auto http = listen_for_http(options.gateway);
   runtime_ = std::make_unique<runtime::actor_runtime>(runtime::runtime_options{
@@ -300,18 +291,20 @@ void node_impl::create_gossip(net::owned_fd socket, security::keyring keys) {
                 request_shutdown(reason);
               },
           .filter_services = [this](membership::member& member) { authorization_->filter_services(member); },
-          .on_joined = [this] { server().set_joining(false); }});
+          .on_joined =
+              [this] {
+                hosted_->on_joined();
+                server().set_joining(false);
+              }});
 }
 
 void node_impl::on_members_changed(const std::vector<membership::member>& members) {
   const auto changed_services = replicas.update(members);
   policies_->on_replicas_changed(changed_services);  // before the router calls a new replica
+  replicas.notify(changed_services);
   std::vector<router::node_change> changes;
   for (const auto& member : members) changes.push_back(node_change_of(member));
   router().update_nodes(changes);
-  const std::lock_guard lock(services_mutex_);
-  for (auto& [name, record] : services_)
-    if (changed_services.contains(name)) update_methods(record);
 }
 
 void node_impl::create_server(net::owned_fd socket) {
@@ -326,7 +319,7 @@ void node_impl::create_server(net::owned_fd socket) {
           .on_health_changed =
               [this](const std::string& service, const server::service_health& latest) {
                 health.set(service, latest);
-                publish_services();
+                hosted_->refresh(service);
               }});
 }
 
@@ -337,14 +330,8 @@ void node_impl::start_actors() {
   if (!options.version_label.empty()) gossip().set_version_label(options.version_label);
   if (!options.join.empty()) server().set_joining(true);
   router().start();
-  const auto announce = [this](const policy_manager::texts_by_service& texts) {
-    {
-      const std::lock_guard lock(publish_mutex_);
-      file_policies_ = texts;
-    }
-    publish_services();
-  };
-  runtime_->loop().post([this, announce] { policies_->start(announce); });
+  runtime_->loop().post(
+      [this] { policies_->start(std::bind_front(&local_replicas::set_policy_files, hosted_.get())); });
   runtime_->start(gossip_, runtime_->loop());
   server().start();
   const auto task_queue = runtime_->make_run_queue();
@@ -372,9 +359,6 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
                  "'role' option to 'member'"};
   if (const auto status = server::hosting_option_list().check(config); !status)
     return error{code::invalid_argument, name + ": " + status.error().message};
-  auto record = make_record(name, interface, config.weight);
-  if (!record) return record.error();
-  merge_access_rules(*record);
   auto chain = interceptors_of(name, config);
   if (!chain) return chain.error();
   server::service_spec spec{
@@ -383,120 +367,18 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
        interceptors = std::move(*chain)](std::size_t instance) {
         return std::make_unique<coroutine_host>(factory(instance), channel, log, destinations, name,
                                                 interceptors);
-      },
-      record->rules};
-  spec.methods_version = record->methods_version;
+      }};
+  if (auto added = hosted_->add(interface, spec); !added) return added;
   spec.tuning = tuning_of(options).hosting;
-  spec.formats = request_formats_of(interface);
   spec.has_start_hook = hooks.on_start;
   spec.choose_instance = std::move(choose_instance);
   if (hooks.on_start || hooks.on_stop) has_hooks_ = true;
   auto started = ask_actor<result<void>>([&](auto respond) { server().host(spec, std::move(respond)); });
-  if (!started) return started;
-  {
-    const std::lock_guard lock(services_mutex_);
-    update_methods(services_.emplace(name, *std::move(record)).first->second);
-  }
-  publish_services();
-  return {};
-}
-
-result<void> node_impl::replace_interface(const std::string& service, const interface_descriptor* interface) {
-  auto record =
-      interface != nullptr ? make_record(service, *interface, 1) : service_record{.entry = {service}};
-  if (!record) return record.error();
-  wait_for_actor([&](auto on_applied) {
-    const std::lock_guard lock(services_mutex_);
-    record->entry.weight = services_.at(service).entry.weight;
-    update_methods(services_.at(service) = *record, std::move(on_applied));
-  });
-  publish_services();
-  return {};
-}
-
-result<node_impl::service_record> node_impl::make_record(const std::string& service,
-                                                         const interface_descriptor& interface,
-                                                         std::uint32_t weight) const {
-  auto rules = authorization_->authorizer_for(service, interface);
-  if (!rules) return rules.error();
-  membership::service_entry entry{service, interface.id, weight, interface.implemented()};
-  // Each node's admin services are its own, and not replicas of one service.
-  if (!is_admin_service(service)) {
-    entry.access_rules = rules->announcement();
-    if (interface.loaded != nullptr || interface.schema != nullptr)
-      entry.schema_digest = reflection::schema_digest(schema_of(interface));
-  }
-  auto entries = advertised_services();
-  std::erase_if(entries, [&](const auto& other) { return other.name == service; });
-  entries.push_back(entry);
-  if (const auto status = check_registration_size(std::move(entries)); !status) return status.error();
-  return service_record{&interface, std::move(entry), *std::move(rules)};
-}
-
-bool node_impl::merge_access_rules(service_record& record) {
-  std::map<std::string, std::string> others;  // a node's name for each distinct announcement
-  replicas.for_each(record.entry.name, [&](const replica_table::replica& other) {
-    if (other.node_name != shared->name && other.access_rules != record.entry.access_rules)
-      others.try_emplace(other.access_rules, other.node_name);
-  });
-  record.rules = record.own_rules;
-  auto version = mix(reinterpret_cast<std::uintptr_t>(record.interface));
-  std::string report;
-  for (const auto& [announcement, node_name] : others) {
-    const auto methods = record.rules.add_rules_of_replica(announcement);
-    if (methods.empty()) continue;
-    version = hash_of(announcement, version);
-    report = fmt::format(
-        "this node also enforces the rules of {} until all replicas have the same annotations and "
-        "options; that affects {}",
-        node_name, fmt::join(methods, ", "));
-  }
-  disagreements.set({record.entry.name, "access rules"}, report, *shared->log);
-  return std::exchange(record.methods_version, version) != version;
-}
-
-void node_impl::update_methods(service_record& record, std::function<void()> on_applied) {
-  if (!merge_access_rules(record) || record.interface == nullptr) return on_applied();
-  server().set_methods({.name = record.entry.name,
-                        .authorizer = record.rules,
-                        .formats = request_formats_of(*record.interface),
-                        .methods_version = record.methods_version},
-                       std::move(on_applied));
-}
-
-access_explanation node_impl::explain_access(std::string_view principal, const end_user* user,
-                                             const std::string& service,
-                                             const method_descriptor& method) const {
-  const std::lock_guard lock(services_mutex_);
-  const auto* const found = services_.at(service).rules.find(method.interface_id, method.ordinal);
-  if (found == nullptr) return {false, "this node no longer has the method"};
-  return authorization_->explain(principal, user, service, found->policy);
-}
-
-std::vector<membership::service_entry> node_impl::advertised_services() const {
-  std::vector<membership::service_entry> entries;
-  const std::lock_guard lock(services_mutex_);
-  for (const auto& [name, record] : services_) {
-    if (record.interface == nullptr) continue;
-    const auto current = health.get(name);
-    entries.emplace_back(record.entry).stuck = current.stuck;
-    entries.back().readiness = current.status.state;
-    entries.back().store_id = current.store_id;
-  }
-  return entries;
-}
-
-result<void> node_impl::check_registration_size(std::vector<membership::service_entry> services) const {
-  const membership::registration registration{1, options.zone, std::move(services), options.version_label};
-  const auto max_bytes = effective_membership_options(options).max_registration_bytes;
-  const auto bytes = membership::size_bound(registration);
-  if (bytes <= max_bytes && registration.services.size() <= membership::max_services) return {};
-  return error{code::resource_exhausted,
-               "too many services on this node: " + std::to_string(registration.services.size()) +
-                   " services with their access rules and policies need a registration of " +
-                   std::to_string(bytes) + " bytes, but the limits are " + std::to_string(max_bytes) +
-                   " bytes and " + std::to_string(membership::max_services) +
-                   " services; host fewer, or use patterns in the rules"};
+  if (started)
+    hosted_->announce(name);
+  else
+    hosted_->remove(name);
+  return started;
 }
 
 void node_impl::set_store_problem(const std::string& service, const std::string& reason) {
@@ -506,41 +388,16 @@ void node_impl::set_store_problem(const std::string& service, const std::string&
   if (status.state == previous) return;
   shared->log->log(status.state == ready_state::not_ready ? spdlog::level::warn : spdlog::level::info,
                    "service {} is {}", service, status.describe());
-  publish_services();
+  hosted_->refresh(service);
 }
 
 void node_impl::set_store_id(const std::string& service, std::uint64_t id) {
   health.set_store_id(service, id);
-  publish_services();
-}
-
-void node_impl::publish_services() {
-  const std::lock_guard lock(publish_mutex_);
-  auto entries = advertised_services();
-  for (auto& entry : entries)
-    if (const auto found = file_policies_.find(entry.name); found != file_policies_.end())
-      entry.config = found->second;
-  const auto fits = check_registration_size(entries);
-  if (!fits)
-    shared->log->error("callers do not get the policies in {}: {}", options.traffic_policy,
-                       fits.error().message);
-  gossip().publish(fits ? std::move(entries) : advertised_services());
-}
-
-const interface_descriptor* node_impl::interface_of(std::string_view service) const {
-  const std::lock_guard lock(services_mutex_);
-  const auto found = services_.find(service);
-  return found == services_.end() ? nullptr : found->second.interface;
+  hosted_->refresh(service);
 }
 
 void node_impl::mark_ready() {
-  std::map<std::string, const interface_descriptor*> hosted;
-  {
-    const std::lock_guard lock(services_mutex_);
-    for (const auto& [name, service] : services_)
-      if (service.interface != nullptr) hosted.emplace(name, service.interface);
-  }
-  authorization_->warn_about_misspelled_rules(hosted);
+  authorization_->warn_about_misspelled_rules(hosted_->interfaces());
   gossip().set_mode(membership::mode::ready);
 }
 

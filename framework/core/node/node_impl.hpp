@@ -21,6 +21,7 @@
 #include "node/admin/managed_node.hpp"
 #include "node/admin/policy_manager.hpp"
 #include "node/certificate_watch.hpp"
+#include "node/local_replicas.hpp"
 #include "node/node_authorization.hpp"
 #include "node/task_runner.hpp"
 #include "node/tls_contexts.hpp"
@@ -39,8 +40,7 @@ class node_impl final : public managed_node {
   result<void> host(const interface_descriptor& interface, const service_config& base_config,
                     std::function<std::unique_ptr<service>(std::size_t instance)> factory,
                     detail::overridden_hooks hooks = {}, server::instance_chooser choose_instance = {});
-  /// See `node_access::replace_interface`.
-  result<void> replace_interface(const std::string& service, const interface_descriptor* interface);
+  local_replicas& hosted() const { return *hosted_; }
   /// Takes ownership of `extension`, and includes it in the shutdown.
   /// REQUIRES: the node is being constructed, or the caller holds `hosting_mutex` and the node has not
   /// stopped.
@@ -77,11 +77,15 @@ class node_impl final : public managed_node {
   membership::gossip_actor& gossip() override { return *gossip_; }
   policy_manager& policies() const override { return *policies_; }
 
-  const interface_descriptor* interface_of(std::string_view service) const override;
+  const interface_descriptor* interface_of(std::string_view service) const override {
+    return hosted_->interface_of(service);
+  }
   std::vector<node_extension*> extensions() const override;
   access_explanation explain_access(std::string_view principal, const end_user* user,
                                     const std::string& service,
-                                    const method_descriptor& method) const override;
+                                    const method_descriptor& method) const override {
+    return hosted_->explain_access(principal, user, service, method);
+  }
   void run_task(std::string name, std::function<task<>(context&)> work, time_point deadline) override {
     task_runner_->run(std::move(name), std::move(work), deadline);
   }
@@ -98,21 +102,6 @@ class node_impl final : public managed_node {
   std::mutex hosting_mutex;  // while a thread holds it, the shutdown does not begin
 
  private:
-  struct service_record {
-    const interface_descriptor* interface = nullptr;  // null if the service is not advertised
-    membership::service_entry entry;                  // without the health and the configuration
-    security::authorizer own_rules;
-    security::authorizer rules{};       // including those of the other replicas
-    std::uint64_t methods_version = 0;  // see `service_spec`
-  };
-
-  result<service_record> make_record(const std::string& service, const interface_descriptor& interface,
-                                     std::uint32_t weight) const;
-  /// Adds the rules of the other replicas to `record`. Returns true if its methods must be replaced.
-  bool merge_access_rules(service_record& record);
-  /// Makes the server use the current interface and rules of `record`. REQUIRES: `services_mutex_` is held.
-  void update_methods(
-      service_record& record, std::function<void()> on_applied = [] {});
   /// Drains the extensions and the requests, and leaves the cluster. Returns the number of requests that
   /// were still in flight when the drain timed out.
   std::size_t drain_and_leave();
@@ -141,10 +130,6 @@ class node_impl final : public managed_node {
   /// Starts the monitoring and the gateway if the options need them. Stops the node and throws `start_error`
   /// on failure.
   void start_http(http_sockets sockets);
-  std::vector<membership::service_entry> advertised_services() const;
-  /// Fails with `resource_exhausted` if `services` are too large for the registration that this node gossips.
-  result<void> check_registration_size(std::vector<membership::service_entry> services) const;
-  void publish_services();
 
   std::unique_ptr<policy_manager> policies_;
   std::unique_ptr<tls_contexts> tls_;
@@ -154,6 +139,7 @@ class node_impl final : public managed_node {
   std::vector<std::unique_ptr<node_extension>> extensions_;  // does not change once `stopped_` is set
   std::shared_ptr<spdlog::logger> handler_log_;  // writes to the node's log and to the per-call log buffer
   std::unique_ptr<node_authorization> authorization_;
+  std::unique_ptr<local_replicas> hosted_;
   std::unique_ptr<server::server_group> server_;
   std::unique_ptr<router::router_group> router_;
   std::shared_ptr<membership::gossip_actor> gossip_;
@@ -163,10 +149,6 @@ class node_impl final : public managed_node {
   std::once_flag stop_once_;
   std::atomic<bool> stopped_{false};    // set when shutdown begins
   std::atomic<bool> has_hooks_{false};  // a hosted service overrides `on_start` or `on_stop`
-  std::mutex publish_mutex_;            // keeps an older list of services from overtaking a newer one
-  policy_manager::texts_by_service file_policies_;  // guarded by `publish_mutex_`
-  mutable std::mutex services_mutex_;
-  std::map<std::string, service_record, std::less<>> services_;
 };
 
 }  // namespace troupe

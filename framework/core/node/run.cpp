@@ -187,10 +187,13 @@ void wait_for_stop_request(node_impl& running_node, systemd_notifier& notifier) 
   }
 }
 
-/// Blocks until the `on_start` hooks of all services have returned. Returns false if the node is asked to
-/// stop first, and leaves that request pending.
-bool wait_for_start_hooks(const node_impl& running_node) {
-  while (!running_node.health.check_started()) {
+/// Blocks until all services have started, and none is refused. Returns false if the node is asked to stop
+/// first, and leaves that request pending.
+bool wait_for_services(const node_impl& running_node) {
+  // A node learns of other versions by joining, but the first node of a cluster may not be able to join yet.
+  const auto join_deadline = runtime::now() + 5s;
+  while ((!running_node.hosted().has_joined() && runtime::now() < join_deadline) ||
+         !running_node.health.check_started()) {
     int stop_requests = 0;
     ::sem_getvalue(&stop_requested, &stop_requests);
     if (stop_requests > 0 || running_node.stopped()) return false;
@@ -263,7 +266,7 @@ int serve_until_stopped(const char* program, command_line parsed, const std::vec
   handle_stop_signals();  // again, in case setup has replaced the handlers
   next_signal_drains = true;
   running_node.mark_ready();
-  if (wait_for_start_hooks(impl))
+  if (wait_for_services(impl))
     if (const auto notified = systemd_notifier::notify_ready(); !notified)
       impl.shared->log->warn("{}; the service must be allowed to use that socket", notified.error().message);
   wait_for_stop_request(impl, notifier);

@@ -58,6 +58,7 @@ const hosted_method* hosted_service::find_imported_method(std::string_view signa
 }
 
 void hosted_service::set_methods(const service_spec& source) {
+  admission.is_withheld = source.is_withheld;
   const auto [entry, is_new] =
       method_versions_.try_emplace(source.methods_version, source.authorizer.methods().size());
   auto& methods = entry->second;

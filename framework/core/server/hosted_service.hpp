@@ -58,6 +58,7 @@ struct service_spec {
   service_tuning tuning{};
   std::vector<request_format> formats{};  // In the order of the authorizer's methods. May be empty.
   std::uint64_t methods_version = 0;      // Equal for equal values of `authorizer` and `formats`.
+  bool is_withheld = false;               // If true, requests are rejected, as if the service were starting.
 };
 
 /// The warning that the log and the dashboard show if a service's handlers keep timing out, and overload
@@ -123,7 +124,7 @@ struct hosted_service {
   const hosted_method* find_method(method_id id) const;
   /// Returns the method with this `wire::signature_of`, or null.
   const hosted_method* find_imported_method(std::string_view signature) const;
-  /// Replaces the methods that `spec` has declared. Requests that have arrived keep their `hosted_method`.
+  /// Replaces the methods and `is_withheld` of `spec`. Requests that have arrived keep their `hosted_method`.
   void set_methods(const service_spec& source);
 
   const service_spec spec;

@@ -1,6 +1,7 @@
 // The health of a node's services, as gossip, `/ready` and the admin service report it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -35,8 +36,8 @@ struct service_health {
   friend bool operator==(const service_health&, const service_health&) = default;
 };
 
-/// The latest health that the supervisor has reported for each service, combined with the health of its
-/// actor store. Thread-safe.
+/// The latest health that the supervisor has reported for each service, combined with the check of its
+/// schema and the health of its actor store. Thread-safe.
 class service_health_table {
  public:
   void set(const std::string& service, service_health health) {
@@ -56,6 +57,11 @@ class service_health_table {
       status.state = ready_state::not_ready;
     status.reason = std::move(reason);
   }
+  /// Sets the outcome of the comparison with other versions' schemas, and returns the previous state.
+  ready_state set_schema_status(const std::string& service, readiness_status status) {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(services_[service].schema_status, std::move(status)).state;
+  }
   void set_store_id(const std::string& service, std::uint64_t id) {
     const std::lock_guard lock(mutex_);
     services_[service].store_id = id;
@@ -66,11 +72,18 @@ class service_health_table {
     const auto found = services_.find(service);
     return found != services_.end() ? found->second.combined() : service_health();
   }
-  /// Fails with `unavailable` and names the service if one is still starting.
+  bool is_starting() const {
+    const std::lock_guard lock(mutex_);
+    return std::ranges::any_of(services_, [](const auto& entry) {
+      return entry.second.combined().status.state == ready_state::starting;
+    });
+  }
+  /// Fails with `unavailable` and names the service if one is still starting, or is refused.
   result<void> check_started() const {
     const std::lock_guard lock(mutex_);
     for (const auto& [name, state] : services_)
-      if (const auto health = state.combined(); health.status.state == ready_state::starting)
+      if (const auto health = state.combined();
+          health.status.state == ready_state::starting || health.status.state == ready_state::refused)
         return error{code::unavailable, "service " + name + " is " + health.status.describe()};
     return {};
   }
@@ -78,12 +91,14 @@ class service_health_table {
  private:
   struct entry {
     service_health combined() const {
+      if (schema_status.state != ready_state::ready) return {schema_status, reported.stuck, store_id};
       if (!store_status || reported.status.state != ready_state::ready)
         return {reported.status, reported.stuck, store_id};
       return {*store_status, reported.stuck, store_id, store_status->state == ready_state::not_ready};
     }
 
     service_health reported;
+    readiness_status schema_status;
     std::optional<readiness_status> store_status;
     std::uint64_t store_id = 0;
   };

@@ -69,11 +69,13 @@ struct rollout {
     options.gateway.expose.clear();
     return options;
   }
-  /// Waits until every node knows exactly the running replicas.
+  /// Waits until every node knows exactly the running replicas, and sees them serve.
   void settle() const {
     const auto is_current = [&](const node& member) {
       std::size_t known = 0;
-      node_access(member).managed().replicas.for_each("test.Till", [&](const auto&) { ++known; });
+      for (const auto& version : node_access(member).managed().replicas.versions_of("test.Till"))
+        for (const auto& listed : version.replicas)
+          known += listed.readiness == ready_state::ready && listed.serving_since != 0 ? 1 : 100;
       for (int hop = 0; hop < 3; ++hop) node_access(member).await_loops();
       return known == replicas.size();
     };

@@ -17,10 +17,11 @@ namespace troupe::virtual_actors {
 
 namespace {
 
-sharding::membership_snapshot make_snapshot(const std::string& service,
+/// A replica that may not serve yet sees no members, so it takes no shards.
+sharding::membership_snapshot make_snapshot(const node_impl& node, const std::string& service,
                                             const membership::gossip_actor::report& report) {
   sharding::membership_snapshot snapshot{.isolated = report.isolated};
-  if (!report.joined) return snapshot;
+  if (!report.joined || !node.hosted().may_serve(service)) return snapshot;
   for (const auto& source : report.members) {
     auto& member = snapshot.members[source.id.node] = {source.id.epoch, source.name, source.state};
     for (const auto& entry : source.registration.services) {
@@ -37,36 +38,37 @@ sharding::membership_snapshot make_snapshot(const std::string& service,
 /// Returns a context that is connected to `node`. The caller fills in `actors`, `options`, `store`,
 /// `group` and `send_wakeups`.
 runtime_context make_runtime_context(node_impl& node, const std::string& service) {
-  return {.service = service,
-          .self = node.shared->self.node(),
-          .cluster = node.shared->cluster,
-          .node_name = node.shared->name,
-          .node_principal =
-              node.shared->certificate_principal ? short_name(*node.shared->certificate_principal) : "",
-          .now = runtime::now,
-          .wall_micros = runtime::wall_micros,
-          .run_after =
-              [](duration delay, std::function<void()> callback) {
-                const auto& queue = runtime::run_queue::current();
-                delay > 0s ? void(queue->timers().add(delay, std::move(callback)))
-                           : queue->post(std::move(callback));
-              },
-          .fetch_membership =
-              [&node, service](std::function<void(sharding::membership_snapshot)> on_snapshot) {
-                node.gossip().inspect([service, on_snapshot = std::move(on_snapshot)](const auto& report) {
-                  on_snapshot(make_snapshot(service, report));
-                });
-              },
-          .probe_connection =
-              [&node](identity target, std::function<void(bool)> on_result) {
-                node.gossip().check_address(target, std::move(on_result));
-              },
-          .log_error = runtime::rate_limited_logger(node.shared->log, service),
-          .log_incident = [log = node.shared->log,
-                           service](const std::string& message) { log->error("{}: {}", service, message); },
-          .set_unready_reason =
-              [&node, service](const std::string& reason) { node.set_store_problem(service, reason); },
-          .announce_store = std::bind_front(&node_impl::set_store_id, &node, service)};
+  return {
+      .service = service,
+      .self = node.shared->self.node(),
+      .cluster = node.shared->cluster,
+      .node_name = node.shared->name,
+      .node_principal =
+          node.shared->certificate_principal ? short_name(*node.shared->certificate_principal) : "",
+      .now = runtime::now,
+      .wall_micros = runtime::wall_micros,
+      .run_after =
+          [](duration delay, std::function<void()> callback) {
+            const auto& queue = runtime::run_queue::current();
+            delay > 0s ? void(queue->timers().add(delay, std::move(callback)))
+                       : queue->post(std::move(callback));
+          },
+      .fetch_membership =
+          [&node, service](std::function<void(sharding::membership_snapshot)> on_snapshot) {
+            node.gossip().inspect([&node, service, on_snapshot = std::move(on_snapshot)](const auto& report) {
+              on_snapshot(make_snapshot(node, service, report));
+            });
+          },
+      .probe_connection =
+          [&node](identity target, std::function<void(bool)> on_result) {
+            node.gossip().check_address(target, std::move(on_result));
+          },
+      .log_error = runtime::rate_limited_logger(node.shared->log, service),
+      .log_incident = [log = node.shared->log,
+                       service](const std::string& message) { log->error("{}: {}", service, message); },
+      .set_unready_reason = [&node,
+                             service](const std::string& reason) { node.set_store_problem(service, reason); },
+      .announce_store = std::bind_front(&node_impl::set_store_id, &node, service)};
 }
 
 }  // namespace

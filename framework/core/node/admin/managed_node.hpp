@@ -65,7 +65,7 @@ class certificate_table {
 /// logged once, and `Admin.status` reports it to the dashboard for as long as it lasts. Thread-safe.
 class disagreement_table {
  public:
-  /// A service, and what differs: "access rules", "schemas" or "traffic policies".
+  /// A service, and what differs: "access rules", "schemas", "versions" or "traffic policies".
   using subject = std::pair<std::string, std::string>;
 
   /// `description` states the consequence and the remedy. An empty one ends the disagreement.

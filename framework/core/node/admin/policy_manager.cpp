@@ -43,6 +43,13 @@ std::shared_ptr<const rpc::traffic_policy> load_revision(const policy_revision& 
   return std::make_shared<const rpc::traffic_policy>(std::move(table->policy));
 }
 
+/// An invalid policy has no shares.
+rpc::traffic_shares shares_in(const std::string& service, const std::string& text) {
+  if (text.empty()) return {};
+  const auto table = parse_service_policy(service, text, "", unknown_keys::ignored);
+  return table ? table->policy.shares : rpc::traffic_shares();
+}
+
 }  // namespace
 
 policy_manager::policy_manager(managed_node& node, std::shared_ptr<spdlog::logger> log)
@@ -196,19 +203,28 @@ void policy_manager::poll_file() {
   announce_(file_texts_);
 }
 
+policy_manager::replica_file policy_manager::find_replica_file(const std::string& service) const {
+  // The files themselves say which versions are canaries, and a canary's file does not apply to the others.
+  rpc::traffic_shares canaries;
+  replica_file found;
+  const auto all_versions = node_.replicas.versions_of(service, canaries);
+  for (const auto& version : all_versions) {
+    found.includes_this_node |= version.has_replica(node_.shared->name);
+    if (all_versions.size() > 1 && version.is_serving())
+      for (const auto& canary : shares_in(service, version.id.policy_file).canaries)
+        canaries.canaries[canary.first] = 1;
+  }
+  const auto deciding = versions::best_versions(node_.replicas.versions_of(service, canaries));
+  if (!deciding.empty()) found.text = deciding.front().id.policy_file;
+  return found;
+}
+
 void policy_manager::on_replicas_changed(const std::set<std::string>& services) {
   bool has_changed = false;
   for (const auto& service : services) {
-    replica_vote vote;
-    std::map<std::string, int, std::greater<>> counts;  // In a tie, any entry wins over none.
-    node_.replicas.for_each(service, [&](const replica_table::replica& replica) {
-      ++counts[replica.config];
-      vote.includes_this_node |= replica.node_name == node_.shared->name;
-    });
-    if (!counts.empty())
-      vote.text = std::ranges::max_element(counts, {}, &decltype(counts)::value_type::second)->first;
-    has_changed |=
-        vote.text.empty() ? votes_.erase(service) > 0 : std::exchange(votes_[service], vote) != vote;
+    const auto file = find_replica_file(service);
+    has_changed |= file.text.empty() ? replica_files_.erase(service) > 0
+                                     : std::exchange(replica_files_[service], file) != file;
     if (file_texts_.contains(service)) report_soon();
   }
   if (has_changed) publish();
@@ -224,8 +240,8 @@ std::vector<policy_revision> policy_manager::policies_in_effect() const {
       revision = {service, revision.version, revision.wall_micros, policy_file_author, text};
   };
   for (const auto& [service, text] : file_texts_) fall_back_on(service, text);
-  for (const auto& [service, vote] : votes_)
-    if (!vote.includes_this_node) fall_back_on(service, vote.text);
+  for (const auto& [service, file] : replica_files_)
+    if (!file.includes_this_node) fall_back_on(service, file.text);
   std::vector<policy_revision> revisions;
   for (auto& entry : by_service) revisions.push_back(std::move(entry.second));
   return revisions;
@@ -236,6 +252,12 @@ void policy_manager::publish() {
   // A client's log is not part of the cluster's audit trail.
   const auto log = node_.options.role == node_role::member ? make_audit_log(*log_) : log_;
   const auto policies = loader_.update(policies_in_effect(), *log);
+  // This node's own file must not change which versions it believes to be serving.
+  replica_table::shares_by_service shares;
+  for (const auto& [service, file] : replica_files_) shares[service] = shares_in(service, file.text);
+  for (const auto& revision : store_->current())
+    if (!revision.text.empty()) shares[revision.service] = shares_in(revision.service, revision.text);
+  node_.replicas.set_shares(std::move(shares));
   node_.router().set_traffic_policies(policies);
   node_.server().set_traffic_policies(policies);
   report_soon();
@@ -267,13 +289,12 @@ std::string policy_manager::find_disagreement(const std::string& service) const 
     return own == file_texts_.end() ? ""
                                     : source + " overrides " + node_.options.traffic_policy +
                                           "; to use the file again, pass it to 'troupe policy apply'";
-  bool has_replicas = false;
-  node_.replicas.for_each(service, [&](const auto&) { has_replicas = true; });
+  const bool has_replicas = !node_.replicas.versions_of(service).empty();
   if (own != file_texts_.end() && !has_replicas && interface == nullptr)
     return source + " names this service, but this node sees no replica of it; start one, or check the name";
-  const auto vote = votes_.contains(service) ? votes_.at(service) : replica_vote();
+  const auto used = replica_files_.contains(service) ? replica_files_.at(service) : replica_file();
   const bool differs =
-      own == file_texts_.end() ? vote.includes_this_node : has_replicas && own->second != vote.text;
+      own == file_texts_.end() ? used.includes_this_node : has_replicas && own->second != used.text;
   return differs
              ? "this node's policy file differs from that of the service's replicas, so it applies only to "
                "this node; give all of them the same entry, or run 'troupe policy apply'"
@@ -286,7 +307,7 @@ void policy_manager::report_disagreements() {
   if (!saved_path_.empty() && (writer_.is_busy() || !is_saved_)) save(), report_soon();
   std::set<std::string> services;
   for (const auto& revision : policies_in_effect()) services.insert(revision.service);
-  for (const auto& entry : votes_) services.insert(entry.first);
+  for (const auto& entry : replica_files_) services.insert(entry.first);
   for (const auto& entry : node_.disagreements.list()) services.insert(entry.first.first);
   for (const auto& service : services)
     node_.disagreements.set({service, policy_topic}, find_disagreement(service), *log_);

@@ -2,7 +2,7 @@
 //
 // 1. The policy that an operator has applied. Membership replicates it, and the node saves it to disk.
 // 2. The entry in the node's own policy file, which the node reloads when it changes.
-// 3. If the node is only a caller, the entry that most replicas of the service announce from their files.
+// 3. If the node is only a caller, the entry in the file of the service's oldest serving version.
 //
 // A file thus never affects other nodes' calls to a service that its node does not host. If the cluster
 // requires certificates, each node checks that an operator has signed a revision, however it has arrived.
@@ -83,10 +83,11 @@ class policy_manager {
   std::uint64_t rejected_count() const { return rejected_count_; }
 
  private:
-  struct replica_vote {
-    std::string text;  // of the majority
-    bool includes_this_node = false;
-    friend bool operator==(const replica_vote&, const replica_vote&) = default;
+  /// The entry of a policy file that the callers of a service use.
+  struct replica_file {
+    std::string text;
+    bool includes_this_node = false;  // this node is a replica of the service
+    friend bool operator==(const replica_file&, const replica_file&) = default;
   };
 
   policy_manager(managed_node& node, std::shared_ptr<spdlog::logger> log);
@@ -94,6 +95,7 @@ class policy_manager {
   result<void> restore();
   void save();
   void poll_file();
+  replica_file find_replica_file(const std::string& service) const;
   std::vector<policy_revision> policies_in_effect() const;
   void publish();
   std::string find_disagreement(const std::string& service) const;
@@ -108,7 +110,7 @@ class policy_manager {
   traffic_policy_loader loader_;
   texts_by_service file_texts_;
   std::string loaded_file_version_, polled_file_version_, file_error_;
-  std::map<std::string, replica_vote> votes_;  // without the services whose replicas have no entry
+  std::map<std::string, replica_file> replica_files_;  // without the services that have no entry
   std::function<void(const texts_by_service&)> announce_;
   std::unique_ptr<net::timer> timer_;
   time_point report_at_ = never;

@@ -1,5 +1,7 @@
 #include "node/admin/replica_table.hpp"
 
+#include <utility>
+
 #include "base/admin_services.hpp"
 #include "membership/swim/precedence.hpp"
 
@@ -11,9 +13,10 @@ std::set<std::string> replica_table::update(const std::vector<membership::member
   for (const auto& member : members) {
     for (auto& [service, replicas] : services_)
       if (replicas.erase(member.id.node) > 0) changed.insert(service);
+    if (!membership::is_live(member.state)) continue;
     for (const auto& entry : member.registration.services) {
-      if (!membership::is_live(member.state) || is_admin_service(entry.name)) continue;
-      services_[entry.name][member.id.node] = {member.name, entry.access_rules, entry.config};
+      if (is_admin_service(entry.name)) continue;
+      services_[entry.name][member.id.node] = versions::replica_of(member, entry);
       changed.insert(entry.name);
     }
   }
@@ -21,11 +24,45 @@ std::set<std::string> replica_table::update(const std::vector<membership::member
   return changed;
 }
 
-void replica_table::for_each(const std::string& service,
-                             const std::function<void(const replica&)>& visit) const {
+void replica_table::set_shares(shares_by_service shares) {
+  std::set<std::string> changed;
+  {
+    const std::lock_guard lock(mutex_);
+    for (const auto& [service, latest] : shares)
+      if (const auto previous = shares_.extract(service); !previous || previous.mapped() != latest)
+        changed.insert(service);
+    for (const auto& removed : shares_) changed.insert(removed.first);
+    shares_ = std::move(shares);
+  }
+  notify(changed);
+}
+
+void replica_table::notify(const std::set<std::string>& services) {
+  std::vector<std::shared_ptr<const listener>> due;
+  {
+    const std::lock_guard lock(mutex_);
+    for (const auto& service : services)
+      for (auto [entry, end] = listeners_.equal_range(service); entry != end; ++entry)
+        if (auto on_changed = entry->second.lock()) due.push_back(std::move(on_changed));
+  }
+  for (const auto& on_changed : due) (*on_changed)();
+}
+
+void replica_table::watch(const std::string& service, std::weak_ptr<const listener> on_changed) {
   const std::lock_guard lock(mutex_);
-  if (const auto found = services_.find(service); found != services_.end())
-    for (const auto& entry : found->second) visit(entry.second);
+  std::erase_if(listeners_, [](const auto& entry) { return entry.second.expired(); });
+  listeners_.emplace(service, std::move(on_changed));
+}
+
+std::vector<versions::service_version> replica_table::versions_of(
+    const std::string& service, const std::optional<rpc::traffic_shares>& shares) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = services_.find(service);
+  if (found == services_.end()) return {};
+  std::vector<versions::replica> replicas;
+  for (const auto& entry : found->second) replicas.push_back(entry.second);
+  const auto own_shares = shares_.contains(service) ? shares_.at(service) : rpc::traffic_shares();
+  return versions::order_versions(std::move(replicas), shares.value_or(own_shares));
 }
 
 }  // namespace troupe

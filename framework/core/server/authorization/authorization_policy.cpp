@@ -193,9 +193,9 @@ bool method_policy::add_rule_of_replica(const std::string& rule) {
   constexpr std::size_t max_rules = 64;  // bounds the time and memory that other nodes can cause
   if (lists_.size() > max_rules || canonical_rules().contains(rule)) return false;
   principal_list list{strings::split(rule, " "),
-                      "the rule '" + summarize_message(trim(rule)) + "' of another replica"};
+                      "the rule '" + summarize_message(trim(rule)) + "' of an older version"};
   std::erase_if(list.patterns, [](const auto& pattern) { return !is_principal_pattern(pattern); });
-  if (lists_.size() == max_rules) list = {{}, "the rules of other replicas, of which there are too many"};
+  if (lists_.size() == max_rules) list = {{}, "the rules of older versions, of which there are too many"};
   lists_users_ |= list.lists_users();
   lists_.push_back(std::move(list));
   return true;

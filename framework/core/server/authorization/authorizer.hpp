@@ -1,9 +1,9 @@
 // The per-request authorization check. The node that executes a call runs the check for every request,
 // whether the request came over a connection, from the same process or through a gateway.
 //
-// Replicas announce their rules, and each also enforces those of the others. A call is thus allowed only if
-// every replica would allow it. An authorizer caches nothing, so the result for a request cannot depend on
-// earlier requests or on the state of the service.
+// Replicas announce their rules, and each also enforces those of the older versions that are still serving. A
+// new version thus cannot widen access. An authorizer caches nothing, so the result for a request cannot
+// depend on earlier requests or on the state of the service.
 #pragma once
 
 #include <cstdint>

@@ -14,6 +14,10 @@
 #include <capnp/schema.capnp.h>
 #include <capnp/schema.h>
 
+#include <troupe/result.hpp>
+
+#include "base/escape.hpp"
+
 namespace troupe::reflection {
 
 /// The limit on the total size of a service's schema nodes. Each instantiation of a generic type counts
@@ -34,6 +38,12 @@ struct invalid_schema {
   /// Names the invalid type and describes the problem. It is safe to print.
   std::string reason;
 };
+
+/// Returns the `data_loss` error for the schema of `service`.
+inline error unreadable_schema(const std::string& service, const std::string& reason) {
+  return {code::data_loss,
+          escape_control_characters("invalid schema for service " + service + ": " + reason)};
+}
 
 /// Checks schema nodes (Cap'n Proto's descriptions of single types) before they are passed to
 /// `capnp::SchemaLoader`. Not thread-safe.

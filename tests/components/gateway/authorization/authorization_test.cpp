@@ -117,7 +117,7 @@ TEST_CASE("a denied call is reported as not executed, and a more lenient replica
   const auto stub = caller->client<guard::Vault>();
   REQUIRE(lab::eventually([&] {
     const auto reply = stub.byRole().to_node(lenient.self().node).result().wait();
-    return !reply && reply.error().message.find("of another replica") != std::string::npos;
+    return !reply && reply.error().message.find("of an older version") != std::string::npos;
   }));
   CHECK(lab::eventually([&] {
     const auto reply = stub.byRole().result().wait();

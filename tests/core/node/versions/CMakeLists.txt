@@ -1,0 +1,1 @@
+troupe_add_test(versions SOURCES versions_test.cpp LINKS troupe_node_versions)
