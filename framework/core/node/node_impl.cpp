@@ -78,8 +78,8 @@ router::node_change node_change_of(const membership::member& member) {
   view.suspected = member.state == membership::state::suspect;
   view.version = member.registration.version_label;
   for (const auto& service : member.registration.services)
-    view.services.push_back(
-        {service.name, service.weight, service.methods, service.readiness == ready_state::ready});
+    view.services.push_back({service.name, service.weight, service.methods,
+                             service.readiness == ready_state::ready, service.schema_digest});
   return {std::move(view), member.address};
 }
 

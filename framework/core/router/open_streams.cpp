@@ -279,8 +279,7 @@ void open_streams::run_planned_moves(time_point now) {
   for (const auto& [attempt, target, due] : rebalancer_.take_due(now)) {
     const auto found = streams_.find(attempt.value);
     if (found == streams_.end() || !found->second.can_resume()) continue;
-    if (target && !hooks_.can_move_stream(found->second.node, *target, found->second.call->spec.service_name))
-      continue;
+    if (target && !hooks_.can_move_stream(found->second.node, *target, found->second.call->spec)) continue;
     auto entry = std::move(streams_.extract(found).mapped());
     hooks_.cancel_attempt(attempt, entry.node);
     resume(attempt, std::move(entry),

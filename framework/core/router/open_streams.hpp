@@ -49,7 +49,7 @@ class open_streams {
     std::function<void(attempt_id attempt, std::vector<std::byte> frames, node_id node)> send_frames;
     std::function<void(attempt_id attempt, node_id node)> cancel_attempt;
     std::function<bool(node_id excluded, std::string_view service)> has_other_replica;
-    std::function<bool(node_id source, identity target, std::string_view service)> can_move_stream;
+    std::function<bool(node_id source, identity target, const call_spec& stream)> can_move_stream;
     std::function<std::string(attempt_id attempt, node_id node)> describe_attempt;  // for display
     /// Reports how a stream's attempt has ended. Not called if `cancel_attempt` has no error as its cause.
     std::function<void(attempt_id attempt, const attempt_response& ending)> on_end = [](auto&&...) {};

@@ -79,7 +79,7 @@ struct stream_fixture {
        .send_frames = [](attempt_id, const std::vector<std::byte>&, node_id) {},
        .cancel_attempt = [this](attempt_id id, node_id node) { cancelled.emplace_back(id, node); },
        .has_other_replica = [](node_id, std::string_view) { return true; },
-       .can_move_stream = [this](node_id, identity node, std::string_view) { return node == added_node; },
+       .can_move_stream = [this](node_id, identity node, const auto&) { return node == added_node; },
        .describe_attempt = [](attempt_id, node_id) { return std::string("call 1 from feed-1"); }}};
   identity added_node;
 };
@@ -373,7 +373,7 @@ class stream_simulation {
        .send_frames = [](attempt_id, const std::vector<std::byte>&, node_id) {},
        .cancel_attempt = [](attempt_id, node_id) {},
        .has_other_replica = [](node_id, std::string_view) { return true; },
-       .can_move_stream = [](node_id, identity, std::string_view) { return true; },
+       .can_move_stream = [](node_id, identity, const auto&) { return true; },
        .describe_attempt = [](attempt_id, node_id) { return std::string("call 1 from feed-1"); }}};
 };
 

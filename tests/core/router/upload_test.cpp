@@ -155,7 +155,7 @@ class upload_simulation {
                              node_id) { receive_frames(sent_attempt, frames); },
        .cancel_attempt = [](attempt_id, node_id) {},
        .has_other_replica = [](node_id, std::string_view) { return true; },
-       .can_move_stream = [](node_id, identity, std::string_view) { return true; },
+       .can_move_stream = [](node_id, identity, const auto&) { return true; },
        .describe_attempt = [](attempt_id, node_id) { return std::string("call 1 from feed-1"); }}};
 };
 

@@ -72,16 +72,21 @@ std::optional<balancing::picked_replica> pick_replica(const call_state& call,
   args.key = call.spec.affinity;
   args.pinned_node = call.spec.pinned_node;
   args.tried = {tried.data(), count};
-  if (!call.spec.pinned_node) args.subset = service.availability.replicas_with(call.method_key());
+  if (!call.spec.pinned_node) args.subset = service.availability.replicas_with(call.method());
   args.reuse_tried = reuse;
   args.is_long_poll = call.spec.traits.is_long_poll;
   args.work = rpc::work_of(call.spec.cost);
-  if (call.is_pinned()) return service.replicas.pick(*service.policy, args, random, now);
-  if (!service.split.is_active()) return pick_by_weight(call, args, service, random, now);
-  args.version_group = version_group_of(call, service.split);
-  args.version_fits = service.split.fits_for(args.version_group);
-  const auto picked = pick_by_weight(call, args, service, random, now);
-  return picked && service.split.should_wait(picked->replica, args.subset) ? std::nullopt : picked;
+  const bool is_split = !call.is_pinned() && service.split.is_active();
+  if (is_split) {
+    args.version_group = version_group_of(call, service.split);
+    args.version_fits = service.split.fits_for(args.version_group);
+  }
+  auto picked = call.is_pinned() ? service.replicas.pick(*service.policy, args, random, now)
+                                 : pick_by_weight(call, args, service, random, now);
+  if (picked && (!service.availability.can_read(picked->replica, call.method()) ||
+                 (is_split && service.split.should_wait(picked->replica, args.subset))))
+    picked.reset();
+  return picked;
 }
 
 std::size_t begin_attempt(call_state& call, const balancing::picked_replica& picked, service_state& service,

@@ -20,6 +20,7 @@
 #include "base/rpc/call_cost.hpp"
 #include "base/rpc/load_report.hpp"
 #include "base/rpc/traffic_policy.hpp"
+#include "router/calls/schema_filter.hpp"
 
 namespace troupe::router {
 
@@ -60,6 +61,7 @@ struct call_spec {
   std::optional<std::uint64_t> affinity;  // hash of the affinity key
   node_id pinned_node;                    // the only node that may execute the call; 0 allows any replica
   std::string_view service_name{}, method_name{};
+  const detail::schema_filter* readers = nullptr;  // if set, it must outlive the call
   std::string_view policy{};         // the interface's load-balancing policy, if it declares one
   time_point chain_started = never;  // when the outermost upstream call started, if there is one
   bool is_reentrant = false;  // the target service is waiting for this call, and should admit it anyway

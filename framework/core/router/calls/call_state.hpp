@@ -16,6 +16,7 @@
 #include "balancing/replica_set.hpp"
 #include "balancing/score.hpp"
 #include "router/calls/call.hpp"
+#include "router/calls/method_availability.hpp"
 #include "router/calls/recent_calls.hpp"
 #include "router/retry/retry_policy.hpp"
 
@@ -78,6 +79,7 @@ struct call_state {
   std::uint32_t group() const { return balancing::replica_set::group_of(method_index); }
   /// Returns the hash that identifies this call's method in the method lists that replicas advertise.
   std::uint64_t method_key() const { return method_set::key_of(spec.method); }
+  called_method method() const { return {method_key(), spec.readers, spec.method_name}; }
   /// Returns true if only one replica may execute the call, because the call names a node or targets a
   /// virtual actor. A rejection of such a call does not indicate that the whole service is overloaded.
   bool is_pinned() const { return target >= retry::target_kind::node; }

@@ -53,7 +53,7 @@ std::string describe_replicas(const failure_view& view) {
   std::string text = pluralize(total, "replica") + (total == 1 ? " is" : " are") + " known, " +
                      std::to_string(connected) + " connected";
   if (suspected > 0) text += ", " + std::to_string(suspected) + " unresponsive or suspected";
-  if (const auto with_method = view.service().availability.replicas_with(view.call.method_key());
+  if (const auto with_method = view.service().availability.replicas_with(view.call.method());
       !with_method.empty() && !view.call.spec.pinned_node)
     text += ", " + std::to_string(with_method.size()) + " with this method";
   if (!connect_error.empty()) text += " (" + connect_error + ")";
@@ -90,7 +90,24 @@ error no_replicas_error(const failure_view& view) {
                                             ". Check the service name, and that a node serves it.")};
 }
 
+std::optional<error> no_reader_error(const failure_view& view) {
+  const auto& spec = view.call.spec;
+  const node_state* other_version = nullptr;
+  for (const auto& [id, node] : view.nodes) {
+    const auto* const replica = node.find(spec.service);
+    if (replica == nullptr || (spec.pinned_node && id != spec.pinned_node)) continue;
+    if (view.service().availability.can_read(replica->index, view.call.method())) return std::nullopt;
+    other_version = &node;
+  }
+  if (other_version == nullptr) return std::nullopt;
+  return error{code::unavailable, "The call to " + view.service().name + " was not sent to " +
+                                      other_version->name +
+                                      ", whose schema is unknown or conflicts with the one that the call was "
+                                      "converted with. Send it again, or see `troupe describe`."};
+}
+
 error unreachable_error(const failure_view& view) {
+  if (auto conflict = no_reader_error(view)) return *std::move(conflict);
   const node_id pinned_node = view.call.spec.pinned_node;
   const auto* const node = pinned_node ? view.nodes.find(pinned_node) : nullptr;
   const bool is_served = pinned_node ? node != nullptr && node->find(view.call.spec.service) != nullptr

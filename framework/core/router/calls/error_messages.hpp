@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include <troupe/result.hpp>
 #include <troupe/time.hpp>
@@ -29,6 +30,8 @@ struct failure_view {
 /// Returns the error for a call whose service no known node serves. Also used if the call requires one
 /// specific node, and that node is unknown or does not serve the service.
 error no_replicas_error(const failure_view& view);
+/// Returns an error if the call has replicas, but its `schema_filter` accepts none of them.
+std::optional<error> no_reader_error(const failure_view& view);
 error unreachable_error(const failure_view& view);
 error congested_error(const failure_view& view);
 error throttled_error(const failure_view& view);

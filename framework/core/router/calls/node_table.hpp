@@ -33,6 +33,7 @@ struct node_view {
     std::uint32_t weight = 100;
     method_set methods;
     bool is_ready = true;  // if false, the replica is avoided like one on a draining node
+    std::uint64_t schema_digest = 0;
   };
   std::vector<service> services;
   std::string version{};  // the version label; may be empty

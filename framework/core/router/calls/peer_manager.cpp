@@ -73,7 +73,8 @@ void peer_manager::update_replicas(node_state& node, const node_view& view, time
     }
     if (std::exchange(node.find(service)->is_ready, advertised.is_ready) != advertised.is_ready)
       subsets_.schedule_update(now);
-    services_[service].availability.set_methods(node.find(service)->index, advertised.methods);
+    services_[service].availability.set_methods(node.find(service)->index, advertised.methods,
+                                                advertised.schema_digest);
     if (services_[service].split.update()) subsets_.schedule_update(now);
   }
 }
@@ -179,9 +180,11 @@ bool peer_manager::is_served_by(identity node, std::string_view service) const {
   return entry != nullptr && entry->self == node && ref && entry->serves(*ref);
 }
 
-bool peer_manager::can_move_stream(node_id source, identity target, std::string_view service) const {
-  if (!is_served_by(target, service)) return false;
-  const service_ref ref = *services_.find(service);
+bool peer_manager::can_move_stream(node_id source, identity target, const call_spec& stream) const {
+  if (!is_served_by(target, stream.service_name)) return false;
+  const service_ref ref = *services_.find(stream.service_name);
+  const called_method method{method_set::key_of(stream.method), stream.readers, stream.method_name};
+  if (services_[ref].availability.should_skip(find_replica(target.node, ref)->index, method)) return false;
   const auto group_of = [&](node_id node) {
     const auto* const replica = find_replica(node, ref);
     return replica != nullptr ? services_[ref].split.group_of(replica->index) : traffic_split::stable_group;

@@ -69,7 +69,7 @@ class peer_manager {
   bool is_served_by(identity node, std::string_view service) const;
   /// Returns true if a stream may move from `source` to `target` to balance the load. `target` must serve the
   /// service, and the move must not change the share of a canary version.
-  bool can_move_stream(node_id source, identity target, std::string_view service) const;
+  bool can_move_stream(node_id source, identity target, const call_spec& stream) const;
   /// Returns the number of nodes that serve the service and are not draining.
   std::uint32_t replica_count(std::string_view service) const;
   /// Returns those nodes, ordered by id. Fails with `unavailable` if there are none, and with

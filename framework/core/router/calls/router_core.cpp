@@ -13,6 +13,8 @@ namespace troupe::router {
 
 namespace {
 
+constexpr duration schema_poll_interval = 10ms;
+
 struct found_attempt {
   call_state* call = nullptr;  // null if the attempt is no longer in flight
   std::size_t index = 0;
@@ -250,18 +252,24 @@ void router_core::park(call_state& call, time_point until, time_point now, actio
   bool is_served = false;
   bool is_congested = false;
   bool is_connecting = false;
+  const auto& availability = service_of(call).availability;
   for (const auto& [id, node] : peers_.nodes()) {
     if (call.spec.pinned_node && id != call.spec.pinned_node) continue;
     const auto* const replica = node.find(call.spec.service);
     if (replica == nullptr) continue;
-    if (!call.is_pinned() && service_of(call).availability.should_skip(replica->index, call.method_key()))
-      continue;
+    const bool can_read = availability.can_read(replica->index, call.method());
+    if (can_read && !call.is_pinned() && availability.should_skip(replica->index, call.method())) continue;
     is_served = true;
+    if (!can_read) {
+      // No event tells the router that the replica's schema has been fetched.
+      until = std::min(until, now + schema_poll_interval);
+      continue;
+    }
     is_congested |= node.link == link_state::up && node.congested;
     is_connecting |= node.link == link_state::dialing;
   }
   if (!is_congested && !is_connecting && !call.spec.pinned_node)
-    is_connecting = peers_.subsets().connect_outside_subset(call.spec.service, call.method_key(), now, out);
+    is_connecting = peers_.subsets().connect_outside_subset(call.spec.service, call.method(), now, out);
   if (is_congested && !is_connecting && call.pending_bytes == 0) {
     if (pending_bytes_ + call.spec.bytes > settings_.max_pending_bytes)
       return finish_call(call, {}, congested_error(view_of(call, now)), now, out);
@@ -320,6 +328,9 @@ void router_core::on_timer(call_state& call, time_point now, actions& out) {
       const bool is_served = call.spec.pinned_node ? peers_.find(call.spec.pinned_node) != nullptr
                                                    : service_of(call).replica_count > 0;
       if (!is_served) return finish_call(call, {}, no_replicas_error(view_of(call, now)), now, out);
+      if (now >= call.started + settings_.wait_for_ready_timeout)
+        if (auto conflict = no_reader_error(view_of(call, now)))
+          return finish_call(call, {}, *std::move(conflict), now, out);
       return start(call, now, out);
     }
     case phase::backoff:
@@ -647,7 +658,7 @@ retry::facts router_core::facts_of(const call_state& call, const attempt_record&
                            (call.has_owner() && report.is_abandoned && last.code == code::unavailable),
           .has_time_left = now < spec.deadline,
           .is_discouraged = call.advice == rpc::retry_advice::do_not_retry,
-          .may_have_method = !service.availability.is_missing_everywhere(call.method_key()),
+          .may_have_method = !service.availability.is_missing_everywhere(call.method()),
           .is_throttling = service.may_throttle(call) && service.throttle_for(call).probability(
                                                              spec.traits.criticality_or_normal(), now) > 0};
 }

@@ -188,7 +188,7 @@ balancing::explanation service_table::explain(service_ref service, method_id met
   }
   report.canaries = actual.split.canaries();
   balancing::pick_args args{.group = group, .key = key};
-  if (method.interface_id != 0) args.subset = actual.availability.replicas_with(method_set::key_of(method));
+  if (method.interface_id != 0) args.subset = actual.availability.replicas_with({method_set::key_of(method)});
   const auto probabilities = estimate_picks(state.replicas, policy, actual.split, args, now);
   for (balancing::replica_index i = 0; i < probabilities.size(); ++i)
     for (balancing::candidate& candidate : report.candidates) {
@@ -203,7 +203,7 @@ balancing::explanation service_table::explain(service_ref service, method_id met
         candidate.exclusion_reason = actual.split.weight_of(i) == 0
                                          ? "out of rotation: the traffic policy gives it the weight 0"
                                          : "on standby: its version gets 0% of the calls";
-      if (method.interface_id != 0 && actual.availability.should_skip(i, method_set::key_of(method)))
+      if (method.interface_id != 0 && actual.availability.should_skip(i, {method_set::key_of(method)}))
         candidate.exclusion_reason = "without this method";
     }
   return report;

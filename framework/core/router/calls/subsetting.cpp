@@ -82,7 +82,8 @@ void subsetting::connect_on_demand(node_state& node, time_point now, actions& ou
   dialer_.ensure_connected(node, out);
 }
 
-bool subsetting::connect_outside_subset(service_ref ref, std::uint64_t method, time_point now, actions& out) {
+bool subsetting::connect_outside_subset(service_ref ref, const called_method& method, time_point now,
+                                        actions& out) {
   service_state& service = services_[ref];
   if (!service.uses_subset) return false;
   const auto with_method = service.availability.replicas_with(method);

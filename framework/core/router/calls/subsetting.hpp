@@ -47,7 +47,7 @@ class subsetting {
   /// Connects to a few random replicas that implement `method`. This is the fallback if none of the replicas
   /// that this router normally connects to (its subset) is reachable. Returns true if any of these
   /// connections is being established.
-  bool connect_outside_subset(service_ref ref, std::uint64_t method, time_point now, actions& out);
+  bool connect_outside_subset(service_ref ref, const called_method& method, time_point now, actions& out);
 
   /// Recomputes the subsets if that is due, and closes idle connections that are no longer needed.
   void tick(time_point now, actions& out);

@@ -15,9 +15,7 @@ node_state* presumed_owner(const call_state& call, service_state& service, peer_
   node_state* const owner = peers.find(service.owners->owner_of(*call.spec.affinity, service.replicas));
   if (owner == nullptr || owner->find(call.spec.service) == nullptr || owner->unresponsive) return nullptr;
   // A replica that has the method takes over the actor from an owner that lacks it.
-  if (!service.availability.replicas_with(call.method_key()).empty() &&
-      service.availability.should_skip(owner->find(call.spec.service)->index, call.method_key()))
-    return nullptr;
+  if (service.availability.should_skip(owner->find(call.spec.service)->index, call.method())) return nullptr;
   // A draining node may already have handed off the virtual actor and be about to disconnect. Send the call
   // to that node only after another replica has rejected the call.
   return owner->status == node_status::draining && call.retries.exempt_attempts == 0 ? nullptr : owner;
@@ -83,7 +81,7 @@ std::optional<balancing::picked_replica> pick_owner(const call_state& call, cons
       !replicas.has_flag(untried->replica, balancing::health_flag::unresponsive))
     return untried;
   args.pinned_node = {};
-  args.subset = service.availability.replicas_with(call.method_key());
+  args.subset = service.availability.replicas_with(call.method());
   return replicas.pick(*service.policy, args, random, now);
 }
 
@@ -109,7 +107,8 @@ route find_route(const call_state& call, balancing::pick_args::reuse_policy reus
   if (preferred != nullptr && preferred->congested)
     return {.wait_until = now + options::connect_wait_timeout};
   auto picked = pick_owner(call, preferred, service, random, now);
-  if (picked) picked->redirect_threshold = 0;
+  if (!picked || !service.availability.can_read(picked->replica, call.method())) return {};
+  picked->redirect_threshold = 0;
   return {picked};
 }
 

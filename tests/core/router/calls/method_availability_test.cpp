@@ -120,17 +120,17 @@ TEST_CASE("methods that the same replicas implement share one list, which keeps 
   using indices = std::vector<balancing::replica_index>;
   method_availability availability;
   const auto replicas_with = [&](std::uint64_t method) {
-    const auto replicas = availability.replicas_with(method);
+    const auto replicas = availability.replicas_with({method});
     return indices(replicas.begin(), replicas.end());
   };
   availability.set_methods(0, method_set::from_keys({10, 11, 12, 13}));
   availability.set_methods(1, method_set::from_keys({10, 13, 14}));
   availability.set_methods(2, method_set::from_keys({10, 11, 12, 13}));
-  const auto* address = availability.replicas_with(11).data();
+  const auto* address = availability.replicas_with({11}).data();
   for (const std::uint64_t method : {9u, 10u, 13u, 15u}) CHECK(replicas_with(method).empty());
   CHECK(replicas_with(14) == indices{1});
   CHECK(replicas_with(12) == indices{0, 2});
-  CHECK(availability.replicas_with(12).data() == address);
+  CHECK(availability.replicas_with({12}).data() == address);
   availability.remove(0);
   CHECK(replicas_with(12) == indices{2});
 }

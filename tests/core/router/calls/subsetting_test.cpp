@@ -304,7 +304,7 @@ TEST_CASE("no subset update is scheduled while no service has more replicas than
   parts.peers.subsets().activate(parts.echo, parts.out);
   parts.peers.subsets().schedule_update(parts.now);
   CHECK(parts.peers.subsets().next_deadline() == never);
-  CHECK_FALSE(parts.peers.subsets().connect_outside_subset(parts.echo, 0, parts.now, parts.out));
+  CHECK_FALSE(parts.peers.subsets().connect_outside_subset(parts.echo, {}, parts.now, parts.out));
 }
 
 TEST_CASE("subsets are updated 100 ms after a change or on the next tick if the update is urgent") {
