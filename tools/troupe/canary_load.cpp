@@ -10,8 +10,7 @@ namespace troupe::command {
 
 void canary_load::add_method(const std::string& method, const std::string& params) {
   const auto target = cluster_.resolve_target(method);
-  const auto& unary_method =
-      find_method(interfaces_.emplace_back(cluster_.describe(target.service)), target.method);
+  const auto& unary_method = find_method(cluster_.describe(target.service), target.method);
   if (unary_method.result_item_type || unary_method.param_item_type)
     throw command_error(exit_usage, method + " is a streaming method; choose a unary method");
   calls_.push_back(prepare_call(unary_method, read_params_argument(params)));
@@ -23,7 +22,7 @@ void canary_load::add_read_only_methods() {
     for (const auto& service : member.registration.services)
       if (!is_admin_service(service.name)) services.insert(service.name);
   for (const auto& service : services)
-    for (const auto& method : interfaces_.emplace_back(cluster_.describe(service)).methods()) {
+    for (const auto& method : cluster_.describe(service).methods()) {
       if (method.info.traits.idempotency != rpc::idempotency::read_only || method.result_item_type ||
           method.param_item_type || method.info.policy == rpc::owner_policy)
         continue;

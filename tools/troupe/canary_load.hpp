@@ -47,8 +47,6 @@ class canary_load {
 
   connection& cluster_;
   caller_options caller_;
-  /// Keeps alive the `method_view` objects that `calls_` points to.
-  std::vector<reflection::interface_view> interfaces_;
   std::vector<prepared_call> calls_;
   std::mutex params_mutex_;  // guards `calls_` in `make_call`, which several load threads may call at once
 };

@@ -2,23 +2,19 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <deque>
-#include <map>
 
-#include "fan_out.hpp"
 #include "local_cluster/readiness.hpp"
 #include "local_clusters.hpp"
 #include "node/admin/managed_node.hpp"
+#include "node/ask_actor.hpp"
 #include "node/keyring_loader.hpp"
 #include "node/node_access.hpp"
 #include "output.hpp"
+#include "reflection/schema_resolver.hpp"
 
 namespace troupe::command {
 
 namespace {
-
-constexpr duration describe_timeout = std::chrono::milliseconds(1000);
-constexpr std::size_t max_describe_targets = 3;
 
 bool is_live_member(const membership::member& member) {
   return member.state == membership::state::alive || member.state == membership::state::suspect;
@@ -173,35 +169,28 @@ connection::target connection::resolve_target(const std::string& name) const {
   return {name, ""};
 }
 
-reflection::interface_view connection::describe(const std::string& service) const {
-  std::map<std::uint64_t, std::vector<membership::member>> by_digest;
-  for (const auto& member : members_serving(service))
-    for (const auto& hosted : member.registration.services)
-      if (hosted.name == service) by_digest[hosted.schema_digest].push_back(member);
-  std::deque<reflection::interface_view> views;
-  std::vector<const reflection::interface_view*> versions;
-  std::string last_error;
-  for (auto& [digest, replicas] : by_digest) {
-    if (replicas.size() > max_describe_targets) replicas.resize(max_describe_targets);
-    const auto reply = first_success(replicas, [&](const auto& member) {
-      return admin().describe(service).to_node(member.id.node).timeout(describe_timeout);
-    });
-    if (reply)
-      versions.push_back(&views.emplace_back(value_or_throw(
-          reflection::interface_view::load(service, reply->getInterfaceId(), reply->getNodes()))));
-    else
-      last_error = reply.error().message;
+const reflection::interface_view& connection::describe(const std::string& service,
+                                                       const std::string& node_name) const {
+  const auto replicas = members_serving(service);
+  if (!node_name.empty() &&
+      std::ranges::count(replicas, select_member(node_name).name, &membership::member::name) == 0)
+    throw command_error(exit_not_found, "node " + node_name + " does not serve " + service);
+  if (is_admin_service(service)) {
+    const auto& compiled = service == admin_service_name ? admin::AdminService::descriptor()
+                                                         : admin::ActorAdminService::descriptor();
+    auto schema = value_or_throw(reflection::interface_view::load(service, compiled.schema()));
+    return *schemas_
+                .emplace_back(nullptr, std::make_shared<const reflection::interface_view>(std::move(schema)))
+                .second;
   }
-  if (views.empty())
-    throw command_error(exit_failed,
-                        "cannot fetch the schema of " + service + " from any replica: " + last_error);
-  if (!last_error.empty())
-    print_warning("cannot fetch one version of the schema of " + service + ": " + last_error);
-  if (views.size() == 1) return std::move(views.front());
-  auto merged = value_or_throw(reflection::interface_view::merge(versions));
-  if (!merged.conflicts().empty())
-    print_warning("the schemas of " + service + " differ: " + merged.conflicts());
-  return merged;
+  auto resolver = reflection::schema_resolver::create(node_access(*observer_).managed(), service,
+                                                      {.node_name = node_name});
+  auto schema =
+      ask_actor<reflection::schema_resolver::outcome>([&](auto respond) { resolver->resolve(respond); });
+  if (!schema) throw command_error(exit_failed, schema.error().message);
+  if (const auto conflicts = resolver->conflicts(); !conflicts.empty())
+    print_warning("the schemas of " + service + " differ: " + conflicts);
+  return *schemas_.emplace_back(std::move(resolver), *std::move(schema)).second;
 }
 
 std::optional<security::credentials> connection::credentials() const {

@@ -3,9 +3,11 @@
 #pragma once
 
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <troupe/actor_admin.troupe.hpp>
@@ -17,6 +19,10 @@
 #include "command.hpp"
 #include "membership/swim/member.hpp"
 #include "net/security/credentials.hpp"
+
+namespace troupe::reflection {
+class schema_resolver;
+}
 
 namespace troupe::command {
 
@@ -69,9 +75,10 @@ class connection {
   /// services, if no live member hosts the service.
   target resolve_target(const std::string& name) const;
 
-  /// Fetches the schema of `service`, preferring replicas with the newest interface revision. Throws
-  /// `command_error` if no replica returns it.
-  reflection::interface_view describe(const std::string& service) const;
+  /// Fetches the schema of `service` as a gateway would, or that of the replica `node_name`. It stays valid
+  /// as long as this object. Throws `command_error` if no replica returns it.
+  const reflection::interface_view& describe(const std::string& service,
+                                             const std::string& node_name = "") const;
 
   /// Returns the certificate with which this command has connected, if any.
   std::optional<security::credentials> credentials() const;
@@ -90,6 +97,10 @@ class connection {
   /// may still list them as alive.
   std::vector<std::string> exited_nodes_;
   std::optional<node> observer_;
+  /// The results of `describe`. Their resolvers let calls reach replicas that start later.
+  mutable std::vector<std::pair<std::shared_ptr<reflection::schema_resolver>,
+                                std::shared_ptr<const reflection::interface_view>>>
+      schemas_;
 };
 
 /// Returns the CLI's exit code for a failed call. A NOT_FOUND error maps to `exit_not_found` only if Troupe

@@ -1,7 +1,6 @@
 #include "policy_checks.hpp"
 
 #include <algorithm>
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -25,15 +24,15 @@ struct policy_problem {
 using policy_problems = std::vector<policy_problem>;
 
 /// Without an `interface`, checks only the keys that do not depend on it.
-void check_keys(const std::optional<reflection::interface_view>& interface, rpc::traffic_policy policy,
+void check_keys(const reflection::interface_view* interface, rpc::traffic_policy policy,
                 policy_problems& problems) {
   std::vector<method_descriptor> methods;
-  if (interface)
+  if (interface != nullptr)
     for (const auto& method : interface->methods())
       methods.push_back({.name = method.info.name, .traits = method.info.traits});
   else
     policy.methods.clear();
-  const std::string declared(interface ? interface->policy() : "");
+  const std::string declared(interface != nullptr ? interface->policy() : "");
   // Most callers keep the IDL's policy, so the operator should hear if that one ignores the weights.
   if (const auto kind = balancing::parse_policy_kind(declared); kind && !policy.policy) policy.policy = *kind;
   for (const auto& [key, message] : find_ineffective_keys(policy, {.methods = methods, .policy = declared}))
@@ -113,10 +112,10 @@ void check_policy(const connection& cluster, const policy_table& proposed,
                   const rpc::traffic_policy& current) {
   if (proposed.text.empty()) return;
   std::vector<membership::member> replicas;
-  std::optional<reflection::interface_view> interface;
+  const reflection::interface_view* interface = nullptr;
   try {
     replicas = cluster.members_serving(proposed.service);
-    interface = cluster.describe(proposed.service);
+    interface = &cluster.describe(proposed.service);
   } catch (const command_error& failure) {
     print_warning(proposed.location_of("") +
                   "the policy is not checked against the schema: " + failure.what());

@@ -19,10 +19,18 @@
 
 #include "base/glob.hpp"
 #include "gateway/protobuf/service_mapping.hpp"
+#include "reflection/schema_resolver.hpp"
 
 namespace troupe::gateway {
 
-using interface_ptr = std::shared_ptr<const reflection::interface_view>;
+using reflection::interface_ptr;
+
+/// `patterns` is the option `gateway.expose`.
+inline bool is_exposed(const reflection::method_view& method, const std::vector<std::string>& patterns) {
+  const auto name = method.info.service + "." + method.info.name;
+  const auto matches = [&name](const std::string& pattern) { return glob_matches(pattern, name); };
+  return method.expose.value_or(std::ranges::any_of(patterns, matches));
+}
 
 /// Thread-safe.
 class exposed_service {
@@ -31,12 +39,8 @@ class exposed_service {
   /// apply. REQUIRES: `schema` is not null.
   exposed_service(interface_ptr schema, const std::vector<std::string>& patterns, bool exposes_all = false)
       : schema_(std::move(schema)) {
-    for (const auto& method : schema_->methods()) {
-      const auto name = service() + "." + method.info.name;
-      const auto matches = [&name](const std::string& pattern) { return glob_matches(pattern, name); };
-      if (exposes_all || method.expose.value_or(std::ranges::any_of(patterns, matches)))
-        methods_.push_back(method);
-    }
+    for (const auto& method : schema_->methods())
+      if (exposes_all || is_exposed(method, patterns)) methods_.push_back(method);
   }
 
   const std::string& service() const { return schema_->service(); }

@@ -35,8 +35,8 @@ struct call_port : http::port_state {
   }
   ~call_port() { tasks.stop(); }
 
-  http::executor tasks;  // loads schemas and credentials
-  schema_cache schemas{*this, tasks};
+  http::executor tasks;  // loads credentials
+  schema_cache schemas{*this};
   http_authenticator callers{*this};
 };
 

@@ -69,14 +69,17 @@ router::call_ptr dynamic_client::prepare(const method_view& method,
   auto outgoing = router::outgoing_call::make();
   struct call_names {
     std::string service, name, policy;
+    std::shared_ptr<const detail::schema_filter> readers;
   };
-  const auto names = std::allocate_shared<call_names>(detail::pool_allocator<call_names>(),
-                                                      call_names{info.service, info.name, info.policy});
+  const auto names =
+      std::allocate_shared<call_names>(detail::pool_allocator<call_names>(),
+                                       call_names{info.service, info.name, info.policy, info.readers.lock()});
   outgoing->init({names->service, info.interface_id, info.ordinal}, names->name);
   outgoing->envelope().reserve(channel_->params_size_of(outgoing->spec.method));
   if (!info.layout.empty()) outgoing->envelope().set_layout(info.layout);
   if (!principal_.empty()) outgoing->envelope().set_on_behalf_of(principal_);
   outgoing->spec.policy = names->policy;
+  outgoing->spec.readers = names->readers.get();
   outgoing->client_deadline = client_deadline_;
   outgoing->spec.traits = info.traits;
   channel_->policies.apply_to(outgoing->spec);

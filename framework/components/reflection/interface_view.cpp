@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <set>
+#include <span>
 
 #include <kj/exception.h>
 
@@ -13,6 +14,7 @@
 #include "wire/layout.hpp"
 #include "wire/marked_field.hpp"
 #include "wire/schema_nodes.hpp"
+#include "wire/schemas/misreads.hpp"
 #include "wire/schemas/schema_validation.hpp"
 #include "wire/text.hpp"
 
@@ -107,48 +109,37 @@ void hide_inherited_methods(capnp::InterfaceSchema interface, bool is_hidden,
     hide_inherited_methods(base, hides_bases, methods, seen);
 }
 
-/// Orders the versions of a schema by their number of members, and then arbitrarily.
-std::pair<std::size_t, std::uint64_t> rank_of(const interface_view& version) {
-  auto members = version.methods().size();
-  for (const auto& type : schema_nodes(version.schema()))
-    if (type.getProto().isStruct()) members += wire::visible_fields(type.asStruct()).size();
-  return {members, schema_digest(version.schema())};
-}
-
-/// Gives `merged` the safest settings of the same method in `versions`.
-void take_safest_settings(method_view& merged, const std::vector<const interface_view*>& versions,
+/// Gives `merged` the settings of the oldest of `versions` that has the method.
+void take_oldest_settings(method_view& merged, const std::vector<const interface_view*>& versions,
                           std::set<std::string>& conflicts) {
   std::vector<const method_view*> same;
-  for (const auto* const version : versions) {
-    same.push_back(version->find(merged.info.name));
-    if (merged.proto_name.empty())
-      same.push_back(version->find(merged.info.interface_id, merged.info.ordinal));
-  }
-  std::erase(same, nullptr);
+  for (const auto* const version : versions)
+    if (const auto* const counterpart = version->find_counterpart(merged)) same.push_back(counterpart);
   if (same.empty()) return void(merged.expose = false);
-  const auto messages_of = [](const method_view& method) {
-    const auto id_of = [](capnp::Type type) {
-      return type.isStruct() ? type.asStruct().getProto().getId() : 0;
-    };
-    return std::tuple(wire::signature_of(method.info.layout),
-                      id_of(method.param_item_type.value_or(method.params)),
-                      id_of(method.result_item_type.value_or(method.results)));
-  };
-  merged.expose = merged.allows_anonymous = true;
+  const auto& oldest = *same.front();
+  merged.expose = oldest.expose;
+  merged.allows_anonymous = oldest.allows_anonymous;
+  merged.is_read_only = oldest.is_read_only;
+  merged.info.traits = oldest.info.traits;
+  merged.info.ordinal = oldest.info.ordinal;
+  if (oldest.affinity.empty()) merged.affinity.clear();
+  auto& traits = merged.info.traits;
   for (const auto* const other : same) {
-    if (other->expose != same.front()->expose)
-      conflicts.insert(merged.info.name +
-                       " has different values of $Troupe.expose, so the strictest applies");
-    if (messages_of(*other) != messages_of(merged))
-      conflicts.insert(merged.info.name + " takes or returns other types in another version");
-    if (other->expose != true && merged.expose != false) merged.expose = other->expose;
+    if (other->expose != oldest.expose)
+      conflicts.insert(merged.info.name + " has different values of $Troupe.expose, so the oldest applies");
     // An imported method's ordinal is only a hint for routing. All replicas that have it announce the lowest.
-    if (!merged.proto_name.empty() && (other == same.front() || other->info.ordinal < merged.info.ordinal))
-      merged.info.ordinal = other->info.ordinal;
-    merged.allows_anonymous &= other->allows_anonymous;
-    if (other->info.traits.idempotency < merged.info.traits.idempotency)
-      merged.info.traits = other->info.traits;
+    merged.info.ordinal = std::min(merged.info.ordinal, other->info.ordinal);
+    traits.idempotency = std::min(traits.idempotency, other->info.traits.idempotency);
   }
+}
+
+/// Returns a description of the first message that `candidate` and one of `older` read differently.
+std::optional<std::string> find_first_misread(const std::vector<const interface_view*>& older,
+                                              const interface_view& candidate) {
+  for (const auto* const version : older)
+    if (auto misreads = find_misreads(version->schema(), candidate.schema()); !misreads.empty())
+      return std::move(misreads.front().description);
+  return std::nullopt;
 }
 
 }  // namespace
@@ -196,23 +187,33 @@ result<interface_view> interface_view::load_all(const std::string& service, std:
   return view;
 }
 
-result<interface_view> interface_view::merge(std::vector<const interface_view*> versions,
+result<interface_view> interface_view::merge(const std::vector<const interface_view*>& versions,
                                              const std::function<bool(const interface_view&)>& is_usable) {
-  std::ranges::sort(versions, std::greater(), [](const auto* version) { return rank_of(*version); });
-  const auto& largest = *versions.front();
+  const auto& oldest = *versions.front();
+  std::vector included{&oldest};
   std::set<std::string> conflicts;
-  result<interface_view> merged = error{code::data_loss, ""};
-  (void)kj::runCatchingExceptions([&] {
-    schema_union all(largest.schema(), conflicts);
-    for (std::size_t i = 1; i < versions.size(); ++i) all.add(versions[i]->schema());
-    merged = load_all(largest.service(), largest.schema().getProto().getId(), all.nodes());
-  });
-  if (!merged || (is_usable && !is_usable(*merged))) {
-    conflicts.insert("the versions cannot be combined, so fields that the largest one lacks can be lost");
-    merged = load(largest.service(), largest.schema());
-    if (!merged) return merged;
+  auto merged = load(oldest.service(), oldest.schema());
+  if (!merged) return merged;
+  for (const auto* const newer : std::span(versions).subspan(1)) {
+    if (const auto misread = find_first_misread(included, *newer)) {
+      conflicts.insert("a newer version gets no calls that it would misread (" + *misread + ")");
+      continue;
+    }
+    included.push_back(newer);
+    result<interface_view> extended = error{code::data_loss, ""};
+    (void)kj::runCatchingExceptions([&] {
+      schema_union all(oldest.schema(), conflicts);
+      for (const auto* const version : std::span(included).subspan(1)) all.add(version->schema());
+      extended = load_all(oldest.service(), oldest.schema().getProto().getId(), all.nodes());
+    });
+    if (extended && (!is_usable || is_usable(*extended))) {
+      merged = std::move(extended);
+    } else {
+      included.pop_back();
+      conflicts.insert("the versions cannot be combined, so clients cannot use the additions of a newer one");
+    }
   }
-  for (auto& method : merged->methods_) take_safest_settings(method, versions, conflicts);
+  for (auto& method : merged->methods_) take_oldest_settings(method, versions, conflicts);
   for (const auto& conflict : conflicts)
     merged->conflicts_ +=
         (merged->conflicts_.empty() ? "complete the rollout, or roll it back: " : "; ") + conflict;
@@ -235,6 +236,7 @@ void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<s
     method.info.ordinal = declared.getOrdinal();
     // Ignore annotation values that cannot be parsed, because a newer version may have written them.
     method.info.traits = wire::read_traits(interface_node.getAnnotations(), proto.getAnnotations()).traits;
+    method.is_read_only = method.info.traits.idempotency == rpc::idempotency::read_only;
     method.info.policy = policy_;
     method.info.layout = wire::layout_of(declared);
     // Each method repeats the layout of the types that it uses, so the size of the schema is no bound.
@@ -280,6 +282,16 @@ const method_view* interface_view::find(std::uint64_t interface_id, std::uint16_
   for (const auto& method : methods_)
     if (method.info.interface_id == interface_id && method.info.ordinal == ordinal) return &method;
   return nullptr;
+}
+
+const method_view* interface_view::find_counterpart(const method_view& other) const {
+  if (other.proto_name.empty()) return find(other.info.interface_id, other.info.ordinal);
+  const auto found = std::ranges::find(methods_, other.proto_name, &method_view::proto_name);
+  return found != methods_.end() ? &*found : nullptr;
+}
+
+void interface_view::set_readers(const std::weak_ptr<const detail::schema_filter>& readers) {
+  for (auto& method : methods_) method.info.readers = readers;
 }
 
 std::optional<std::uint64_t> affinity_key(const method_view& method, capnp::DynamicStruct::Reader params) {

@@ -44,23 +44,44 @@ std::tuple<unsigned, unsigned, unsigned> extent_of(Node::Reader type) {
           type.getStruct().getPointerCount()};
 }
 
-/// Returns the names by which external clients know the members of `type`, or "" for removed members.
-std::vector<std::string> external_names(Node::Reader type) {
-  std::vector<std::string> names;
-  if (type.isStruct())
-    for (const auto field : type.getStruct().getFields())
-      names.emplace_back(wire::is_removed(field.getAnnotations()) ? "" : json_name(field));
-  if (type.isEnum())
-    for (const auto enumerant : type.getEnum().getEnumerants()) names.emplace_back(json_name(enumerant));
-  if (type.isInterface())
-    for (const auto method : type.getInterface().getMethods())
-      names.push_back(wire::text_of(method.getName()));
-  return names;
-}
-
 bool are_wire_compatible(Node::Reader first, Node::Reader second) {
   capnp::SchemaLoader loader;
   return kj::runCatchingExceptions([&] { loader.load(first), loader.load(second); }) == nullptr;
+}
+
+std::string_view external_name_of(Field::Reader field) { return json_name(field); }
+std::string_view external_name_of(capnp::schema::Enumerant::Reader enumerant) { return json_name(enumerant); }
+std::string_view external_name_of(capnp::schema::Method::Reader method) {
+  return wire::view_of(method.getName());
+}
+
+/// Returns true if a field is a group in only one version, which changes the form of its JSON.
+bool has_regrouped_field(Node::Reader older, Node::Reader newer) {
+  if (!older.isStruct()) return false;
+  const auto old_fields = older.getStruct().getFields(), new_fields = newer.getStruct().getFields();
+  for (unsigned i = 0; i < std::min(old_fields.size(), new_fields.size()); ++i)
+    if (old_fields[i].which() != new_fields[i].which()) return true;
+  return false;
+}
+
+/// Gives the fields, enumerants or methods that both versions have their older form. Returns the first name
+/// that differs, or an empty string.
+std::string keep_older_members(auto merged, auto older, auto newer) {
+  std::string renamed;
+  for (unsigned i = 0; i < std::min(older.size(), newer.size()); ++i) {
+    const bool was_removed = wire::is_removed(older[i].getAnnotations());
+    const auto kept = was_removed ? newer[i] : older[i];
+    merged[i].setName(kept.getName());
+    merged[i].setAnnotations(kept.getAnnotations());
+    if constexpr (requires { kept.getSlot(); }) {
+      if (kept.isSlot()) merged[i].getSlot().setType(kept.getSlot().getType());
+      if (kept.isSlot()) merged[i].getSlot().setDefaultValue(kept.getSlot().getDefaultValue());
+    }
+    if (renamed.empty() && external_name_of(kept) != external_name_of(newer[i]) &&
+        !wire::is_removed(newer[i].getAnnotations()))
+      renamed = external_name_of(kept);
+  }
+  return renamed;
 }
 
 /// Copies `member` into a list of fields or methods.
@@ -114,26 +135,29 @@ void schema_union::add(capnp::InterfaceSchema version) {
   }
 }
 
-void schema_union::add_written(node other) {
-  auto& kept = nodes_.at(other.getId());
-  if (!are_wire_compatible(kept, other))
-    return void(
-        conflicts_.insert(name_in_file(other) + " has incompatible versions, so its data can be misread"));
-  if (extent_of(other) > extent_of(kept)) std::swap(kept, other);
-  const auto names = external_names(kept), other_names = external_names(other);
-  std::optional<Node::Builder> copy;
-  for (unsigned i = 0; i < other_names.size(); ++i) {
-    if (other_names[i].empty() || names[i] == other_names[i]) continue;
-    if (!names[i].empty()) {
-      conflicts_.insert(name_in_file(other) + "." + names[i] + " is named " + other_names[i] +
-                        " in another version");
-      continue;
-    }
-    if (!copy) copy = copy_as(other.getId(), kept);
-    auto removed = copy->getStruct().getFields()[i];
-    removed.setName(other.getStruct().getFields()[i].getName());
-    removed.setAnnotations(other.getStruct().getFields()[i].getAnnotations());
-  }
+void schema_union::add_written(node newer) {
+  const auto older = nodes_.at(newer.getId());
+  if (capnp::AnyStruct::Reader(older).equals(newer) == capnp::Equality::EQUAL) return;
+  if (!are_wire_compatible(older, newer) || has_regrouped_field(older, newer))
+    return void(conflicts_.insert("clients see only the older version of " + name_in_file(older)));
+  auto merged = copy_as(older.getId(), extent_of(newer) > extent_of(older) ? newer : older);
+  merged.setDisplayName(older.getDisplayName());
+  merged.setDisplayNamePrefixLength(older.getDisplayNamePrefixLength());
+  merged.setAnnotations(older.getAnnotations());
+  const auto renamed =
+      older.isStruct() ? keep_older_members(merged.getStruct().getFields(), older.getStruct().getFields(),
+                                            newer.getStruct().getFields())
+      : older.isEnum()
+          ? keep_older_members(merged.getEnum().getEnumerants(), older.getEnum().getEnumerants(),
+                               newer.getEnum().getEnumerants())
+          : keep_older_members(merged.getInterface().getMethods(), older.getInterface().getMethods(),
+                               newer.getInterface().getMethods());
+  if (!renamed.empty()) report_renamed(older, renamed);
+}
+
+void schema_union::report_renamed(node type, std::string_view name) {
+  conflicts_.insert(name_in_file(type) + "." + std::string(name) +
+                    " has another name in a newer version, which clients see once the older one is gone");
 }
 
 // --- Imported schemas ----------------------------------------------------------------------------------
@@ -188,38 +212,25 @@ void schema_union::add_imported_fields(node other, const node_map& source) {
   if (!nodes_.contains(other.getId())) return lay_out(other, fields_of(other, source));
   const auto kept = nodes_.at(other.getId());
   auto fields = fields_of(kept, nodes_);
-  std::map<std::string_view, std::size_t> by_name;
+  std::set<std::string_view> names;
   std::map<std::optional<std::int32_t>, std::size_t> by_number;
-  for (std::size_t i = 0; i < fields.size(); ++i)
-    by_name[json_name(fields[i].field)] = by_number[number_in(fields[i].field)] = i;
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    names.insert(json_name(fields[i].field));
+    by_number[number_in(fields[i].field)] = i;
+  }
   bool has_changed = false;
   for (const auto& entry : fields_of(other, source)) {
-    const auto report = [&](const char* difference) {
-      conflicts_.insert(name_in_file(other) + "." + entry.field.getName().cStr() + difference);
-    };
-    const auto number = number_in(entry.field);
-    const auto namesake = by_name.find(json_name(entry.field));
-    if (namesake == by_name.end() ? by_number.contains(number)
-                                  : number_in(fields[namesake->second].field) != number)
-      report(" has another name or number in another version, so JSON can lose it");
-    if (!by_number.contains(number)) {
-      if (namesake == by_name.end()) fields.push_back(entry), has_changed = true;
+    const auto known = by_number.find(number_in(entry.field));
+    if (known == by_number.end()) {
+      if (!names.contains(json_name(entry.field))) fields.push_back(entry), has_changed = true;
       continue;
     }
-    auto& current = fields[by_number[number]];
-    const bool keeps_values = can_hold(current, entry, source),
-               is_replaceable = can_hold(entry, current, source);
-    has_changed |= !keeps_values;
-    if (!keeps_values && is_replaceable) current = entry;
-    if (!keeps_values && !is_replaceable) omitted_.emplace(other.getId(), number);
-    const bool has_other_type =
-        capnp::AnyStruct::Reader(current.field.getSlot().getType()) != entry.field.getSlot().getType();
-    if (keeps_values ? is_replaceable && has_other_type : !is_replaceable)
-      report(" has another type or oneof in another version, so JSON can lose or misread it");
+    auto& current = fields[known->second];
+    if (json_name(current.field) != json_name(entry.field))
+      report_renamed(kept, json_name(current.field));
+    else if (!can_hold(current, entry, source) && can_hold(entry, current, source))
+      current = entry, has_changed = true;
   }
-  std::erase_if(fields, [&](const auto& entry) {
-    return omitted_.contains({other.getId(), number_in(entry.field)});
-  });
   if (has_changed) lay_out(kept, fields);
 }
 

@@ -1,6 +1,6 @@
 // The union of several versions of a service's schema, which has every method and field that any of them has.
 //
-// Cap'n Proto types only grow, so the union of a hand-written type is its largest version. A .proto file can
+// Cap'n Proto types only grow, so a hand-written type gets the size of its largest version. A .proto file can
 // also lose fields, so an imported type gets the fields of all versions, in a new layout. Each request
 // carries its layout, and the replica converts it (wire/layout.hpp).
 #pragma once
@@ -18,10 +18,11 @@
 
 namespace troupe::reflection {
 
-/// The versions must have passed validation, and must outlive this object. The result is not validated.
+/// The versions must have passed validation, must not misread each other, and must outlive this object. The
+/// result is not validated.
 class schema_union {
  public:
-  /// Where versions conflict, the earlier one wins, and a description is added to `conflicts`.
+  /// Where versions differ, the earlier one wins. Differences that clients notice are added to `conflicts`.
   schema_union(capnp::InterfaceSchema first, std::set<std::string>& conflicts);
   void add(capnp::InterfaceSchema version);
   std::vector<capnp::schema::Node::Reader> nodes() const;
@@ -41,16 +42,14 @@ class schema_union {
   bool can_hold(const imported_field& wide, const imported_field& narrow, const node_map& source) const;
   /// Adds a copy of `source` under `id`, or replaces the node with that id.
   capnp::schema::Node::Builder copy_as(std::uint64_t id, node source);
-  void add_written(node other);
+  void add_written(node newer);
+  void report_renamed(node type, std::string_view name);
   void add_imported_fields(node other, const node_map& source);
   void lay_out(node type, const std::vector<imported_field>& fields);
   void add_imported_methods(node other, const node_map& source);
 
   std::uint64_t interface_id_, next_id_ = 1;  // The compiler's ids have their highest bit set.
   node_map nodes_;
-  /// The fields, by type and number, of which no version can hold the others' values. They travel as unknown
-  /// fields, so that protobuf messages stay intact.
-  std::set<std::pair<std::uint64_t, std::optional<std::int32_t>>> omitted_;
   std::set<std::string>& conflicts_;
   capnp::MallocMessageBuilder arena_;
   std::deque<capnp::Orphan<capnp::schema::Node>> copies_;

@@ -76,7 +76,6 @@ void router_group::stop() {
 }
 
 void router_group::update_nodes(const std::vector<node_change>& changes) {
-  ++membership_version_;
   for (const auto& actor : actors_) actor->update_nodes(changes);
 }
 

@@ -33,8 +33,6 @@ class router_group {
   void update_nodes(const std::vector<node_change>& changes);
   /// Replaces all traffic policies. They apply to every later call and `update_nodes`.
   void set_traffic_policies(std::shared_ptr<const rpc::traffic_policies> policies);
-  /// The number of calls to `update_nodes` so far, including those that have not yet taken effect.
-  std::uint64_t membership_version() const { return membership_version_; }
 
   /// Explains how the next call to `service` would be routed. `method` defaults to the first method with
   /// latency measurements, and `key` is the call's affinity key. Fails with `not_found` if the service is
@@ -64,7 +62,6 @@ class router_group {
   const runtime::node_context& context_;
   std::shared_ptr<channel_impl> channel_;
   std::vector<std::shared_ptr<router_actor>> actors_;
-  std::atomic<std::uint64_t> membership_version_{0};
   std::mutex command_mutex_;  // Makes all routers receive concurrent commands in the same order.
 };
 

@@ -49,7 +49,7 @@ void run_bench(const common_options& common, const bench_options& options) {
   const auto params_input = read_params_argument(options.json);
   connection cluster(common);
   const auto target = cluster.resolve_target(options.method);
-  const auto interface = cluster.describe(target.service);
+  const auto& interface = cluster.describe(target.service, options.load.node);
   const auto& method = find_method(interface, target.method);
   if (method.result_item_type || method.param_item_type)
     throw command_error(exit_usage,

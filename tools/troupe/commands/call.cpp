@@ -1,11 +1,15 @@
 // `troupe call` calls a method with JSON parameters and prints the response as JSON. It uses reflection, so
 // it works with any service without generated code.
 #include <cstdio>
+#include <exception>
+#include <functional>
 #include <future>
 #include <iostream>
 #include <iterator>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
 
 #include <capnp/message.h>
 
@@ -57,17 +61,48 @@ std::string format_results(const reflection::method_view& method, const response
   return value_or_throw(reflection::to_json_text(reply->getAs<capnp::DynamicStruct>(method.results)));
 }
 
-/// Prints the response of each replica. Throws `command_error` afterwards if any of the calls failed.
-template <class Responses>
-void print_replica_responses(const common_options& common, const std::vector<membership::member>& replicas,
-                             const Responses& responses, const reflection::method_view& method) {
+/// A method, with parameters in its schema.
+struct prepared_call {
+  const reflection::method_view* method = nullptr;
+  capnp::MallocMessageBuilder message{};
+
+  capnp::DynamicStruct::Reader params() {
+    return message.getRoot<capnp::DynamicStruct>(method->params).asReader();
+  }
+};
+/// Converts the command's parameters with the schema of a node, or of the service if the name is empty.
+using call_preparer = std::function<std::shared_ptr<prepared_call>(const std::string& node_name)>;
+
+/// Calls each replica with its own schema, and prints the responses. Throws `command_error` afterwards if any
+/// of the calls failed.
+void call_all_replicas(const common_options& common, const connection& cluster, const std::string& service,
+                       const call_preparer& prepare, const auto& make_call) {
+  std::map<std::uint64_t, std::shared_ptr<prepared_call>> by_digest;
+  std::vector<membership::member> replicas;
+  std::map<std::string, std::shared_ptr<prepared_call>> by_node;
+  std::vector<std::string> errors;
+  std::exception_ptr last_failure;
+  for (const auto& replica : cluster.members_serving(service)) try {
+      const auto entry =
+          std::ranges::find(replica.registration.services, service, &membership::service_entry::name);
+      auto& prepared = by_digest[entry->schema_digest];
+      if (!prepared) prepared = prepare(replica.name);
+      by_node[replica.name] = prepared;
+      replicas.push_back(replica);
+    } catch (const command_error& failure) {
+      errors.push_back(replica.name + ": " + failure.what());
+      last_failure = std::current_exception();
+    }
+  if (replicas.empty()) std::rethrow_exception(last_failure);
+  const auto responses = fan_out(replicas, [&](const auto& replica) {
+    return make_call(*by_node.at(replica.name)).to_node(replica.id.node);
+  });
   auto results = nlohmann::ordered_json::object();
-  std::string errors;
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     const auto& node = replicas[i].name;
+    const auto& method = *by_node.at(node)->method;
     if (!responses[i]) {
-      errors += (errors.empty() ? "" : "\n") + node + ": " +
-                failed_call_error(exit_failed, responses[i].error(), method).what();
+      errors.push_back(node + ": " + failed_call_error(exit_failed, responses[i].error(), method).what());
       continue;
     }
     const auto text = format_results(method, responses[i]);
@@ -75,7 +110,7 @@ void print_replica_responses(const common_options& common, const std::vector<mem
     if (common.format == format::table) std::printf("%s: %s\n", node.c_str(), text.c_str());
   }
   if (common.format == format::json) print_json(results);
-  if (!errors.empty()) throw command_error(exit_failed, errors);
+  if (!errors.empty()) throw command_error(exit_failed, join_strings(errors, "\n"));
 }
 
 /// Sends each non-empty line of stdin as a stream item, until stdin ends or the service stops reading.
@@ -153,45 +188,39 @@ void run_call(const common_options& common, const call_options& options) {
   // If the user named a service without a method, throw an error that lists the service's methods.
   if (cluster.is_served(options.method)) (void)find_method(cluster.describe(options.method), "");
   const auto service = options.method.substr(0, dot);
-  const auto interface =
-      options.idl_file.empty() ? cluster.describe(service) : load_interface_from_file(options, service);
-  const auto& method = find_method(interface, options.method.substr(dot + 1));
-  if (method.param_item_type && options.json == "-")
-    throw command_error(exit_usage, "stdin is reserved for the request stream of " + options.method +
-                                        "; pass the parameters as JSON or @FILE");
-  capnp::MallocMessageBuilder message;
-  auto params = message.initRoot<capnp::DynamicStruct>(method.params);
-  if (const auto filled = fill_params(method, params_input, params, read_file_contents); !filled)
-    throw command_error(exit_usage, filled.error().message);
-
+  std::optional<reflection::interface_view> from_file;
+  if (!options.idl_file.empty()) from_file = load_interface_from_file(options, service);
+  const call_preparer prepare = [&](const std::string& node_name) {
+    auto prepared = std::make_shared<prepared_call>();
+    const auto& method = find_method(from_file ? *from_file : cluster.describe(service, node_name),
+                                     options.method.substr(dot + 1));
+    prepared->method = &method;
+    if (method.param_item_type && options.json == "-")
+      throw command_error(exit_usage, "stdin is reserved for the request stream of " + options.method +
+                                          "; pass the parameters as JSON or @FILE");
+    const auto params = prepared->message.initRoot<capnp::DynamicStruct>(method.params);
+    if (const auto filled = fill_params(method, params_input, params, read_file_contents); !filled)
+      throw command_error(exit_usage, filled.error().message);
+    if (options.all && (method.result_item_type || method.param_item_type))
+      throw command_error(exit_usage, options.method + " is a streaming method; use --node instead of --all");
+    return prepared;
+  };
   const auto apply_options = [&](auto request) {
     options.caller.apply_to(request);
+    if (!options.node.empty()) request = std::move(request).to_node(cluster.require_node(options.node));
     return options.timeout > duration::zero() ? std::move(request).timeout(options.timeout)
                                               : std::move(request);
   };
-  if (method.result_item_type || method.param_item_type) {
-    if (options.all)
-      throw command_error(exit_usage, options.method + " is a streaming method; use --node instead of --all");
-    return call_streaming_method(
-        reflection::dynamic_client(cluster.observer()), method, params.asReader(), [&](auto request) {
-          return options.node.empty()
-                     ? apply_options(std::move(request))
-                     : apply_options(std::move(request)).to_node(cluster.require_node(options.node));
-        });
-  }
-  const auto make_call = [&] {
-    return apply_options(reflection::dynamic_client(cluster.observer()).start(method, params.asReader()));
+  const reflection::dynamic_client client(cluster.observer());
+  const auto make_call = [&](prepared_call& prepared) {
+    return apply_options(client.start(*prepared.method, prepared.params()));
   };
-  if (options.all) {
-    const auto replicas = cluster.members_serving(interface.service());
-    const auto responses =
-        fan_out(replicas, [&](const auto& replica) { return make_call().to_node(replica.id.node); });
-    return print_replica_responses(common, replicas, responses, method);
-  }
-  const auto reply = options.node.empty()
-                         ? make_call().result().wait()
-                         : make_call().to_node(cluster.require_node(options.node)).result().wait();
-  std::puts(format_results(method, reply).c_str());
+  if (options.all) return call_all_replicas(common, cluster, service, prepare, make_call);
+  const auto prepared = prepare(options.node);
+  const auto& method = *prepared->method;
+  if (method.result_item_type || method.param_item_type)
+    return call_streaming_method(client, method, prepared->params(), apply_options);
+  std::puts(format_results(method, make_call(*prepared).result().wait()).c_str());
 }
 
 }  // namespace

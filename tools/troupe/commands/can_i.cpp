@@ -1,14 +1,15 @@
 // `troupe can-i` checks whether a principal is authorized to call a method, without calling it.
-#include <map>
+#include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
-#include <set>
 
 #include <troupe/principal.hpp>
 
 #include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../output.hpp"
+#include "node/admin/managed_node.hpp"
+#include "node/node_access.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::command {
@@ -36,20 +37,18 @@ std::string parse_caller(const std::string& text) {
                           "user:SUBJECT, claim:NAME=VALUE or anonymous");
 }
 
-/// Warns if the replicas announce different access rules, or if their schemas conflict, as on exposure.
-void warn_if_replicas_differ(const connection& cluster, const std::string& service) {
-  std::map<std::string, std::vector<std::string>> by_rules;
-  std::set<std::uint64_t> schemas;
-  for (const auto& replica : cluster.members_serving(service))
-    for (const auto& hosted : replica.registration.services)
-      if (hosted.name == service)
-        by_rules[hosted.access_rules].push_back(replica.name), schemas.insert(hosted.schema_digest);
-  std::vector<std::string> groups;
-  for (const auto& [rules, nodes] : by_rules) groups.push_back(join_strings(nodes));
-  if (groups.size() > 1)
-    print_warning("the access rules of " + service + " differ (" + join_strings(groups, " / ") +
-                  "), so each replica enforces all of them");
-  if (schemas.size() > 1) (void)cluster.describe(service);
+/// Warns if the serving versions have different access rules, or if their schemas differ, as on exposure.
+void warn_if_versions_differ(connection& cluster, const std::string& service) {
+  const auto serving =
+      versions::best_versions(node_access(cluster.observer()).managed().replicas.versions_of(service));
+  const auto differ_in = [&](auto part) {
+    return std::ranges::any_of(
+        serving, [&](const auto& version) { return version.id.*part != serving.front().id.*part; });
+  };
+  if (differ_in(&versions::version_id::access_rules))
+    print_warning("the access rules of " + service + " differ, so newer versions also enforce those of " +
+                  serving.front().describe());
+  if (differ_in(&versions::version_id::schema_digest)) (void)cluster.describe(service);
 }
 
 void check_authorization(const common_options& common, const can_i_options& options) {
@@ -60,7 +59,7 @@ void check_authorization(const common_options& common, const can_i_options& opti
                             "' is not a valid method name; expected SERVICE.METHOD, such as shop.Cart.get");
   const auto service = options.method.substr(0, dot);
   const auto principal_name = parse_caller(options.principal_name);
-  const connection cluster(common);
+  connection cluster(common);
   // Query every replica, because their authorization rules may differ. The call counts as allowed only if
   // every replica that responds allows it.
   bool allowed = true;
@@ -99,7 +98,7 @@ void check_authorization(const common_options& common, const can_i_options& opti
   else
     output.print();
   if (last_error && !any_responded) throw command_error(exit_code_of(*last_error), last_error->explain());
-  warn_if_replicas_differ(cluster, service);
+  warn_if_versions_differ(cluster, service);
   if (!allowed)
     throw command_error(exit_failed, principal_name + " is not allowed to call " + options.method);
 }

@@ -153,7 +153,10 @@ void run_describe(const common_options& common, const std::string& name, const s
   const connection cluster(common);
   const auto target = cluster.resolve_target(name);
   const auto& service = target.service;
-  const auto interface = cluster.describe(service);
+  // Any node has options for its own calls, but only a replica has a schema of its own.
+  const bool is_replica =
+      std::ranges::count(cluster.members_serving(service), node_name, &membership::member::name) > 0;
+  const auto& interface = cluster.describe(service, is_replica ? node_name : "");
   const effective_settings settings(cluster, interface, node_name);
   if (!target.method.empty()) return describe_method(common, interface, settings, target.method);
   if (common.format == format::json) {
@@ -191,7 +194,8 @@ void add_describe_command(command_line& cli) {
   command->add_option("SERVICE", *service, "service name (see troupe services), or SERVICE.METHOD")
       ->required();
   command
-      ->add_option("--node", *node_name, "node whose options are shown (default: a replica of the service)")
+      ->add_option("--node", *node_name,
+                   "node whose options and schema are shown (default: a replica of the service)")
       ->type_name("NODE");
 }
 

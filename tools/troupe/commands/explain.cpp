@@ -55,7 +55,7 @@ class method_names {
   /// Fetches the schema. If no replica provides it, methods are shown by their ordinals.
   method_names(const connection& cluster, const std::string& service) {
     try {
-      interface_ = cluster.describe(service);
+      interface_ = &cluster.describe(service);
     } catch (const command_error&) {
     }
   }
@@ -67,24 +67,26 @@ class method_names {
     const auto ordinal = entry.getMethod();
     const auto interface_id = entry.getInterfaceId();
     std::vector<std::string> names;
-    if (interface_)
+    if (interface_ != nullptr)
       for (const auto& method : interface_->methods())
         if (method.info.ordinal == ordinal && (interface_id == 0 || method.info.interface_id == interface_id))
           names.push_back(method.info.name);
     return names.empty() ? "method " + std::to_string(ordinal) : join_strings(names, "|");
   }
-  std::string declared_policy() const { return interface_ ? std::string(interface_->policy()) : ""; }
+  std::string declared_policy() const {
+    return interface_ != nullptr ? std::string(interface_->policy()) : "";
+  }
   const reflection::method_info& method_info_of(const std::string& name) const {
-    if (interface_)
+    if (interface_ != nullptr)
       if (const auto* found = interface_->find(name)) return found->info;
     std::vector<std::string> names;
-    if (interface_)
+    if (interface_ != nullptr)
       for (const auto& method : interface_->methods()) names.push_back(method.info.name);
     throw command_error(exit_not_found, "unknown method '" + name + "'" + format_alternatives(name, names));
   }
   /// Returns the hashed affinity key of a call with these parameters, or `std::nullopt` if it has none.
   std::optional<std::uint64_t> affinity_key_of(const std::string& method, const std::string& params) const {
-    const auto* const schema = interface_ ? interface_->find(method) : nullptr;
+    const auto* const schema = interface_ != nullptr ? interface_->find(method) : nullptr;
     if (schema == nullptr)
       throw command_error(exit_usage, "JSON parameters require a method; specify SERVICE.METHOD");
     capnp::MallocMessageBuilder message;
@@ -95,7 +97,7 @@ class method_names {
   }
 
  private:
-  std::optional<reflection::interface_view> interface_;
+  const reflection::interface_view* interface_ = nullptr;
 };
 
 void print_method_latencies(admin::Explanation::Reader explanation, const method_names& names) {

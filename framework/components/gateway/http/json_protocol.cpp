@@ -86,7 +86,7 @@ class json_protocol final : public call_protocol {
           full_name_of(method) +
           " is a streaming method; POST to it with Content-Type: application/connect+json, or call /" +
           method.info.service + "/" + method.info.name + " for plain JSON");
-    if (request_.is_read() && method.info.traits.idempotency != rpc::idempotency::read_only)
+    if (request_.is_read() && !method.is_read_only)
       throw request_failure(
           405, {code::failed_precondition,
                 full_name_of(method) + " is not read-only, so it cannot be called with GET; use POST"});

@@ -50,7 +50,7 @@ class openapi_writer {
 
     auto& operations = paths_["/" + method.info.service + "/" + method.info.name];
     operations["post"] = std::move(post);
-    if (method.info.traits.idempotency == rpc::idempotency::read_only && !method.param_item_type)
+    if (method.is_read_only && !method.param_item_type)
       operations["get"] = {
           {"operationId", id + "_get"}, {"tags", tags}, {"parameters", query}, {"responses", responses}};
     if (method.allows_anonymous)

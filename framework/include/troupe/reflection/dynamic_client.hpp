@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -21,6 +22,9 @@
 
 namespace troupe {
 class node;
+}
+namespace troupe::detail {
+class schema_filter;
 }
 
 namespace troupe::reflection {
@@ -36,6 +40,8 @@ struct method_info {
   rpc::method_traits traits;
   std::string policy;    // the load-balancing policy that the interface declares, if any
   std::string layout{};  // see `method_descriptor::layout`
+  /// For internal use. If set, it selects the replicas that the method's calls may go to.
+  std::weak_ptr<const detail::schema_filter> readers{};
 };
 
 /// A client for methods that are known only at run time. Like the

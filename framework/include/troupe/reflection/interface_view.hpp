@@ -45,6 +45,9 @@ struct method_view {
   std::optional<bool> expose;
   /// True if the `$Troupe.allow` annotation of the method, or else of its interface, lists "anonymous".
   bool allows_anonymous = false;
+  /// True if the method is `readOnly`. In a merged view, this follows the oldest version, whereas
+  /// `info.traits` has the idempotency that is safe for all.
+  bool is_read_only = false;
   /// If the service was imported from a .proto file, the method's name in that file, and the serialized
   /// `google.protobuf.FileDescriptorSet` of the service. Both are empty otherwise, and for an inherited
   /// method.
@@ -68,11 +71,12 @@ class interface_view {
   /// Loads an interface that is compiled into this program.
   static result<interface_view> load(const std::string& service, capnp::InterfaceSchema compiled);
 
-  /// Returns a view with every method and field of `versions`, which are those of one service's replicas. A
-  /// method is exposed, anonymous or idempotent only as far as all versions that have it agree. The order of
-  /// `versions` does not matter. If their union is invalid, or fails `is_usable`, only the largest version's
-  /// methods and fields are used. REQUIRES: `versions` is not empty.
-  static result<interface_view> merge(std::vector<const interface_view*> versions,
+  /// Returns a view with every method and field of `versions`, which are those of one service's replicas,
+  /// oldest first. Names, types and annotations are those of the oldest version that has the method or field,
+  /// except that a method is idempotent only if it is in all versions. A version is left out if it would
+  /// misread an older one's messages, or if its union with them is invalid or fails `is_usable`.
+  /// REQUIRES: `versions` is not empty.
+  static result<interface_view> merge(const std::vector<const interface_view*>& versions,
                                       const std::function<bool(const interface_view&)>& is_usable = nullptr);
   /// Describes the conflicts that `merge` has found, with the remedy. Empty if there are none.
   const std::string& conflicts() const { return conflicts_; }
@@ -86,6 +90,11 @@ class interface_view {
   /// Looks up a method. Returns null if there is no such method.
   const method_view* find(std::string_view name) const;
   const method_view* find(std::uint64_t interface_id, std::uint16_t ordinal) const;
+  /// Returns this version of a method of another version, which may have another name. Returns null if there
+  /// is none.
+  const method_view* find_counterpart(const method_view& other) const;
+  /// For internal use. Sets `method_info::readers` of all methods.
+  void set_readers(const std::weak_ptr<const detail::schema_filter>& readers);
   /// Returns the schema, which stays valid as long as this view does, even if it is moved.
   capnp::InterfaceSchema schema() const { return schema_; }
 

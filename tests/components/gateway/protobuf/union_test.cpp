@@ -83,9 +83,6 @@ TEST_CASE("the union of random imported versions carries every field and method 
       versions.push_back(&replicas.emplace_back(random_version(random)).views.front());
     const auto merged = interface_view::merge(versions).value();
     REQUIRE(merged.conflicts() == "");
-    std::ranges::reverse(versions);
-    CHECK(interface_view::merge(versions).value().find("echo")->info.layout ==
-          merged.find("echo")->info.layout);
     const auto mapping = service_mapping::create("S", merged.methods()).value();
     for (const auto& replica : replicas) {
       for (const auto& method : replica.views.front().methods())
@@ -100,31 +97,31 @@ imported_services echo_version(const std::string& fields) {
   return imported_services(troupe::idl::parse_protos({"t.proto"}, source_of({{"t.proto", text}})).value());
 }
 
-TEST_CASE("a field whose versions conflict is reported, and passes through as protobuf") {
+TEST_CASE("an imported version that would misread an older one is left out") {
   const auto original = echo_version("int32 x = 1; int32 y = 2;");
-  for (const auto* const fields :
+  for (const std::string fields :
        {"oneof o { int32 x = 1; int32 y = 2; }", "repeated int32 x = 1;", "sint32 x = 1;"}) {
-    const auto changed = echo_version(fields);
+    const auto changed = echo_version(fields + "bool added = 3;");
     const auto merged = interface_view::merge({&original.views[0], &changed.views[0]}).value();
-    CHECK(contains(merged.conflicts(), "M.x has another type or oneof"));
-    const auto mapping = service_mapping::create("S", merged.methods()).value();
-    const std::string message = "\x10\x03\x08\x01\x08\x02";
-    capnp::MallocMessageBuilder params;
-    REQUIRE(mapping->find("Echo")->decode_params(
-        message, encoding::binary, params.initRoot<capnp::DynamicStruct>(merged.find("echo")->params)));
-    CHECK(mapping->find("Echo")->encode_params(params.getRoot<capnp::AnyPointer>(), 100).value() == message);
+    CHECK(contains(merged.conflicts(), "would misread (M."));
+    CHECK(merged.find("echo")->signature() == original.views[0].find("echo")->signature());
   }
 }
 
-TEST_CASE("a field that is in another oneof, or has another message or map type, is left to the replicas") {
-  const auto first = echo_version("oneof a { bool x = 1; } map<bool, int32> y = 2; M z = 3; bool kept = 4;");
-  const auto second = echo_version("oneof b { bool x = 1; } map<bool, int64> y = 2; N z = 3; message N {}");
-  const auto merged = interface_view::merge({&first.views[0], &second.views[0]}).value();
-  CHECK(merged.find("echo")->signature() == "echo (kept :Bool) -> (kept :Bool)");
+TEST_CASE("an imported field keeps its older name and type") {
+  const auto older = echo_version("oneof a { bool x = 1; } string y = 2; M z = 3; bool kept = 4;");
+  const auto newer = echo_version(
+      "oneof b { bool x = 1; } bytes y = 2; N z = 3; message N {} bool renamed = 4; bool added = 5;");
+  const auto merged = interface_view::merge({&older.views[0], &newer.views[0]}).value();
+  const auto& method = *merged.find("echo");
+  capnp::MallocMessageBuilder params;
+  CHECK(troupe::reflection::fill_params(method, R"({"y": "not base64", "z": {"kept": true}, "added": true})",
+                                        params.initRoot<capnp::DynamicStruct>(method.params)));
+  CHECK(contains(merged.conflicts(), "M.kept has another name"));
   CHECK(service_mapping::create("S", merged.methods()));
 }
 
-TEST_CASE("the union of hand-written versions has what each has added, and the safest annotations") {
+TEST_CASE("the union of hand-written versions has what each has added, and the oldest annotations") {
   const auto left =
       compile("m @0 (a :T, b :Text) -> () $Troupe.idempotency(readOnly) $Troupe.allow(\"anonymous\");",
               "struct T { g :group { x @0 :Int64; } }");
@@ -139,20 +136,32 @@ TEST_CASE("the union of hand-written versions has what each has added, and the s
                                         params.initRoot<capnp::DynamicStruct>(method.params)));
   CHECK(merged.find("n") != nullptr);
   CHECK(method.info.traits.idempotency == troupe::rpc::idempotency::none);
-  CHECK_FALSE(method.allows_anonymous);
+  CHECK(method.is_read_only);
+  CHECK(method.allows_anonymous);
+  CHECK_FALSE(interface_view::merge({&right, &left}).value().find("m")->allows_anonymous);
 }
 
-TEST_CASE("incompatible versions are reported") {
-  const auto original = compile("m @0 (a :Int64) -> ();");
-  const auto conflicts_with = [&](const std::string& methods) {
-    const auto changed = compile(methods);
-    return interface_view::merge({&original, &changed}).value().conflicts();
+TEST_CASE("a larger, newer version changes nothing that the older one has") {
+  const auto older = compile("m @0 (a :Int64, b :E, c :List(Text)) -> ();", "enum E { x @0; }");
+  const auto merge_with = [&](const std::string& method, const std::string& types = "enum E { x @0; }") {
+    const auto newer = compile(method + "n @1 () -> ();", types);
+    auto merged = interface_view::merge({&older, &newer}).value();
+    capnp::MallocMessageBuilder params;
+    const auto& kept = *merged.find("m");
+    CHECK(kept.signature().starts_with("m (a :Int64, b :E, c :List(Text)"));
+    CHECK(troupe::reflection::fill_params(kept, R"({"b": "x"})",
+                                          params.initRoot<capnp::DynamicStruct>(kept.params)));
+    CHECK_FALSE(kept.expose.has_value());
+    return merged;
   };
-  CHECK(contains(conflicts_with("m @0 (a :Float64) -> ();"), "incompatible versions"));
-  CHECK(contains(conflicts_with("m @0 (a :Int64 = 1) -> ();"), "incompatible versions"));
-  CHECK(contains(conflicts_with("m @0 (b :Int64) -> ();"), "is named"));
-  CHECK(
-      contains(conflicts_with("renamed @0 (a :Int64) -> () $Troupe.expose(true);"), "the strictest applies"));
+  CHECK(contains(merge_with("m @0 (a :Float64) -> ();").conflicts(), "misread (m(a): changed from Int64"));
+  CHECK(contains(merge_with("m @0 (a :Int64 = 1) -> ();").conflicts(), "default value changed"));
+  const auto renamed =
+      merge_with("other @0 (p :Int64, q :E, r :List(U), d :Bool) -> () $Troupe.expose(true);",
+                 "enum E { y @0; z @1; } struct U { name @0 :Text; }");
+  CHECK(renamed.find("m")->signature() == "m (a :Int64, b :E, c :List(Text), d :Bool) -> ()");
+  CHECK(renamed.find("n") != nullptr);
+  CHECK(contains(renamed.conflicts(), "Service.m has another name"));
 }
 
 }  // namespace protobuf_test::unions
