@@ -20,6 +20,28 @@ class sensor_actor final : public SensorService {
   }
 };
 
+TEST_CASE("topics: a durable message waits until the host lists its struct") {
+  const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
+    auto& is_upgraded = sim.make_fixture<bool>(false);
+    sim.add("host", 1, [store = store_of(sim), &is_upgraded](troupe::node& node) {
+      if (is_upgraded)
+        troupe::host_topics<Alert>(node, store);
+      else
+        troupe::host_topics(node, store);
+    });
+    sim.host<sensor_actor>();
+    sim.wait(std::chrono::seconds(5));
+    sim.actor<Sensor>("pump").record(95).wait();
+    sim.wait(std::chrono::seconds(10));
+    is_upgraded = true;
+    sim.restart(0);
+    sim.wait(std::chrono::seconds(30));
+    auto subscription = troupe::topic<Alert>(sim[0], "plant-7").subscribe({.from_oldest = true}).wait();
+    sim.check(subscription.next().wait()->value.sensor == "pump", "the message is published");
+  });
+  CHECK_MESSAGE(result, result);
+}
+
 TEST_CASE("topics: a subscriber receives the structs that a client and an actor publish") {
   const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
     sim.add("host", 1,

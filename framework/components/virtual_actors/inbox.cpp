@@ -23,10 +23,10 @@ std::string hold_name(std::uint64_t sender) { return entry_name(entry_kind::hold
 /// A delayed message that has failed holds back no other. This entry only makes it count as stuck.
 std::string marker_name(const durable_message& message) { return message.name_as(entry_kind::hold); }
 
-/// Returns true if the error rejects the message itself, so that another attempt would fail too.
+/// Returns true if a handler's error rejects the message itself, so that another attempt would fail too. A
+/// denial does not, because it depends on rules and credentials that the next deployment can repair.
 bool is_permanent(code status) {
   return status == code::invalid_argument || status == code::not_found || status == code::already_exists ||
-         status == code::permission_denied || status == code::unauthenticated ||
          status == code::failed_precondition || status == code::aborted || status == code::out_of_range;
 }
 
@@ -170,6 +170,9 @@ task<> inbox::run_call(delivery& current) {
     const auto reply = co_await std::move(attempt).result();
     if (reply) break;
     current.is_refused = !current.has_started && is_transient(reply.error());
+    // Until the handler has its parameters, an error of any code may be a mistake of this release.
+    current.is_rejected =
+        current.has_started && reply.error().may_have_executed && is_permanent(reply.error().code);
     if (!current.is_refused || round == max_refusals) {
       current.failure = error{reply.error().code, reply.error().message};
       break;
@@ -214,7 +217,7 @@ task<> inbox::record_failure(const error& failure) {
   const auto reason = to_string(failure.code) + ": " + failure.message;
   if (delivery_->is_refused && !delivery_->has_started)
     retry.postpone(reason, runtime.store_time());
-  else if (is_permanent(failure.code))
+  else if (delivery_->is_rejected)
     retry.give_up(reason);
   else
     retry.fail_attempt(reason, runtime.store_time(), runtime.options);

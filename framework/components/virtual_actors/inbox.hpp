@@ -71,7 +71,8 @@ class inbox {
     bool has_started = false;  // the handler or `on_activate`
     bool is_removed = false;   // a sealed change has settled the attempt
     std::optional<error> failure;
-    bool is_refused = false;  // the failure lies with this node, and uses up no attempt
+    bool is_refused = false;   // the failure lies with this node, and uses up no attempt
+    bool is_rejected = false;  // the handler has rejected the message itself, so it is not retried
     bool has_ended = false;
     task<> call;
   };

@@ -98,8 +98,9 @@ class topic_actor final : public topics::TopicService {
 
   void check_message(std::uint64_t type_id, std::uint64_t bytes) {
     const auto has_id = [type_id](capnp::StructSchema type) { return type.getProto().getId() == type_id; };
+    // As for a missing method, this code lets a durable message wait until the host is upgraded.
     if (type_id != 0 && std::ranges::none_of(runtime_.actors.message_types, has_id))
-      throw application_error(code::failed_precondition,
+      throw application_error(code::unimplemented,
                               "the host of the topics does not know the type " + to_hex(type_id) +
                                   "; list it there, as in host_topics<Alert>(node, store)");
     if (state_->last_position != state_->created_micros && state_->type_id != type_id)

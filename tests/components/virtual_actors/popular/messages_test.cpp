@@ -1,5 +1,8 @@
 // Tests inboxes, and what happens to messages that fail. To try more random seeds, set TROUPE_SEEDS.
 #include <numeric>
+#include <optional>
+
+#include <troupe/interceptor.hpp>
 
 #include "counting_store.hpp"
 #include "router/outgoing_call.hpp"
@@ -95,6 +98,50 @@ TEST_CASE("a failing message holds back only its own sender, whose messages then
             "from popular.Puppet 'ann' to run() of popular.Puppet 'shop' is a dead letter after attempt 3"),
         "the dead letter is logged");
     sim.check(cluster.count_dead_letters() == 1, "it is listed");
+  });
+}
+
+TEST_CASE("messages that a bad release rejects take effect once and in order after its repair") {
+  class require_tenant final : public troupe::server_interceptor {
+    task<> intercept(context& ctx, troupe::intercepted_request& request) override {
+      if (request.method() == "run") co_return ctx.fail(troupe::code::invalid_argument, "no tenant");
+      co_await request.proceed();
+    }
+  };
+  troupe::node_options mistake;
+  std::optional<troupe::code> denial;
+  SUBCASE("a rule denies them") { mistake.trust.allow = {"popular.Puppet.run: user:*"}; }
+  SUBCASE("an interceptor rejects them") {
+    mistake.interceptors.server = {std::make_shared<require_tenant>()};
+  }
+  SUBCASE("the handler denies them") { denial = troupe::code::permission_denied; }
+  SUBCASE("the handler lacks credentials") { denial = troupe::code::unauthenticated; }
+  simulate(1, [&](simulation& sim) {
+    const auto repaired = sim.options;
+    sim.options.trust.allow = mistake.trust.allow;
+    sim.options.interceptors = mistake.interceptors;
+    const puppet_cluster cluster(sim, 1);
+    cluster.script["activate"] = [](puppet& self, context& ctx, std::uint64_t) -> task<> {
+      if (self.state_.exists() || self.key() != "ann") co_return;
+      self.state_.edit()->tally.count = 1;
+      for (const auto number : numbers_from(1, 20))
+        self.send_message(ctx.client<Puppet>().run("shop", "receive", number));
+    };
+    cluster.script["receive"] = [denial](puppet& self, context& ctx, std::uint64_t) -> task<> {
+      if (denial && self.host == "node-1") co_return ctx.fail(*denial, "not a clerk");
+      self.history_.append(self.state_->tally);
+    };
+    sim.check(cluster.count_of("ann") == 1, "the messages are sent");
+    sim.wait(30s);
+    sim.check(cluster.count_of("shop") == 0 && cluster.count_dead_letters() == 0, "they wait");
+
+    sim.drain(0);
+    sim.options = repaired;
+    sim.add("repaired", 1, [store = store_of(sim), steps = &cluster.script](troupe::node& node) {
+      troupe::host_virtual<puppet>(node, store, steps, node.name());
+    });
+    sim.wait(90s);
+    sim.check(received_by_shop(cluster) == numbers_from(1, 20), "each arrives once and in order");
   });
 }
 

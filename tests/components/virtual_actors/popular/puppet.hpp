@@ -29,6 +29,7 @@ class puppet final : public PuppetService {
  public:
   using PuppetService::history_;
   using PuppetService::items_;
+  using PuppetService::key;
   using PuppetService::notes_;
   using PuppetService::sizes_;
   using PuppetService::state_;
