@@ -137,6 +137,10 @@ struct PendingItem {
   lastError @7 :Text;
   sender @8 :Text;
   # The actor that sent a message, such as "bank.Account 'ann'".
+  sequence @9 :UInt64;
+  # A number that is higher for each later message of the same sender.
+  committed @10 :Bool;
+  # True if the handler of a message has committed changes, which another attempt would repeat.
 }
 
 struct TopicInfo {

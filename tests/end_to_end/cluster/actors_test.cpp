@@ -76,6 +76,62 @@ TEST_CASE("an operator deletes an actor, and restores it from a backup that was 
   CHECK(cli.run_ok("actor inspect bank.Account ann").as_json().at("balance").get<std::string>() == "500");
 }
 
+TEST_CASE("an operator retries several pages of dead letters with one command" *
+          doctest::test_suite("extended")) {
+  const cli_fixture cli;
+  const auto start_bank = [&](const std::string& rules) {
+    cli.directory().write("cluster.toml",
+                          "[cluster]\nname = \"bank\"\ncertificates = true\nallow = [" + rules + R"(]
+[service."bank.Account"]
+hosting.actors.max_attempts = 1
+[[node]]
+name = "branch"
+run = "bank_branch"
+replicas = 2
+)");
+    cli.run_ok("up --no-gateway .");
+  };
+  const auto has_dead_letters = [&](std::size_t count) {
+    return troupe::test::eventually([&] {
+      const auto items = cli.run_ok("actor pending bank.Account --limit 0 -o json").as_json();
+      return items.size() == count &&
+             std::ranges::all_of(items, [](const json& item) { return item.value("dead", false); });
+    });
+  };
+  const auto retry_all = [&](const std::string& key) {
+    return cli.run_ok("actor retry bank.Account " + key + " --dead -o json")
+        .as_json()
+        .at("retried")
+        .get<int>();
+  };
+  const std::string denial = R"("bank.Account.credit: operator:nobody")";
+  start_bank(denial);
+  cli.run_ok(R"(call bank.Account.open '{"account": "ann", "cents": 1000}')");
+  for (const std::string receiver : {"bob", "cy", "dee"})
+    cli.run_ok(R"(bench bank.Account.transfer --calls 200 '{"from": "ann", "cents": 1, "to": ")" + receiver +
+               "\"}'");
+  REQUIRE(has_dead_letters(600));
+  CHECK(retry_all("") == 600);  // They die again.
+  REQUIRE(has_dead_letters(600));
+
+  cli.run_ok("down");
+  start_bank(R"("troupe.ActorAdmin.retryPending: operator:nobody")");
+  const auto denied = cli.run("actor retry bank.Account --dead");
+  CHECK(denied.exit_code == 1);
+  CHECK(contains(denied.err, "could not retry 600 of 600 dead letters"));
+
+  cli.run_ok("down");
+  start_bank("");
+  CHECK(retry_all("bob") == 200);
+  CHECK(retry_all("") == 400);
+  CHECK(has_dead_letters(0));
+  for (const std::string receiver : {"bob", "cy", "dee"})
+    CHECK(cli.run_ok("actor inspect bank.Account " + receiver).as_json().at("balance").get<std::string>() ==
+          "200");
+  CHECK(cli.run("actor retry bank.Account --message 1").exit_code == 2);
+  CHECK(cli.run("actor retry bank.Account bob --dead --message 1").exit_code == 2);
+}
+
 TEST_CASE("idl check compares a schema with the store of a running cluster, and a service can be dropped" *
           doctest::test_suite("extended")) {
   const cli_fixture cli;

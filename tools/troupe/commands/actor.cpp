@@ -1,6 +1,8 @@
 // `troupe actor` groups the commands for virtual actors. This file has those that list the keys, reminders
-// and messages of a service, and those that change single actors.
+// and messages of a service, and those that change actors or retry their dead letters.
+#include <algorithm>
 #include <cstdio>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 
@@ -88,23 +90,116 @@ void list_pending_items(const common_options& common, const actor_command_option
   output.print();
 }
 
+/// Returns the name of the node that owns an actor. Throws `command_error` if it has none.
+std::string locate_owner(const connection& cluster, const std::string& service, const std::string& key) {
+  const auto location =
+      response_or_throw(first_success(cluster.actor_hosts(service), [&](const auto& replica) {
+        return cluster.actor_admin().locate(service, key).to_node(replica.id.node);
+      }));
+  auto owner = wire::text_of(location->getActor().getOwner());
+  if (owner.empty())
+    throw command_error(exit_failed, service + " '" + key + "' has no owner yet; try again in a few seconds");
+  return owner;
+}
+
 /// Sends `make_call(admin_stub)` to the actor's owner, and reports `outcome` if it succeeds.
 template <class MakeCall>
 void call_actor_owner(const common_options& common, const actor_command_options& options,
                       const std::string& outcome, MakeCall make_call) {
   const connection cluster(common);
-  const auto location =
-      response_or_throw(first_success(cluster.actor_hosts(options.service), [&](const auto& replica) {
-        return cluster.actor_admin().locate(options.service, options.key).to_node(replica.id.node);
-      }));
-  const auto owner = wire::text_of(location->getActor().getOwner());
+  const auto owner = locate_owner(cluster, options.service, options.key);
   const auto name = options.service + " '" + options.key + "'";
-  if (owner.empty()) throw command_error(exit_failed, name + " has no owner yet; try again in a few seconds");
   (void)response_or_throw(
       make_call(cluster.actor_admin()).to_node(cluster.require_node(owner)).result().wait());
   print_outcome(common, name + ": " + outcome,
                 json::object({{"service", options.service}, {"key", options.key}, {"owner", owner}}));
 }
+
+// --- Retrying all dead letters -------------------------------------------------------------------------
+
+struct dead_letter {
+  std::string reminder;
+  std::uint64_t message = 0, sequence = 0;
+  bool has_committed = false;
+};
+
+/// Returns the dead letters by actor key. Those of one sender are in the order in which it sent them.
+std::map<std::string, std::vector<dead_letter>> read_dead_letters(const connection& cluster,
+                                                                  const actor_command_options& options) {
+  const auto replica = cluster.actor_hosts(options.service).front().id.node;
+  std::map<std::string, std::vector<dead_letter>> letters;
+  std::string cursor;
+  do {
+    const auto page = response_or_throw(
+        cluster.actor_admin()
+            .listPending(options.service, options.key, !options.has_key, true, wire::data_of(cursor))
+            .to_node(replica)
+            .result()
+            .wait());
+    for (const auto item : page->getItems())
+      letters[wire::text_of(item.getKey())].push_back(
+          {wire::text_of(item.getReminder()), item.getMessage(), item.getSequence(), item.getCommitted()});
+    cursor = wire::bytes_of(page->getCursor());
+  } while (!cursor.empty());
+  for (auto& entry : letters) std::ranges::stable_sort(entry.second, {}, &dead_letter::sequence);
+  return letters;
+}
+
+/// Returns how many of one actor's dead letters were retried, and warns about the others.
+std::size_t retry_letters_of(const connection& cluster, const std::string& service, const std::string& key,
+                             const std::vector<dead_letter>& letters) {
+  const auto warn = [&](const std::string& problem) {
+    print_warning(escape_control_characters(service + " '" + key + "': " + problem));
+  };
+  std::size_t retried = 0;
+  try {
+    const auto owner = cluster.require_node(locate_owner(cluster, service, key));
+    for (const auto& letter : letters) {
+      if (letter.has_committed) {
+        warn("skipped message " + std::to_string(letter.message) +
+             ", because its handler has committed changes; check the actor's state, and retry it with "
+             "--message");
+        continue;
+      }
+      const auto reply = cluster.actor_admin()
+                             .retryPending(service, key, letter.reminder, letter.message)
+                             .to_node(owner)
+                             .result()
+                             .wait();
+      if (reply) {
+        ++retried;
+        continue;
+      }
+      warn(reply.error().message);
+      // The actor has moved or hangs. Going on could reorder its messages, and wait for a timeout for each.
+      if (reply.error().code == code::unavailable || reply.error().code == code::deadline_exceeded) break;
+    }
+  } catch (const command_error& failure) {
+    warn(failure.cause() ? failure.cause()->message : failure.what());
+  }
+  return retried;
+}
+
+/// Lists all dead letters before it retries any, so that each is retried once even if it dies again.
+void retry_dead_letters(const common_options& common, const actor_command_options& options) {
+  const connection cluster(common);
+  std::size_t total = 0, retried = 0;
+  for (const auto& [key, letters] : read_dead_letters(cluster, options)) {
+    total += letters.size();
+    retried += retry_letters_of(cluster, options.service, key, letters);
+  }
+  print_outcome(
+      common,
+      options.service + ": retry scheduled for " + std::to_string(retried) + " of " + std::to_string(total) +
+          " dead letters",
+      json::object({{"service", options.service}, {"retried", retried}, {"failed", total - retried}}));
+  if (retried < total)
+    throw command_error(
+        exit_failed, "could not retry " + std::to_string(total - retried) + " of " + std::to_string(total) +
+                         " dead letters; fix the causes in the warnings, and run the command again");
+}
+
+// --- The command line ----------------------------------------------------------------------------------
 
 void add_actor_list_commands(command_line& cli, const std::shared_ptr<actor_command_options>& options) {
   auto* keys =
@@ -130,6 +225,7 @@ void add_actor_change_commands(command_line& cli, const std::shared_ptr<actor_co
     auto* command =
         cli.add_command(name, description, "  troupe actor " + name + " bank.Account ann" + flags + "\n",
                         [&common = cli.common, options, outcome, make_call] {
+                          if (options->dead_only) return retry_dead_letters(common, *options);
                           call_actor_owner(common, *options, outcome, make_call);
                         });
     command->add_option("SERVICE", options->service, "name of a virtual actor service")->required();
@@ -138,7 +234,8 @@ void add_actor_change_commands(command_line& cli, const std::shared_ptr<actor_co
   };
   using admin_stub = const client<admin::ActorAdmin>&;
   auto* retry =
-      add("retry", "Retry a reminder or message now", " --message 1798365600000000", "retry scheduled",
+      add("retry", "Retry a reminder or message now, or all dead letters",
+          " --message 1798365600000000\n  troupe actor retry bank.Account --dead", "retry scheduled",
           [options](admin_stub stub) {
             return stub.retryPending(options->service, options->key, options->reminder, options->message);
           });
@@ -151,11 +248,18 @@ void add_actor_change_commands(command_line& cli, const std::shared_ptr<actor_co
     auto* reminder_flag = command->add_option("--reminder", options->reminder, "name of the reminder");
     auto* message_flag = command->add_option("--message", options->message, "id of the message");
     message_flag->check(CLI::PositiveNumber)->excludes(reminder_flag);
-    command->parse_complete_callback([reminder_flag, message_flag] {
+    command->parse_complete_callback([reminder_flag, message_flag, options, is_retry = command == retry] {
+      if (options->dead_only) return;
       if (reminder_flag->empty() && message_flag->empty())
-        throw CLI::RequiredError("--reminder or --message");
+        throw CLI::RequiredError(is_retry ? "--reminder, --message or --dead" : "--reminder or --message");
+      if (is_retry && !options->has_key) throw CLI::RequiredError("KEY");
     });
   }
+  retry->get_option("KEY")->required(false)->each([options](const std::string&) { options->has_key = true; });
+  retry
+      ->add_flag("--dead", options->dead_only,
+                 "retry all dead letters of the actor, or of all actors if KEY is omitted")
+      ->excludes("--reminder", "--message");
   add("deactivate", "Remove an actor from memory", "", "deactivated",
       [options](admin_stub stub) { return stub.deactivateActor(options->service, options->key); });
   add("delete", "Delete an actor's state, collections, reminders and dead letters", "", "deleted",

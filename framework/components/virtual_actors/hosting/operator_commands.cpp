@@ -164,6 +164,8 @@ void write_pending_item(const runtime_context& runtime, const storage::entry& st
   const auto call = message->target();
   item.setTarget(wire::text_of(call.getService()) + "." + wire::text_of(call.getMethod()));
   item.setSender(call.getSenderActor());
+  item.setSequence(message->number);
+  item.setCommitted(message->retry.has_committed);
 }
 
 // --- Changing an actor ---------------------------------------------------------------------------------
