@@ -399,6 +399,33 @@ bool has_field_keys(capnp::Type type) {
   return type.isStruct() && !wire::wrapped_value(type) && !typed_map_of(type);
 }
 
+/// Returns true if the parameters `value` leave out the key of a virtual actor. The actor's host rejects an
+/// empty Text or Data key, but it cannot tell any other omitted key from 0. REQUIRES: `value` fits the
+/// schema.
+bool lacks_actor_key(const method_view& method, json_value value, fill_context& context) {
+  if (method.info.policy != rpc::owner_policy || method.affinity.empty()) return false;
+  if (const auto type = method.affinity.back().getType(); type.isText() || type.isData()) return false;
+  for (const auto field : method.affinity) {
+    if (!value.is_object()) break;    // the value of a wrapper
+    std::optional<json_value> found;  // If a name is repeated, its last value applies.
+    auto key = value.first_child();
+    for (std::uint32_t i = 0; i < value.size(); i += 2, key = key.next_sibling().next_sibling())
+      KJ_IF_MAYBE (named, context.members.find(field.getContainingStruct(), key.string()))
+        if (*named == field) found = key.next_sibling();
+    if (!found || found->type() == json_kind::null)
+      return !has_explicit_default(field.getProto()) &&
+             !has_explicit_default(method.affinity.back().getProto());
+    value = *found;
+  }
+  return false;
+}
+
+std::string missing_actor_key(const method_view& method) {
+  std::vector<std::string_view> names;
+  for (const auto field : method.affinity) names.push_back(json_name(field.getProto()));
+  return "the actor key is missing; set the parameter '" + strings::join(names, ".") + "'";
+}
+
 /// Parses `text`, and calls `fill` with its root. Returns an error message, or an empty string.
 std::string fill_from_text(std::string_view text, const file_reader& files, const auto& fill) {
   const auto document = json_document::parse(text);
@@ -419,7 +446,8 @@ result<void> fill_params(const method_view& method, std::string_view text,
     const value_path input{nullptr, "the input"};
     const bool has_fields = has_field_keys(params.getSchema());
     if (has_fields && !value.is_object()) return type_mismatch(input, value, "a JSON object");
-    return fill_struct(has_fields ? value_path{} : input, value, params, context);
+    const auto problem = fill_struct(has_fields ? value_path{} : input, value, params, context);
+    return problem.empty() && lacks_actor_key(method, value, context) ? missing_actor_key(method) : problem;
   });
   if (failure.empty()) return {};
   return {code::invalid_argument, method.info.service + "." + method.info.name + ": " + failure +

@@ -9,6 +9,7 @@
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/reflection/json.hpp>
 
+#include "components/reflection/random_schema.hpp"
 #include "components/reflection/schema_helpers.hpp"
 #include "desk.capnp.h"
 
@@ -290,4 +291,39 @@ TEST_CASE("large lists and large strings are converted") {
   parsed_box box(json + "]}");
   CHECK((*box).getTitle().size() == 1u << 20);
   CHECK((*box).getSheets()[20'000].getAt().getRow() == 20'000);
+}
+
+TEST_CASE("parameters that omit an actor's numeric key are rejected, but an explicit 0 is valid") {
+  const auto service = random_schema::compile_service(R"(@0xd5c8a1f7e3b96042;
+    using Troupe = import "/troupe/annotations.capnp";
+    using Json = import "/capnp/compat/json.capnp";
+    enum Color { red @0; green @1; }
+    struct Seat { id @0 :UInt64 $Troupe.affinityKey $Json.name("seat_id"); row @1 :UInt8; }
+    interface Service $Troupe.virtualActor {
+      number @0 (id :UInt64 $Troupe.affinityKey, holder :Text);
+      flag @1 (id :Bool $Troupe.affinityKey);
+      color @2 (id :Color $Troupe.affinityKey);
+      nested @3 (seat :Seat);
+      defaulted @4 (id :UInt64 = 0 $Troupe.affinityKey);
+    })");
+  using examples = std::vector<std::pair<std::string, std::string>>;
+  for (const auto& [method, json] : examples{{"number", R"({"holder": "ann"})"},
+                                             {"number", R"({"id": null})"},
+                                             {"flag", "{}"},
+                                             {"color", "{}"},
+                                             {"nested", "{}"},
+                                             {"nested", R"({"seat": {"row": 1}})"},
+                                             {"nested", R"({"seat": {"id": 1, "seat_id": null}})"}}) {
+    const described::params params(*service.find(method), json);
+    REQUIRE_MESSAGE(!params.outcome, method, json);
+    CHECK(params.outcome.error().code == code::invalid_argument);
+    CHECK(params.outcome.error().message.find("the actor key is missing") != std::string::npos);
+  }
+  for (const auto& [method, json] : examples{{"number", R"({"id": 0})"},
+                                             {"flag", R"({"id": false})"},
+                                             {"color", R"({"id": "red"})"},
+                                             {"nested", R"({"seat": {"id": 0}})"},
+                                             {"nested", R"({"seat": {"seat_id": "0"}})"},
+                                             {"defaulted", "{}"}})
+    CHECK_MESSAGE(described::params(*service.find(method), json).outcome, method, json);
 }

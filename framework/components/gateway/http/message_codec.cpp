@@ -19,8 +19,9 @@ class json_codec final : public message_codec {
   const reflection::method_view& method() const override { return method_; }
 
   result<void> decode_params(std::string_view message, capnp::DynamicStruct::Builder params) const override {
-    if (message.empty()) return {};
-    return reflection::fill_params(method_, message, params);
+    // An empty message omits all parameters, which may include the key that a virtual actor requires.
+    if (message.empty() && method_.info.policy != rpc::owner_policy) return {};
+    return reflection::fill_params(method_, message.empty() ? "{}" : message, params);
   }
 
   result<bool> decode_item(std::string_view message, bool, capnp::AnyPointer::Builder item) const override {

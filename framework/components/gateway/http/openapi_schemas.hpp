@@ -29,7 +29,8 @@ class openapi_schemas {
   using json = nlohmann::ordered_json;
 
   /// Adds the components of a type that requests use. They have no required fields, because a request may
-  /// omit any. REQUIRES: `schema_of` has not been called.
+  /// omit any but an actor's key, and the key's struct may have other uses. REQUIRES: `schema_of` has not
+  /// been called.
   void add_request_type(capnp::Type type);
   /// Returns the JSON Schema of a type, which may refer to components.
   json schema_of(capnp::Type type);

@@ -26,7 +26,8 @@ using file_reader = std::function<result<std::string>(const std::string& path)>;
 ///
 /// On failure, returns `invalid_argument` with the offending field and the method's parameter list, and
 /// leaves `params` partly filled. `text` may be untrusted: it is rejected if its structs and lists are nested
-/// deeper than 64 levels, or if its structs would take more than 8 MiB plus 16 times its size.
+/// deeper than 64 levels, or if its structs would take more than 8 MiB plus 16 times its size. It is also
+/// rejected if it omits a virtual actor's key that is a number, a Bool or an enum without a declared default.
 result<void> fill_params(const method_view& method, std::string_view text,
                          capnp::DynamicStruct::Builder params, const file_reader& files = {});
 

@@ -33,8 +33,9 @@ const std::vector<std::string> gateway_principals = {"anonymous", "client:clerk"
                                                      "operator:ann"};
 
 raw_http::response post_as(const node& gateway, const std::string& principal, const std::string& path) {
-  if (principal == "anonymous") return raw_http::post(*gateway.gateway_address(), path, "{}");
-  return raw_http::post(*gateway.gateway_address(), path, "{}",
+  const std::string params = path.starts_with("/guard.Box/") ? R"({"key": 0})" : "{}";
+  if (principal == "anonymous") return raw_http::post(*gateway.gateway_address(), path, params);
+  return raw_http::post(*gateway.gateway_address(), path, params,
                         {"Authorization: Bearer " + token_of(principal)});
 }
 
@@ -54,6 +55,13 @@ void check_http(const node& gateway, const std::string& principal) {
       CHECK(response.body.find(R"("principal": ")" + principal + R"(", "forwardedBy": ")" + gateway.name()) !=
             std::string::npos);
   });
+  if (principal == "client:clerk")
+    for (const std::string params : {"", "{}"}) {
+      const auto response = raw_http::post(*gateway.gateway_address(), "/guard.Box/restricted", params,
+                                           {"Authorization: Bearer " + token_of(principal)});
+      CHECK_MESSAGE(response.status == 400, "a request without a key does not reach the actor 0");
+      CHECK(response.body.find("the actor key is missing; set the parameter 'key'") != std::string::npos);
+    }
   for (const std::string method :
        {"node", "members", "connections", "calls", "explainCall", "trace", "status", "actors", "locate",
         "inspect", "listPending", "topics", "trafficPolicies"}) {
