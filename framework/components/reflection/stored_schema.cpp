@@ -125,6 +125,14 @@ result<void> schema_history::admit(const std::string& service, const stored_sche
       return error{code::failed_precondition, "this program cannot use the stored data of " + service + ": " +
                                                   found.location + ": " + found.description};
   if (releases.empty() || !changes.empty()) releases.push_back(candidate);
+  // A rollback becomes the newest release if it could also be an upgrade. The next release is then compared
+  // with the retention that is in effect.
+  const auto is_compatible = [](const auto& found) { return found.affects == idl_check::no_party; };
+  if (changes.empty() &&
+      std::ranges::all_of(stored_changes(service, releases.back(), candidate), is_compatible))
+    std::ranges::stable_partition(releases, [&](const stored_schema& release) {
+      return !stored_changes(service, release, candidate).empty();
+    });
   if (releases.size() > max_releases) releases.erase(releases.begin());
   return {};
 }

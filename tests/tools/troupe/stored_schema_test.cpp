@@ -1,6 +1,6 @@
 // Checks, for random pairs of schemas, that `troupe idl check` and a node agree on which changes are safe,
 // and that those changes keep the data. The environment variable TROUPE_SCHEMA_PAIRS sets the number of
-// pairs.
+// pairs. A lower retention is the exception: only `troupe idl check` rejects it.
 #include <random>
 
 #include <capnp/dynamic.h>
@@ -211,6 +211,48 @@ TEST_CASE("a node hosts stored data exactly if idl check accepts the change, and
   }
   CHECK(accepted > pairs / 4);
   CHECK(accepted < 3 * pairs / 4);
+}
+
+/// Returns a release whose only log has the retention `limits`, or none if that is empty.
+idl_check::release release_with_retention(const std::string& limits) {
+  const auto source = fmt::format(R"(@0xc83f5a1e96d2b740; using Troupe = import "/troupe/annotations.capnp";
+      interface Vault $Troupe.service("test.Vault") $Troupe.virtualActor {{
+        get @0 (key :Text $Troupe.affinityKey);
+        struct State {{ events @0 :Troupe.StateLog(Text) {}; }} }})",
+                                  limits.empty() ? "" : "$Troupe.retention(" + limits + ")");
+  const auto read = [&](const std::filesystem::path& file) {
+    return file.filename() == "vault.capnp" ? std::optional(source) : std::nullopt;
+  };
+  return idl_check::read_release({"vault.capnp"}, {{}, read}).value();
+}
+
+bool passes_check(const std::vector<idl_check::change>& changes) {
+  return std::ranges::all_of(changes,
+                             [](const auto& found) { return found.breaks == idl_check::breaks::nothing; });
+}
+
+TEST_CASE("idl check fails for a lower or new retention, also after a rollback, but the store accepts it") {
+  for (const auto& [higher, lower] :
+       std::vector<std::pair<std::string, std::string>>{{R"(maxAge = "30d")", R"(maxAge = "30m")"},
+                                                        {"maxItems = 10", "maxItems = 9"},
+                                                        {"maxBytes = 10", "maxBytes = 9"},
+                                                        {"maxItems = 10", "maxItems = 10, maxBytes = 1000"},
+                                                        {"", R"(maxAge = "365d")"}}) {
+    const auto keeping = release_with_retention(higher), deleting = release_with_retention(lower);
+    CAPTURE(lower);
+    CHECK(!passes_check(changes_between(keeping, deleting).value()));
+    CHECK(passes_check(changes_between(deleting, keeping).value()));
+    reflection::schema_history history;
+    for (const auto* const running : {&keeping, &deleting, &keeping, &deleting}) {
+      CHECK(history.admit("test.Vault", running->actors.at("test.Vault").schema));
+      CHECK(passes_check(idl_check::changes_to_store("test.Vault", history, keeping)));
+      CHECK(passes_check(idl_check::changes_to_store("test.Vault", history, deleting)) ==
+            (running == &deleting));
+    }
+  }
+  CHECK(passes_check(
+      changes_between(release_with_retention(R"(maxAge = "1d")"), release_with_retention(R"(maxAge = "24h")"))
+          .value()));
 }
 
 }  // namespace

@@ -1,11 +1,7 @@
 #include "actor_state.hpp"
 
-#include <charconv>
-
-#include <troupe/annotations.capnp.h>
-#include <troupe/time.hpp>
-
 #include "types.hpp"
+#include "wire/retention.hpp"
 
 namespace troupe::capnpc {
 
@@ -27,15 +23,6 @@ bool is_map_key(capnp::Type type) {
   return kind >= schema::Type::INT8 && kind <= schema::Type::UINT64;
 }
 
-/// Unlike a timeout, an age can also be a number of days.
-result<duration> parse_age(std::string_view text) {
-  std::uint16_t days = 0;
-  const auto [rest, status] = std::from_chars(text.data(), text.data() + text.size(), days);
-  if (status == std::errc() && std::string_view(rest, text.data() + text.size()) == "d")
-    return duration(days * 24h);
-  return parse_duration(text);
-}
-
 /// Returns the member for `collection`, or a diagnostic.
 result<actor_state::member> read_collection(const wire::collection_field& collection,
                                             const value_names& names) {
@@ -52,13 +39,12 @@ result<actor_state::member> read_collection(const wire::collection_field& collec
     return problem("the key must be Text, or the wrapper of an integer such as Troupe.UInt64Value");
   member.type = collection.key ? "::troupe::state_map<" + names.type_of(*collection.key) + ", " + value + ">"
                                : "::troupe::state_log<" + value + ">";
-  if (const auto annotation = retention_of(collection.field)) {
-    const auto limits = annotation->getStruct().getAs<annotations::Retention>();
-    const auto age = parse_age(limits.getMaxAge().cStr());
-    if (!age) return problem("$Troupe.retention: " + age.error().message + ", or whole days such as 30d");
-    member.arguments += ", {" + std::to_string(limits.getMaxItems()) + "u, " +
-                        std::to_string(limits.getMaxBytes()) + "u, ::troupe::duration(" +
-                        std::to_string(age->count()) + ")}";
+  if (retention_of(collection.field)) {
+    const auto limits = wire::read_retention(collection.field);
+    if (!limits) return problem("$Troupe.retention: " + limits.error().message);
+    member.arguments += ", {" + std::to_string(limits->max_items) + "u, " +
+                        std::to_string(limits->max_bytes) + "u, ::troupe::duration(" +
+                        std::to_string(limits->max_age.count()) + ")}";
   }
   return member;
 }

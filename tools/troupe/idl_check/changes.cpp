@@ -272,8 +272,13 @@ std::vector<change> changes_to_store(const std::string& name, const reflection::
                                      const release& after) {
   if (const auto found = after.actors.find(name); found != after.actors.end()) {
     auto changes = history.changes_to(name, found->second.schema);
-    if (changes.empty() &&
-        wire::state_version(found->second.schema.root) < wire::state_version(history.releases.back().root))
+    if (!changes.empty()) return changes;
+    // The store accepts any rollback, but a rollback can still do harm, as with a lower retention.
+    changes = reflection::stored_changes(name, history.releases.back(), found->second.schema);
+    std::erase_if(changes, [](const change& candidate) {
+      return candidate.breaks != breaks::behaviour || candidate.affects != no_party;
+    });
+    if (wire::state_version(found->second.schema.root) < wire::state_version(history.releases.back().root))
       changes.push_back(
           {breaks::behaviour, all_callers, name,
            "rolled back to a lower $Troupe.version: calls fail for the actors that the newer one has saved"});

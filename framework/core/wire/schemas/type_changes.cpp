@@ -10,6 +10,7 @@
 
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
+#include "wire/retention.hpp"
 #include "wire/schemas/schema_validation.hpp"
 #include "wire/schemas/type_properties.hpp"
 
@@ -368,8 +369,12 @@ void type_changes::compare_slots(const std::string& location, const slot& before
   if (old_type.which() == new_type.which() && is_secret(before.field) && !is_secret(after.field))
     changes_.push_back(
         {breaks::behaviour, no_party, location, "no longer marked as secret: logs can contain its value"});
-  if (retention_of(before.field) != retention_of(after.field))
-    add(breaks::nothing, location, "retention changed; a lower limit deletes items");
+  if (retention_of(before.field) != retention_of(after.field)) {
+    const bool is_lower = wire::lowers_retention(before.field, after.field);
+    add(is_lower ? breaks::behaviour : breaks::nothing, location,
+        is_lower ? "retention has a lower or new limit, which deletes stored items"
+                 : "retention changed, but no limit is lower");
+  }
   if (before.tags != after.tags)
     return add_wire_break(direction.either(), "moved into, out of, or within a union");
   if (before.union_depth != after.union_depth)
