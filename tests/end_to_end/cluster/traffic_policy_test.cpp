@@ -2,6 +2,7 @@
 #include <string>
 
 #include "cli_fixture.hpp"
+#include "core/actors/eventually.hpp"
 #include "traffic_policy/policy_store.hpp"
 
 TEST_CASE("policy applies a file, compares it, and rolls it back") {
@@ -62,8 +63,33 @@ TEST_CASE("policy checks a file against the running services and names the line"
   for (const std::string table :
        {"[service.\"shop.Inventory\"]", "[service.\"shop.Absent\"]\npolicy = \"round_robin\""}) {
     cli.directory().write("policy.toml", table + "\nweights.load = 1\n");
-    CHECK(contains(cli.run("policy diff policy.toml").err, "does not use the score"));
+    CHECK(
+        contains(cli.run("policy diff policy.toml --allow-unknown-services").err, "does not use the score"));
   }
+}
+
+TEST_CASE("policy apply rejects an unknown service, but not one that is down or already has a policy") {
+  const cli_fixture cli;
+  cli.run_ok("up " + cli.hello_path());
+  const std::string greeter = "[service.\"hello.Greeter\"]\nrate_limit = 5\n";
+  cli.directory().write("policy.toml", greeter + "[service.\"hello.Greter\"]\nrate_limit = 5\n");
+  const auto misspelled = cli.run("policy apply policy.toml");
+  CHECK(misspelled.exit_code == 3);
+  CHECK(contains(misspelled.err, "did you mean 'hello.Greeter'?"));
+  CHECK(cli.run_ok("policy show -o json").as_json().at("policies").empty());
+
+  cli.directory().write("policy.toml", "[service.\"hello.Later\"]\nrate_limit = 5\n");
+  cli.run_ok("policy apply policy.toml --allow-unknown-services");
+  for (const std::string settings : {"rate_limit = 6", "", ""}) {
+    cli.directory().write("policy.toml", "[service.\"hello.Later\"]\n" + settings);
+    cli.run_ok("policy apply policy.toml");
+  }
+
+  cli.run_ok("drain greeter-1");
+  cli.run_ok("drain greeter-2");
+  REQUIRE(troupe::test::eventually([&] { return !contains(cli.run_ok("services").out, "hello.Greeter"); }));
+  cli.directory().write("policy.toml", greeter);
+  CHECK(contains(cli.run_ok("policy apply policy.toml").out, "applied version 1"));
 }
 
 TEST_CASE("a cluster file can name a policy file, and describe tells its settings from the options") {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 
 #include "../command_line.hpp"
 #include "../connection.hpp"
@@ -134,6 +135,7 @@ struct policy_arguments {
   std::string service, file, node;
   std::optional<std::uint64_t> version;
   std::uint32_t weight = 0;
+  bool allows_unknown_services = false;
 };
 
 json revision_json(const policy_revision& revision) {
@@ -150,6 +152,37 @@ void require_known_service(const connection& cluster, const policy_client& polic
                            const std::string& service) {
   if (std::ranges::count(policies.newest(), service, &policy_revision::service) == 0)
     (void)cluster.members_serving(service);
+}
+
+/// Throws `command_error` if a table names a service that has no policy, and that no member hosts. Members
+/// that have stopped count too, so that a policy can change during an outage.
+void require_known_services(const connection& cluster, const policy_client& policies,
+                            const std::vector<policy_table>& tables) {
+  std::set<std::string> known;
+  const auto members = cluster.live_members();
+  if (members.empty())
+    throw command_error(exit_not_found, "no live members in cluster " + cluster.cluster_name());
+  for (const auto& member : members)
+    for (const auto& hosted : member.registration.services) known.insert(hosted.name);
+  // Unlike a member, this command is not told the services of dead members.
+  const auto view = first_success(members, [&](const auto& member) {
+    return cluster.admin().members().to_node(member.id.node).timeout(admin_call_timeout);
+  });
+  if (view)
+    for (const auto member : view->getMembers())
+      for (const auto service : member.getServices()) known.insert(service.cStr());
+  for (const auto& revision : policies.newest())
+    if (!revision.text.empty()) known.insert(revision.service);
+  for (const auto& proposed : tables) {
+    // `troupe policy show` prints an empty table for a policy that has been removed.
+    const bool stays_removed = proposed.text.empty() && policies.newest_of(proposed.service).version > 0;
+    if (!known.contains(proposed.service) && !stays_removed)
+      throw command_error(exit_not_found,
+                          proposed.location_of("") + "cluster " + cluster.cluster_name() +
+                              " has no service '" + proposed.service +
+                              "'; if its first replica starts later, pass --allow-unknown-services" +
+                              format_alternatives(proposed.service, {known.begin(), known.end()}));
+  }
 }
 
 void show_policy_file(const common_options& common, const policy_arguments& arguments) {
@@ -174,13 +207,17 @@ void show_policy_file(const common_options& common, const policy_arguments& argu
 void diff_policy_file(const common_options& common, const policy_arguments& arguments) {
   const auto tables = value_or_throw(read_traffic_policy_file(arguments.file), exit_usage);
   const connection cluster(common);
-  if (policy_client(cluster).diff(common, tables)) throw command_error(exit_failed, "");
+  const policy_client policies(cluster);
+  if (!arguments.allows_unknown_services) require_known_services(cluster, policies, tables);
+  if (policies.diff(common, tables)) throw command_error(exit_failed, "");
 }
 
 void apply_policy_file(const common_options& common, const policy_arguments& arguments) {
   const auto tables = value_or_throw(read_traffic_policy_file(arguments.file), exit_usage);
   const connection cluster(common);
-  policy_client(cluster).apply(common, tables);
+  const policy_client policies(cluster);
+  if (!arguments.allows_unknown_services) require_known_services(cluster, policies, tables);
+  policies.apply(common, tables);
 }
 
 void sign_policies(const common_options& common, const policy_arguments&) {
@@ -274,7 +311,11 @@ void add_policy_subcommands(command_line cli) {
                     "  troupe policy apply policy.toml\n\n"
                     "Services that the file does not list keep their policies. An empty table removes one.\n",
                     apply_policy_file);
-  for (auto* command : {diff, apply}) command->add_option("FILE", arguments->file, "policy file")->required();
+  for (auto* command : {diff, apply}) {
+    command->add_option("FILE", arguments->file, "policy file")->required();
+    command->add_flag("--allow-unknown-services", arguments->allows_unknown_services,
+                      "accept services whose first replica has not started yet");
+  }
   add("sign",
       "Apply all current policies again with this operator's certificate, as after a change of the CA",
       "  troupe policy sign\n", sign_policies);
