@@ -243,7 +243,16 @@ bool policy_client::diff(const common_options& common, const std::vector<policy_
 
 void policy_client::apply(const common_options& common, const std::vector<policy_table>& tables) const {
   const auto revisions = check_changes(tables);
-  send(common, revisions, [&] { return report_changes(common, tables, revisions, "applied"); });
+  // An earlier command may have stored an unchanged policy without getting all confirmations.
+  std::vector<policy_revision> unchanged;
+  for (const auto& proposed : tables) {
+    const auto current = newest_of(proposed.service);
+    if (current.version > 0 &&
+        std::ranges::count(revisions, proposed.service, &policy_revision::service) == 0)
+      unchanged.push_back(
+          {.service = current.service, .version = current.version, .text = applied_text_of(current)});
+  }
+  send(common, revisions, unchanged, [&] { return report_changes(common, tables, revisions, "applied"); });
 }
 
 void policy_client::sign_all(const common_options& common) const {
@@ -256,10 +265,11 @@ void policy_client::sign_all(const common_options& common) const {
     revisions.push_back(
         {.service = current.service, .version = current.version + 1, .text = applied_text_of(current)});
   }
-  send(common, revisions, [&] { return report_changes(common, tables, revisions, "signed"); });
+  send(common, revisions, {}, [&] { return report_changes(common, tables, revisions, "signed"); });
 }
 
 void policy_client::send(const common_options& common, std::vector<policy_revision> revisions,
+                         std::vector<policy_revision> expected,
                          const std::function<json()>& make_report) const {
   if (signer_)
     for (auto& revision : revisions) {
@@ -278,7 +288,9 @@ void policy_client::send(const common_options& common, std::vector<policy_revisi
         changes[i].setSignature(kj::arrayPtr(signature.data(), signature.size()).asBytes());
     }
   };
+  expected.insert(expected.end(), revisions.begin(), revisions.end());
   policy_spread spread;
+  if (revisions.empty() && !expected.empty()) spread = wait_for_revisions(cluster_, expected);
   if (!revisions.empty()) {
     // A signed change is the same revision at every node, so another node can replace one that is faulty.
     constexpr std::size_t max_nodes_tried = 3;
@@ -288,7 +300,7 @@ void policy_client::send(const common_options& common, std::vector<policy_revisi
           cluster_.admin().applyTrafficPolicies(fill_changes).to_node(members_[i].id.node).result().wait();
       if (!reply && (i + 1 < attempts || !spread.updated.empty())) continue;
       (void)response_or_throw(std::move(reply));
-      spread = wait_for_revisions(cluster_, revisions);
+      spread = wait_for_revisions(cluster_, expected);
       if (spread.updated.size() > spread.pending.size()) break;
     }
   }
@@ -303,10 +315,12 @@ void policy_client::send(const common_options& common, std::vector<policy_revisi
         "no node has saved this change, so it is lost if all nodes stop; start nodes with a writable "
         "--state-directory, or put the policy into their --traffic-policy file");
   if (!spread.pending.empty())
-    print_warning("not confirmed within " + format_duration(policy_spread_timeout) + " by " +
-                  join_strings(spread.pending) +
-                  "; a node gets the change once it is reachable, unless a concurrent change has won (see "
-                  "troupe policy history)");
+    throw command_error(exit_failed, "the change is stored, but not confirmed within " +
+                                         format_duration(policy_spread_timeout) + " by " +
+                                         join_strings(spread.pending) +
+                                         "; a node gets it once it is reachable, unless a concurrent change "
+                                         "has won; check with 'troupe policy " +
+                                         expected.back().service + "'");
 }
 
 void policy_client::edit(const common_options& common, const std::string& service,

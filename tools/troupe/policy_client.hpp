@@ -46,7 +46,7 @@ class policy_client {
   bool diff(const common_options& common, const std::vector<policy_table>& tables) const;
   /// Checks and applies those of `tables` that differ from the cluster's policies, waits for up to 5 s until
   /// all members have them, and prints the outcome. Fails if one of them has changed since this object read
-  /// it.
+  /// it, or if a live member does not confirm all of `tables`, even those that were stored earlier.
   void apply(const common_options& common, const std::vector<policy_table>& tables) const;
   /// Lets `change` modify the policy of a running service, and applies the result.
   void edit(const common_options& common, const std::string& service,
@@ -57,8 +57,10 @@ class policy_client {
  private:
   /// Returns false if this command has a certificate, and no trusted operator has signed `revision`.
   bool is_authentic(const policy_revision& revision) const;
-  /// Signs and sends `revisions`, waits for them to spread, and prints the outcome with `make_report()`.
+  /// Signs and sends `revisions`, waits until all members have them and the earlier revisions `expected`, and
+  /// prints the outcome with `make_report()`.
   void send(const common_options& common, std::vector<policy_revision> revisions,
+            std::vector<policy_revision> expected,
             const std::function<nlohmann::ordered_json()>& make_report) const;
   /// Returns the distinct tables in the policy files of the live replicas, where "" stands for none.
   std::set<std::string> file_texts_of(const std::string& service) const;

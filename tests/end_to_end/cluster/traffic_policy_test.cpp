@@ -117,6 +117,31 @@ run = "hello_greeter"
         R"({"value":"2","source":"options"})");
 }
 
+TEST_CASE("a policy change fails for as long as a live member has not confirmed it" *
+          doctest::test_suite("extended")) {
+  const cli_fixture cli;
+  cli.directory().write("cluster.toml", R"([cluster]
+name = "hello"
+[options]
+membership.probe_interval = "60s"  # The paused node stays a live member.
+[[node]]
+name = "greeter"
+run = "hello_greeter"
+replicas = 2
+)");
+  cli.run_ok("up --no-gateway .");
+  cli.run_ok("pause greeter-2");
+  cli.directory().write("policy.toml", "[service.\"hello.Greeter\"]\npolicy = \"by_load\"\n");
+  for (const auto* const command :
+       {"policy apply policy.toml", "policy apply policy.toml", "policy hello.Greeter by_load"}) {
+    const auto unconfirmed = cli.run(command);
+    CHECK(unconfirmed.exit_code == 1);
+    CHECK(contains(unconfirmed.err, "the change is stored, but not confirmed within 5 s by greeter-2"));
+  }
+  cli.run_ok("resume greeter-2");
+  CHECK(contains(cli.run_ok("policy apply policy.toml").out, "unchanged at version 1"));
+}
+
 TEST_CASE("describe, explain and policy show every setting of a file") {
   const cli_fixture cli;
   const std::string header = "[service.\"hello.Greeter\"]\n";
