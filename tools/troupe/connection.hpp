@@ -19,6 +19,7 @@
 #include "command.hpp"
 #include "membership/swim/member.hpp"
 #include "net/security/credentials.hpp"
+#include "node/versions/service_version.hpp"
 
 namespace troupe::reflection {
 class schema_resolver;
@@ -62,6 +63,9 @@ class connection {
   /// Returns the live members that host `service`, in the order of `live_members`. Throws `command_error`,
   /// listing the available services, if there are none.
   std::vector<membership::member> members_serving(const std::string& service) const;
+
+  /// Returns the versions of `service` that take its calls, oldest first; see `versions::best_versions`.
+  std::vector<versions::service_version> serving_versions(const std::string& service) const;
 
   /// Like `members_serving`, but only the members to which `actor_admin` can send calls.
   std::vector<membership::member> actor_hosts(const std::string& service) const;

@@ -158,12 +158,14 @@ policy_client::policy_client(const connection& cluster)
                   "the output of 'troupe policy show', and apply it only if you recognize it");
   }
   for (const auto& member : cluster.live_members())
-    for (const auto& hosted : member.registration.services) {
-      file_texts_[hosted.name].insert(hosted.config);
-      if (hosted.config.empty()) continue;
-      if (auto& revision = by_service[hosted.name]; revision.text.empty())
-        revision = {hosted.name, revision.version, 0, policy_file_author, hosted.config};
-    }
+    for (const auto& hosted : member.registration.services) file_texts_.try_emplace(hosted.name);
+  for (auto& [service, texts] : file_texts_) {
+    const auto serving = cluster.serving_versions(service);
+    for (const auto& version : serving) texts.insert(version.id.policy_file);
+    if (serving.empty() || serving.front().id.policy_file.empty()) continue;
+    if (auto& revision = by_service[service]; revision.text.empty())
+      revision = {service, revision.version, 0, policy_file_author, serving.front().id.policy_file};
+  }
   for (auto& entry : by_service) newest_.push_back(std::move(entry.second));
 }
 
@@ -326,16 +328,11 @@ void policy_client::send(const common_options& common, std::vector<policy_revisi
 void policy_client::edit(const common_options& common, const std::string& service,
                          const std::function<void(rpc::traffic_policy&)>& change) const {
   (void)cluster_.members_serving(service);
-  const auto applied = applied_text_of(newest_of(service));
   const auto files = file_texts_of(service);
   if (unverified_.contains(service))
     throw command_error(exit_failed, "cannot edit the policy of " + service + "; apply a whole file instead");
-  if (applied.empty() && files.size() != 1)
-    throw command_error(exit_failed, "the replicas of " + service +
-                                         " have different policy files; apply a whole file instead");
   // Ignoring the keys of a newer release would remove them from the policy.
-  auto current =
-      parse_service_policy(service, applied.empty() ? *files.begin() : applied, "", unknown_keys::rejected);
+  auto current = parse_service_policy(service, newest_of(service).text, "", unknown_keys::rejected);
   if (!current)
     throw command_error(exit_failed, "cannot edit the policy of " + service + ": " + current.error().message);
   change(current->policy);

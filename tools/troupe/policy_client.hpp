@@ -62,7 +62,7 @@ class policy_client {
   void send(const common_options& common, std::vector<policy_revision> revisions,
             std::vector<policy_revision> expected,
             const std::function<nlohmann::ordered_json()>& make_report) const;
-  /// Returns the distinct tables in the policy files of the live replicas, where "" stands for none.
+  /// Returns the distinct tables in the policy files of the serving replicas, where "" stands for none.
   std::set<std::string> file_texts_of(const std::string& service) const;
   /// Checks `tables`, and returns a revision for each that is not in effect yet. If all replicas
   /// have the same settings in their files, the revision is empty, so that later edits of those files take

@@ -8,8 +8,6 @@
 #include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../output.hpp"
-#include "node/admin/managed_node.hpp"
-#include "node/node_access.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::command {
@@ -38,9 +36,8 @@ std::string parse_caller(const std::string& text) {
 }
 
 /// Warns if the serving versions have different access rules, or if their schemas differ, as on exposure.
-void warn_if_versions_differ(connection& cluster, const std::string& service) {
-  const auto serving =
-      versions::best_versions(node_access(cluster.observer()).managed().replicas.versions_of(service));
+void warn_if_versions_differ(const connection& cluster, const std::string& service) {
+  const auto serving = cluster.serving_versions(service);
   const auto differ_in = [&](auto part) {
     return std::ranges::any_of(
         serving, [&](const auto& version) { return version.id.*part != serving.front().id.*part; });
@@ -59,7 +56,7 @@ void check_authorization(const common_options& common, const can_i_options& opti
                             "' is not a valid method name; expected SERVICE.METHOD, such as shop.Cart.get");
   const auto service = options.method.substr(0, dot);
   const auto principal_name = parse_caller(options.principal_name);
-  connection cluster(common);
+  const connection cluster(common);
   // Query every replica, because their authorization rules may differ. The call counts as allowed only if
   // every replica that responds allows it.
   bool allowed = true;
