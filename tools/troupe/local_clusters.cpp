@@ -152,9 +152,12 @@ std::optional<local::local_cluster> find_local_cluster_at(const std::string& add
   return std::nullopt;
 }
 
-void await_ready(const local::local_cluster& cluster, std::vector<std::string> names) {
-  if (const auto ready = local::wait_until_ready(cluster, std::move(names), node_ready_timeout); !ready)
-    throw command_error(exit_failed, ready.error().message);
+void await_ready(const local::local_cluster& cluster, std::vector<std::string> names,
+                 const std::string& advice_if_refused) {
+  const auto ready = local::wait_until_ready(cluster, std::move(names), node_ready_timeout);
+  if (ready) return;
+  const bool has_advice = ready.error().code == code::failed_precondition && !advice_if_refused.empty();
+  throw command_error(exit_failed, ready.error().message + (has_advice ? "\n" + advice_if_refused : ""));
 }
 
 void add_start_options(CLI::App* command, start_options& options) {

@@ -18,8 +18,10 @@ local::local_cluster open_local_cluster(const common_options& common);
 /// Returns the local cluster that has a node at `address`, if any.
 std::optional<local::local_cluster> find_local_cluster_at(const std::string& address);
 
-/// Waits until the named nodes are ready. Throws `command_error` if they are not ready within 30 s.
-void await_ready(const local::local_cluster& cluster, std::vector<std::string> names);
+/// Waits until the named nodes are ready. Throws `command_error` with their reasons if they are not ready
+/// within 30 s, or at once if one is refused. In that case, the message ends with `advice_if_refused`.
+void await_ready(const local::local_cluster& cluster, std::vector<std::string> names,
+                 const std::string& advice_if_refused = "");
 
 struct start_options {
   std::string log_level = "info";

@@ -12,6 +12,7 @@ troupe_add_test(cluster
     listeners_test.cpp
     manual_test.cpp
     monitoring_test.cpp
+    rollout_test.cpp
     traffic_policy_test.cpp
     traffic_test.cpp
     security_test.cpp

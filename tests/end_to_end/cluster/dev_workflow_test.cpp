@@ -1,7 +1,5 @@
 // Tests the development workflow of the `troupe` command: help, usage errors, `logs`, `new`, `dev` and
 // `chaos`. Building the project that `troupe new` generates is tested in tests/end_to_end/package.
-#include <csignal>
-#include <cstdio>
 #include <filesystem>
 #include <sstream>
 #include <string>
@@ -9,40 +7,7 @@
 #include <doctest/doctest.h>
 
 #include "cli_fixture.hpp"
-
-namespace {
-
-/// Runs `troupe dev` in the background and reads the JSON events that it prints.
-class running_dev {
- public:
-  running_dev(const cli_fixture& cli, const std::string& arguments)
-      : output_(::popen(("echo $$; exec timeout 60 \"$TROUPE_BIN_DIR/troupe\" dev -o json " +
-                         cli.directory().path().string() + " " + arguments)
-                            .c_str(),
-                        "r")),
-        process_(std::stoi(next_line())) {}
-  ~running_dev() {
-    ::kill(process_, SIGTERM);
-    ::pclose(output_);
-  }
-
-  json wait_for_event(const std::string& event) const {
-    for (;;)
-      if (auto entry = json::parse(next_line()); entry.at("event") == event) return entry;
-  }
-
- private:
-  std::string next_line() const {
-    char line[8192];
-    REQUIRE(std::fgets(line, sizeof line, output_) != nullptr);
-    return line;
-  }
-
-  std::FILE* output_;
-  pid_t process_;
-};
-
-}  // namespace
+#include "running_dev.hpp"
 
 TEST_CASE("the command lists its subcommands in groups and reports usage errors in the requested format") {
   const cli_fixture cli;

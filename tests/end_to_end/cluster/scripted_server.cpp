@@ -1,4 +1,4 @@
-// A scripted server for upgrade_test.cpp. Usage: troupe_scripted_server DIRECTORY
+// A scripted server for upgrade_test.cpp and rollout_test.cpp. Usage: troupe_scripted_server DIRECTORY
 //
 // It serves every schema in DIRECTORY by reflection, so that tests do not need a compiled program for each
 // version of an interface. Methods whose names start with "retired" are unimplemented. The metadata of a call
@@ -7,12 +7,17 @@
 //   method, params   the expected method name and parameters (JSON); a mismatch fails with DATA_LOSS
 //   response         the response to return (JSON)
 //   lose             if set, the first attempt is abandoned and a retry fails with ABORTED
+//
+// If the environment variable ON_START is "fail", the start hook throws. With any other value, the service
+// reports that it is not ready.
 #include "scripted_server.hpp"
 
 #include <array>
+#include <cstdlib>
 #include <filesystem>
 #include <idl_check/release.hpp>
 #include <list>
+#include <stdexcept>
 #include <vector>
 
 #include <troupe/node.hpp>
@@ -51,7 +56,7 @@ void add_interface(reflection::interface_view view) {
                       .unimplemented_methods = added.is_unimplemented};
 }
 
-class scripted_service final : public service {
+class scripted_service : public service {
  public:
   explicit scripted_service(const loaded_interface* loaded) : loaded_(*loaded) {}
 
@@ -83,6 +88,16 @@ class scripted_service final : public service {
   const loaded_interface& loaded_;
 };
 
+class unready_service final : public scripted_service {
+ public:
+  using scripted_service::scripted_service;
+
+  task<> on_start(context& ctx) override {
+    if (std::getenv("ON_START") == std::string_view("fail")) throw std::runtime_error("no price list");
+    co_return ctx.set_ready(false, "no database");
+  }
+};
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -92,7 +107,10 @@ int main(int argc, char** argv) {
       if (!release) throw start_error(release.error());
       for (auto& view : release->services) {
         add_interface(std::move(view));
-        server.host<scripted_service>({.runs_on = placement::event_loop}, &interfaces.back());
+        if (std::getenv("ON_START") != nullptr)
+          server.host<unready_service>({.runs_on = placement::event_loop}, &interfaces.back());
+        else
+          server.host<scripted_service>({.runs_on = placement::event_loop}, &interfaces.back());
       }
     }
   });

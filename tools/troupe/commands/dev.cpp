@@ -99,17 +99,19 @@ bool is_stale(const local::node_status& node, const local::node_group& group) {
   return is_modified_after_start(group.program);
 }
 
-/// Returns the names of the nodes to restart: first those that have exited, then those running an outdated
-/// executable or configuration. If the new executable crashes at startup, the next attempt thus retries the
-/// node that is already down instead of stopping another healthy one.
-std::vector<std::string> nodes_to_restart(const local::local_cluster& cluster) {
+/// Returns the names of the nodes to restart: first those that have exited and `unready_node`, then those
+/// running an outdated executable or configuration. If the new executable crashes at startup or does not
+/// become ready, the next attempt thus retries the node that is already down instead of stopping another
+/// healthy one.
+std::vector<std::string> nodes_to_restart(const local::local_cluster& cluster,
+                                          const std::string& unready_node) {
   std::vector<std::string> names, stale;
   const auto groups = cluster.groups();
   for (const auto& node : cluster.nodes()) {
     const auto is_stale_in = [&](const auto& group) {
       return group.name == node.group && is_stale(node, group);
     };
-    if (node.state == local::process_state::exited)
+    if (node.state == local::process_state::exited || node.name == unready_node)
       names.push_back(node.name);
     else if (std::any_of(groups.begin(), groups.end(), is_stale_in))
       stale.push_back(node.name);
@@ -169,7 +171,7 @@ class dev_loop {
   }
 
   void restart_stale(const std::string& build_summary) {
-    const auto names = nodes_to_restart(*cluster_);
+    const auto names = nodes_to_restart(*cluster_, unready_node_);
     if (names.empty()) return report_event("unchanged", build_summary + "no node needs a restart");
     std::optional<connection> client;
     std::optional<canary_load> canary;
@@ -186,7 +188,10 @@ class dev_loop {
     for (const auto& name : names) {
       if (!interrupt_guard_.should_continue()) return;
       (void)value_or_throw(cluster_->restart(name));
-      await_ready(*cluster_, {name});
+      unready_node_ = name;
+      await_ready(*cluster_, {name},
+                  "if the change is deliberate, restart troupe dev, which replaces all nodes at once");
+      unready_node_.clear();
     }
     const auto report = running_load ? running_load->finish(canary_drain_timeout) : load::report{};
     auto line = build_summary + join_strings(names) + " restarted, ";
@@ -211,6 +216,7 @@ class dev_loop {
   void stop_cluster() {
     if (cluster_) (void)cluster_->down();
     cluster_.reset();
+    unready_node_.clear();
   }
 
   void report_event(const char* event, const std::string& line,
@@ -228,6 +234,7 @@ class dev_loop {
   const until_interrupted interrupt_guard_{duration::max()};
   std::optional<local::local_cluster> cluster_;
   local::cluster_file cluster_file_;       // The cluster file that `cluster_` was started from.
+  std::string unready_node_;               // The node at which the last rolling restart stopped, if any.
   std::set<std::int64_t> reported_exits_;  // Start times of the processes whose exit has been reported.
 };
 

@@ -13,6 +13,7 @@
 #include "../fan_out.hpp"
 #include "../output.hpp"
 #include "../until_interrupted.hpp"
+#include "local_cluster/member_report.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::command {
@@ -23,15 +24,10 @@ using json = nlohmann::ordered_json;
 using wire::text_of;
 
 constexpr auto event_poll_interval = std::chrono::milliseconds(100);
-constexpr auto reason_fetch_time = std::chrono::seconds(1);
 
 /// Summarizes a member's health problems, such as "shop.Cart is stuck", or returns "healthy".
 std::string health_summary(admin::Member::Reader member) {
-  std::vector<std::string> conditions;
-  for (const auto service : member.getStuckServices()) conditions.push_back(text_of(service) + " is stuck");
-  for (const auto service : member.getUnreadyServices())
-    conditions.push_back(text_of(service.getName()) + " is " + text_of(service.getState()) +
-                         (service.getReason().size() > 0 ? " (" + text_of(service.getReason()) + ")" : ""));
+  const auto conditions = local::describe_services(member);
   return conditions.empty() ? "healthy" : join_strings(conditions);
 }
 
@@ -77,35 +73,17 @@ void print_members(admin::Admin::MembersResults::Reader reply) {
   output.print();
 }
 
-/// Asks each live member that has an unready service for the reason, which gossip does not carry.
-void fetch_readiness_reasons(const connection& cluster, admin::Admin::MembersResults::Builder view) {
-  const auto deadline = std::chrono::steady_clock::now() + reason_fetch_time;
-  for (auto member : view.getMembers()) {
-    if (member.getUnreadyServices().size() == 0 || member.getState().asReader() != "alive") continue;
-    if (std::chrono::steady_clock::now() >= deadline) return;
-    const auto own_view =
-        cluster.admin().members().to_node(node_id{member.getId()}).timeout(reason_fetch_time).result().wait();
-    if (!own_view) continue;
-    for (const auto entry : own_view->getMembers())
-      if (entry.getId() == member.getId()) member.setUnreadyServices(entry.getUnreadyServices());
-  }
-}
-
 void list_members(const common_options& common, const std::string& node_name) {
   connection cluster(common);
   const auto source = cluster.select_member(node_name);
   const auto reply = response_or_throw(cluster.admin().members().to_node(source.id.node).result().wait());
   cluster.warn_if_insecure();
-  capnp::MallocMessageBuilder message;
-  message.setRoot(*reply);
-  const auto view = message.getRoot<admin::Admin::MembersResults>();
-  fetch_readiness_reasons(cluster, view);
-  if (common.format == format::table) return print_members(view.asReader());
-  print_json(
-      json::object({{"cluster", cluster.cluster_name()},
-                    {"insecure", cluster.is_insecure()},
-                    {"seenBy", source.name},
-                    {"members", to_json(capnp::DynamicStruct::Reader(view.asReader())).at("members")}}));
+  const local::member_report report(cluster.observer(), *reply);
+  if (common.format == format::table) return print_members(report.list());
+  print_json(json::object({{"cluster", cluster.cluster_name()},
+                           {"insecure", cluster.is_insecure()},
+                           {"seenBy", source.name},
+                           {"members", to_json(capnp::DynamicStruct::Reader(report.list())).at("members")}}));
 }
 
 color event_color(const std::string& kind) {
@@ -142,7 +120,7 @@ void watch_members(const common_options& common, const std::string& node_name, d
   auto source = cluster.select_member(node_name);
   if (common.format == format::table) {
     const auto reply = response_or_throw(cluster.admin().members().to_node(source.id.node).result().wait());
-    print_members(*reply);
+    print_members(local::member_report(cluster.observer(), *reply).list());
     std::puts("");
   }
   const until_interrupted interrupt_guard(watch_time);

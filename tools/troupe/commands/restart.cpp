@@ -31,7 +31,8 @@ void run_restart(const common_options& common, std::vector<std::string> names, c
   for (const auto& name : names) {
     const auto exit_kind = value_or_throw(cluster.restart(name));
     // Wait until this node is serving again before stopping the next one.
-    await_ready(cluster, {name});
+    await_ready(cluster, {name},
+                "if the change is deliberate, replace all nodes at once with troupe down and troupe up");
     restarted.push_back(name);
     if (exit_kind == local::local_cluster::stop_result::forced)
       std::fprintf(stderr, "troupe: killed %s because it did not exit within %s\n", name.c_str(),

@@ -20,22 +20,28 @@ void list_services(const common_options& common, builtin_services builtins) {
   connection cluster(common);
   std::map<std::string, std::vector<std::string>> nodes_by_service;
   std::map<std::string, std::string> version_by_node;
+  std::map<std::pair<std::string, std::string>, ready_state> readiness;  // by service and node
   for (const auto& member : cluster.live_members()) {
     version_by_node[member.name] = member.registration.version_label;
-    for (const auto& service : member.registration.services)
-      if (builtins == builtin_services::shown || !is_admin_service(service.name))
-        nodes_by_service[service.name].push_back(member.name);
+    for (const auto& service : member.registration.services) {
+      if (builtins == builtin_services::hidden && is_admin_service(service.name)) continue;
+      nodes_by_service[service.name].push_back(member.name);
+      readiness[{service.name, member.name}] = service.readiness;
+    }
   }
   json services_json = json::array();
   table output({{"SERVICE"}, {"REPLICAS", align::right}, {"NODES"}});
   for (auto& [name, replicas] : nodes_by_service) {
     std::sort(replicas.begin(), replicas.end());
     services_json.push_back(json::object({{"name", name}, {"nodes", replicas}}));
-    for (auto& replica : replicas)
-      if (const auto& version = version_by_node[replica]; !version.empty()) {
-        services_json.back()["versions"][replica] = version;
-        replica += " (" + version + ")";
-      }
+    for (auto& replica : replicas) {
+      std::vector<std::string> notes;
+      if (const auto& version = version_by_node[replica]; !version.empty())
+        services_json.back()["versions"][replica] = notes.emplace_back(version);
+      if (const auto state = readiness[{name, replica}]; state != ready_state::ready)
+        services_json.back()["unready"][replica] = notes.emplace_back(to_string(state));
+      if (!notes.empty()) replica += " (" + join_strings(notes) + ")";
+    }
     output.add_row({name, std::to_string(replicas.size()), join_strings(replicas)});
   }
   if (common.format == format::json)

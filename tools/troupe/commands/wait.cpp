@@ -7,7 +7,9 @@
 #include "../command_line.hpp"
 #include "../connection.hpp"
 #include "../eventually.hpp"
+#include "../fan_out.hpp"
 #include "../output.hpp"
+#include "local_cluster/member_report.hpp"
 
 namespace troupe::command {
 
@@ -35,6 +37,22 @@ std::vector<std::string> ready_replica_names(const connection& cluster, const st
   return names;
 }
 
+/// Returns a line for each reason why a live replica of `service` accepts no calls.
+std::string explain_unready_replicas(connection& cluster, const std::string& service) {
+  if (!cluster.is_served(service)) return "";
+  const auto replicas = cluster.members_serving(service);
+  const auto reply = first_success(replicas, [&](const auto& member) {
+    return cluster.admin().members().to_node(member.id.node).timeout(admin_call_timeout);
+  });
+  if (!reply) return "\n  cannot ask the replicas for their state: " + reply.error().message;
+  const local::member_report report(cluster.observer(), *reply);
+  std::string lines;
+  for (const auto& replica : replicas)
+    for (const auto member : report.list().getMembers())
+      if (member.getId() == replica.id.node.value) lines += local::explain_unready(member, service);
+  return lines;
+}
+
 void wait_for_replicas(const common_options& common, const wait_options& options) {
   std::optional<connection> cluster;
   std::optional<command_error> unreachable;
@@ -56,7 +74,8 @@ void wait_for_replicas(const common_options& common, const wait_options& options
     throw command_error(exit_failed, "timed out after " + format_duration(options.timeout) + ": " +
                                          options.service + " has " + std::to_string(replicas.size()) +
                                          " of " + std::to_string(options.replicas) + " replicas" +
-                                         (replicas.empty() ? "" : " (" + join_strings(replicas) + ")"));
+                                         (replicas.empty() ? "" : " (" + join_strings(replicas) + ")") +
+                                         explain_unready_replicas(*cluster, options.service));
   print_outcome(common, options.service + " is served by " + join_strings(replicas),
                 json::object({{"service", options.service}, {"nodes", replicas}}));
 }

@@ -5,6 +5,7 @@ add_library(local_cluster STATIC
   free_ports.cpp
   gateway_node.cpp
   local_cluster.cpp
+  member_report.cpp
   process.cpp
   readiness.cpp
   secrets.cpp)

@@ -9,38 +9,49 @@
 
 #include <troupe/admin.troupe.hpp>
 
+#include "member_report.hpp"
+
 namespace troupe::local {
 
 namespace {
 
 constexpr auto poll_interval = std::chrono::milliseconds(10);
 constexpr duration query_timeout = std::chrono::milliseconds(300);
-constexpr std::size_t max_log_lines = 20;
+constexpr std::size_t max_log_lines = 20, max_log_lines_if_running = 5;
 
-/// Returns true if the member has finished its setup, and the start hooks of its services have returned.
-bool has_started(admin::Member::Reader member) {
-  for (const auto service : member.getUnreadyServices())
-    if (service.getState() == "starting") return false;
-  return member.getMode() == "ready";
+auto query_members(const node& observer, node_id target) {
+  return observer.client<admin::Admin>().members().to_node(target).timeout(query_timeout).result().wait();
 }
 
-/// Asks the member `target` which of `nodes` are alive and ready, and returns their names. Entries about a
-/// node's earlier process, from before a restart, do not count. Fails only with `permission_denied`; any
-/// other error yields an empty set, so that the caller polls again.
-result<std::set<std::string>> query_ready_nodes(const node& observer, node_id target,
-                                                const std::vector<node_status>& nodes) {
-  std::set<std::string> ready;
-  const auto reply =
-      observer.client<admin::Admin>().members().to_node(target).timeout(query_timeout).result().wait();
-  if (!reply && reply.error().code == code::permission_denied)
-    return error{reply.error().code, reply.error().message};
-  if (!reply) return ready;
-  for (const auto member : reply->getMembers())
-    for (const auto& node : nodes)
-      if (node.name == member.getName().cStr() && member.getState() == "alive" && has_started(member) &&
-          static_cast<std::int64_t>(member.getEpoch()) >= node.started_micros)
-        ready.insert(node.name);
-  return ready;
+/// Returns the entry of the node's current process. An entry from before a restart does not count.
+std::optional<admin::Member::Reader> find_member(admin::Admin::MembersResults::Reader list,
+                                                 const node_status& node) {
+  for (const auto member : list.getMembers())
+    if (node.name == member.getName().cStr() &&
+        static_cast<std::int64_t>(member.getEpoch()) >= node.started_micros)
+      return member;
+  return std::nullopt;
+}
+
+bool is_ready(admin::Member::Reader member) {
+  return member.getState() == "alive" && member.getMode() == "ready" &&
+         member.getUnreadyServices().size() == 0;
+}
+
+bool is_refused(admin::Member::Reader member) {
+  for (const auto service : member.getUnreadyServices())
+    if (service.getState().cStr() == to_string(ready_state::refused)) return true;
+  return false;
+}
+
+/// Returns the names of those `nodes` whose entry in `list` meets `condition`.
+std::set<std::string> select_nodes(admin::Admin::MembersResults::Reader list,
+                                   const std::vector<node_status>& nodes,
+                                   bool (*condition)(admin::Member::Reader)) {
+  std::set<std::string> names;
+  for (const auto& node : nodes)
+    if (const auto member = find_member(list, node); member && condition(*member)) names.insert(node.name);
+  return names;
 }
 
 /// Waits until each of `nodes` has learned through gossip that all nodes in `ready` are ready. Gives up after
@@ -51,8 +62,9 @@ void wait_for_convergence(const node& observer, const local_cluster& cluster,
   const auto deadline = std::chrono::steady_clock::now() + convergence_timeout;
   for (const auto& peer : nodes)
     for (; std::chrono::steady_clock::now() < deadline; std::this_thread::sleep_for(poll_interval)) {
-      const auto reported = query_ready_nodes(observer, node_id_of(cluster.name(), peer.name), nodes);
-      if (!reported || std::includes(reported->begin(), reported->end(), ready.begin(), ready.end())) break;
+      const auto list = query_members(observer, node_id_of(cluster.name(), peer.name));
+      if (!list && list.error().code == code::permission_denied) break;
+      if (list && std::ranges::includes(select_nodes(*list, nodes, is_ready), ready)) break;
     }
 }
 
@@ -64,12 +76,89 @@ error exited_error(const node_status& node) {
   return {code::aborted, std::move(text)};
 }
 
-std::string join_names(const std::vector<std::string>& names, const std::set<std::string>& excluded) {
-  std::string text;
-  for (const auto& name : names)
-    if (!excluded.contains(name)) text += (text.empty() ? "" : ", ") + name;
-  return text;
+/// Returns the names of `nodes`, followed by lines that say why each is not ready. `report` is null if no
+/// member has responded.
+std::string describe_unready(const std::vector<node_status>& nodes, const member_report* report) {
+  std::string names, reasons;
+  for (const auto& node : nodes) {
+    names += (names.empty() ? "" : ", ") + node.name;
+    const auto member = report != nullptr ? find_member(report->list(), node) : std::nullopt;
+    if (node.state == process_state::paused) {
+      reasons += "\n  " + node.name + ": it is paused; run troupe resume " + node.name;
+    } else if (member) {
+      reasons += explain_unready(*member);
+    } else {
+      // The observer cannot reach a node that is not a member.
+      const auto lines = tail_log(node.log, max_log_lines_if_running);
+      reasons += "\n  " + node.name + ": it has not joined the cluster" +
+                 (lines.empty() ? ", and its log is empty" : "; the last lines of its log are:");
+      for (const auto& line : lines) reasons += "\n    " + line;
+    }
+  }
+  return names + reasons;
 }
+
+/// Polls the cluster for `wait_until_ready`.
+class readiness_poller {
+ public:
+  readiness_poller(const local_cluster& cluster, std::vector<std::string> names)
+      : cluster_(cluster), names_(std::move(names)) {}
+
+  /// Fails if waiting longer cannot help.
+  result<void> poll() {
+    awaited_.clear();
+    running_.clear();
+    for (const auto& node : cluster_.nodes()) {
+      if (is_awaited(node) && node.state == process_state::exited) return exited_error(node);
+      if (is_awaited(node)) awaited_.push_back(node);
+      if (node.state == process_state::running) running_.push_back(node);
+    }
+    if (running_.empty()) return {};
+    // If possible, query a node that is not awaited. A new node receives calls only once its peers see it as
+    // ready, so their view matters more than its own.
+    std::ranges::stable_partition(running_, [&](const auto& node) { return !is_awaited(node); });
+    if (!observer_) {
+      auto connected =
+          observe(cluster_.name(), {running_.front().address}, {cluster_.keyring(), cluster_.certificate()});
+      if (!connected) return {};
+      observer_.emplace(std::move(*connected));
+    }
+    auto list = query_members(*observer_, node_id_of(cluster_.name(), running_.front().name));
+    if (!list && list.error().code == code::permission_denied)
+      return error{list.error().code, list.error().message};
+    if (!list) return {};
+    ready_ = select_nodes(*list, awaited_, is_ready);
+    const auto refused = select_nodes(*list, awaited_, is_refused);
+    list_.emplace(std::move(list));
+    if (refused.empty()) return {};
+    return error{code::failed_precondition,
+                 "nodes refused: " + describe([&](const auto& name) { return refused.contains(name); })};
+  }
+
+  std::size_t ready_count() const { return ready_.size(); }
+  void wait_for_peers() const { wait_for_convergence(*observer_, cluster_, running_, ready_); }
+  std::string describe_remaining() const {
+    return describe([&](const auto& name) { return !ready_.contains(name); });
+  }
+
+ private:
+  bool is_awaited(const node_status& node) const { return std::ranges::count(names_, node.name) > 0; }
+
+  std::string describe(const std::function<bool(const std::string&)>& is_selected) const {
+    auto nodes = awaited_;
+    std::erase_if(nodes, [&](const auto& node) { return !is_selected(node.name); });
+    if (!list_) return describe_unready(nodes, nullptr);
+    const member_report report(*observer_, **list_);
+    return describe_unready(nodes, &report);
+  }
+
+  const local_cluster& cluster_;
+  const std::vector<std::string> names_;
+  std::vector<node_status> awaited_, running_;
+  std::optional<node> observer_;
+  std::optional<response<admin::Admin::MembersResults>> list_;  // the latest successful response
+  std::set<std::string> ready_;
+};
 
 }  // namespace
 
@@ -111,41 +200,17 @@ result<void> wait_until_ready(const local_cluster& cluster, std::vector<std::str
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   if (names.empty())
     for (const auto& node : cluster.nodes()) names.push_back(node.name);
-  std::optional<node> observer;
-  std::set<std::string> ready;
+  readiness_poller poller(cluster, names);
   for (;;) {
-    const auto nodes = cluster.nodes();
-    std::vector<node_status> running;
-    for (const auto& node : nodes) {
-      const bool is_awaited = std::find(names.begin(), names.end(), node.name) != names.end();
-      if (node.state == process_state::exited && is_awaited) return exited_error(node);
-      if (node.state == process_state::running) running.push_back(node);
-    }
-    // If possible, query a node that is not in `names`. A new node receives calls only once its peers see it
-    // as ready, so their view matters more than its own.
-    std::stable_partition(running.begin(), running.end(), [&](const auto& node) {
-      return std::find(names.begin(), names.end(), node.name) == names.end();
-    });
-    if (!observer && !running.empty()) {
-      if (auto connected =
-              observe(cluster.name(), {running.front().address}, {cluster.keyring(), cluster.certificate()}))
-        observer.emplace(std::move(*connected));
-    }
-    if (observer && !running.empty()) {
-      const auto previous_count = ready.size();
-      const auto reported =
-          query_ready_nodes(*observer, node_id_of(cluster.name(), running.front().name), nodes);
-      if (!reported) return reported.error();
-      ready.clear();
-      for (const auto& name : names)
-        if (reported->contains(name)) ready.insert(name);
-      if (on_progress && ready.size() != previous_count) on_progress(ready.size(), names.size());
-      if (ready.size() == names.size())
-        return wait_for_convergence(*observer, cluster, running, ready), result<void>();
-    }
+    const auto previous_count = poller.ready_count();
+    if (auto polled = poller.poll(); !polled) return polled;
+    if (on_progress && poller.ready_count() != previous_count)
+      on_progress(poller.ready_count(), names.size());
+    if (!names.empty() && poller.ready_count() == names.size())
+      return poller.wait_for_peers(), result<void>();
     if (std::chrono::steady_clock::now() >= deadline)
-      return error{code::deadline_exceeded, "nodes not ready after " + format_duration(timeout) + ": " +
-                                                join_names(names, ready) + " (see their logs)"};
+      return error{code::deadline_exceeded,
+                   "nodes not ready after " + format_duration(timeout) + ": " + poller.describe_remaining()};
     std::this_thread::sleep_for(poll_interval);
   }
 }

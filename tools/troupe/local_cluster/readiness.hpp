@@ -32,12 +32,12 @@ result<node> observe(const std::string& cluster, const std::vector<std::string>&
                      const observer_credentials& credentials);
 
 /// Waits until the named nodes, or all nodes if `names` is empty, are ready to serve. Polls one running
-/// member until its membership list shows their current processes as alive and ready. Then waits up to two
-/// more seconds for gossip to inform the other members.
+/// member until its membership list shows their current processes as alive, and all of their services as
+/// ready. Then waits up to two more seconds for gossip to inform the other members.
 ///
-/// Calls `on_progress` whenever the number of ready nodes changes. Fails with `aborted` and the tail of the
-/// log if a node exits, and with `deadline_exceeded` and the names of the remaining nodes if `timeout`
-/// expires.
+/// Calls `on_progress` whenever the number of ready nodes changes. Errors, each with the nodes' reasons:
+/// `aborted` if a node exits; `failed_precondition` as soon as one of its services is refused;
+/// `deadline_exceeded` if `timeout` expires.
 result<void> wait_until_ready(
     const local_cluster& cluster, std::vector<std::string> names, duration timeout,
     const std::function<void(std::size_t ready, std::size_t total)>& on_progress = {});
