@@ -276,7 +276,8 @@ struct Member {
   struct UnreadyService {
     name @0 :Text;
     state @1 :Text;
-    # "starting" if the service's start hook has not returned, or "not ready" if the service has set that state.
+    # "starting" if the service's start hook has not returned, "not ready" if the service has set that state, or
+    # "refused" if its schema conflicts with that of the serving replicas.
     reason @2 :Text;
     # Reasons are not gossiped, so this is set only if the member is the node that responds.
   }
@@ -321,6 +322,8 @@ struct ServiceInfo {
   # True if the service consists of virtual actors.
   storeProblem @4 :Text;
   # The reason that this node currently cannot serve its shards, or empty if it can.
+  unreadyReason @5 :Text;
+  # The reason that the service is not ready on this node. It is empty if the service is ready or gives no reason.
 }
 
 struct Explanation {

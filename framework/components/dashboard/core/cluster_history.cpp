@@ -172,8 +172,14 @@ void cluster_history::update_members(std::vector<membership::member> members) {
 
 void cluster_history::update_replicas() {
   for (const auto& [name, node] : nodes_)
-    for (const auto& service : node.services())
-      services_[service].replicas[name].departed_at = node.departed_at;
+    for (const auto& service : node.services()) {
+      auto& replica = services_[service].replicas[name];
+      replica.departed_at = node.departed_at;
+      const auto entry =
+          std::ranges::find(node.member.registration.services, service, &membership::service_entry::name);
+      const bool is_starting = !node.departed_at && entry->readiness == ready_state::starting;
+      replica.starting_since = is_starting ? std::min(replica.starting_since, now()) : never;
+    }
   for (auto& [name, service] : services_)
     for (auto& [node, replica] : service.replicas)
       if (!replica.departed_at && !nodes_.at(node).hosts(name)) replica.departed_at = now();

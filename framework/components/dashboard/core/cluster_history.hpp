@@ -143,6 +143,7 @@ struct node_history {
 struct replica_history {
   std::optional<time_point> departed_at;   // set if the node has departed or no longer hosts the service
   time_point store_problem_since = never;  // since when it has reported a `store_problem`
+  time_point starting_since = never;       // since when it has been `starting`
   std::vector<std::string> ejected_by;     // the callers that eject the replica now
   std::string ejection_reason;             // of one of those callers
   std::deque<interval<replica_counters>> intervals;  // one for each poll within `counter_retention`

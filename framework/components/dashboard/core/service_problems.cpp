@@ -16,6 +16,8 @@ namespace {
 
 /// From this share on, errors with any code are a problem.
 constexpr double total_failure_share = .9;
+/// A replica that has been starting for this long is a problem.
+constexpr duration max_start_time = 30s;
 
 /// Returns the latency from which calls count as slow, compared with `baseline`. Both are in seconds.
 double slow_threshold_for(double baseline) { return std::max(3 * baseline, baseline + to_seconds(10ms)); }
@@ -345,14 +347,27 @@ class service_check {
     const auto& member = history_.nodes().at(node).member;
     const auto entry =
         std::ranges::find(member.registration.services, name_, &membership::service_entry::name);
-    const auto* const hosted = history_.find_hosted(node, name_);
     if (entry->stuck)
       report(problem_kind::stuck, severity::critical, node, subject + " is stuck",
              "It has work but makes no progress. Look for a handler that blocks its thread.");
-    else if (entry->readiness == ready_state::not_ready && member.mode == membership::mode::ready &&
-             (hosted == nullptr || hosted->store_problem.empty()))
-      report(problem_kind::not_ready, severity::warning, node, subject + " is not ready",
-             "It accepts no requests. Run troupe members for the reason.");
+    else if (member.mode != membership::mode::draining)
+      check_readiness(node, replica, entry->readiness);
+  }
+
+  void check_readiness(const std::string& node, const replica_history& replica, ready_state state) {
+    if (state == ready_state::ready) return;
+    if (state == ready_state::starting && replica.starting_since > history_.now() - max_start_time) return;
+    const auto* const hosted = history_.find_hosted(node, name_);
+    // `check_store` reports a problem with the store.
+    if (state != ready_state::refused && hosted != nullptr && !hosted->store_problem.empty()) return;
+    const std::string condition(state == ready_state::starting ? "still starting" : to_string(state));
+    std::string detail = "It accepts no requests.";
+    if (hosted != nullptr && !hosted->unready_reason.empty())
+      detail += " The reason is: " + hosted->unready_reason + ".";
+    else if (hosted != nullptr && state == ready_state::starting)
+      detail += " Its start hook has not returned.";
+    report(problem_kind::not_ready, severity::warning, node, name_ + " on " + node + " is " + condition,
+           detail);
   }
 
   /// Returns the counters of the replica's latest calls, or nothing if it had too few within a minute. The

@@ -355,6 +355,7 @@ void admin_service::write_services(capnp::List<admin::ServiceInfo>::Builder list
     list[i].setName(hosted[i].name);
     list[i].setInterfaceId(hosted[i].interface_id);
     list[i].setPlacement(std::string(to_string(hosted[i].runs_on)));
+    list[i].setUnreadyReason(node_.health.get(hosted[i].name).status.reason);
     for (const auto* const extension : node_.extensions()) {
       const auto problem = extension->store_problem_of(hosted[i].name, detail);
       if (!problem) continue;

@@ -177,7 +177,8 @@ node_status read_unchecked(admin::NodeStatus::Reader reader, time_point now) {
   visit_first(max_services, reader.getServices(), [&](admin::ServiceInfo::Reader info) {
     status.hosted[read_name(info.getName())] = {.placement = read_name(info.getPlacement()),
                                                 .has_actors = info.getHasActors(),
-                                                .store_problem = read_message(info.getStoreProblem())};
+                                                .store_problem = read_message(info.getStoreProblem()),
+                                                .unready_reason = read_message(info.getUnreadyReason())};
   });
   capnp::uint series_left = max_series;
   visit_first(max_other_entries, reader.getMetrics(), [&](admin::Metric::Reader family) {

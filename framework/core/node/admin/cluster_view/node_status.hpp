@@ -28,6 +28,7 @@ struct hosted_service {
   std::string placement;
   bool has_actors = false;
   std::string store_problem;
+  std::string unready_reason{};   // may be empty even if the service is not ready
   std::string timeout_warning{};  // empty unless some handlers keep timing out
 
   /// Returns one of `metrics`, such as "server_streams", or 0 if the node has omitted it.
