@@ -13,6 +13,7 @@
 #include "http/port/acceptor.hpp"
 #include "http/port/loop_control.hpp"
 #include "http/port/request_server.hpp"
+#include "monitoring/grpc_probe.hpp"
 #include "monitoring/health_endpoints.hpp"
 #include "monitoring/span_collector.hpp"
 #include "monitoring/trace_export.hpp"
@@ -71,6 +72,8 @@ class monitoring_port {
         co_return request.fail(charged.error());
       co_return co_await health_.serve_metrics(request);
     }
+    const bool is_readiness_probe = co_await is_grpc_probe(request, *path);
+    if (is_readiness_probe) co_return co_await serve_grpc_probe(request, health_);
     if (serve_grpc_health != nullptr && path->starts_with(grpc_health_prefix))
       co_return co_await serve_grpc_health(request, port_, health_);
     request.fail({code::not_found,

@@ -13,6 +13,7 @@
 #include <troupe/admin.troupe.hpp>
 #include <troupe/virtual_actors.hpp>
 
+#include "components/gateway/grpc/http2_client.hpp"
 #include "core/api/lab.hpp"
 #include "membership/swim/member.hpp"
 #include "metadata.troupe.hpp"
@@ -107,6 +108,21 @@ TEST_CASE("the readiness probes fail with the reason while a service is starting
   CHECK(fails_with("/ready/lab.Aide", "is not ready"));
   phase = 2;
   CHECK(eventually([&] { return probed.is_ready(); }));
+}
+
+TEST_CASE("the gRPC probe for Kubernetes fails with the reason until the node is ready") {
+  std::atomic<int> phase{1};
+  probed_node probed({});
+  probed.server.host<phased_aide>({}, &phase);
+  raw_http::http2_client kubelet(*probed.server.metrics_address());
+  const auto probe = [&] {
+    return kubelet.call("/grpc.health.v1.Health/Check", raw_http::frame(raw_http::field(1, "/ready")));
+  };
+  CHECK(eventually([&] { return probe().headers["grpc-message"].ends_with("is not ready: no database"); }));
+  CHECK(probe().headers["grpc-status"] == "14");
+  phase = 2;
+  CHECK(eventually([&] { return probe().body == raw_http::frame("\x08\x01"); }));
+  CHECK(probe().headers["grpc-status"] == "0");
 }
 
 TEST_CASE("a node needs its actor store to become ready, but not to stay ready" *

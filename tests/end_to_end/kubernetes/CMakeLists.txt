@@ -1,8 +1,8 @@
 # The tests of the Helm chart that need no cluster. tools/dev/packaging/test_kubernetes runs the one that does.
 find_program(helm helm)
-execute_process(COMMAND "${system_python}" -c "import yaml" RESULT_VARIABLE yaml_is_missing ERROR_QUIET)
-if(NOT helm OR yaml_is_missing)
-  troupe_skip_test(helm_chart cluster "it needs helm and python3-yaml (tools/test --all)")
+execute_process(COMMAND "${system_python}" -c "import grpc, yaml" RESULT_VARIABLE module_is_missing ERROR_QUIET)
+if(NOT helm OR module_is_missing)
+  troupe_skip_test(helm_chart cluster "it needs helm, python3-grpcio and python3-yaml (tools/test --all)")
   return()
 endif()
 

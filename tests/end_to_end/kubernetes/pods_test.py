@@ -8,6 +8,8 @@ import os
 import re
 import subprocess
 
+import grpc
+
 import chart
 import pod_network
 from pod_network import GATEWAY_PORT, SCRATCH, TIMEOUT, Pod, dns, wait_until
@@ -44,8 +46,22 @@ class Replica(Pod):
     def expand(self, text):
         return re.sub(r"\$\((\w+)\)", lambda name: self.env[name[1]], text).replace("/etc/troupe", str(SCRATCH))
 
+    def passes_grpc_probe(self, port, service):
+        host = f"[{self.address}]" if ":" in self.address else self.address
+        with grpc.insecure_channel(f"{host}:{port}", [("grpc.enable_http_proxy", 0)]) as channel:
+            check = channel.unary_unary("/grpc.health.v1.Health/Check")
+            try:  # Both messages have a single field, and the status 1 means SERVING.
+                return check(bytes([0x0A, len(service)]) + service.encode(), TIMEOUT) == b"\x08\x01"
+            except grpc.RpcError:
+                return False
+
+    def passes(self, probe):
+        if "grpc" in probe:
+            return self.passes_grpc_probe(**probe["grpc"])
+        return self.request(**probe["httpGet"])[0] == 200
+
     def wait_for_probe(self, probe):
-        wait_until(lambda: self.request(**container[probe]["httpGet"])[0] == 200, f"{self.name} passes its {probe}")
+        wait_until(lambda: self.passes(container[probe]), f"{self.name} passes its {probe}")
 
     def troupe(self, *args):
         return subprocess.Popen(["troupe", "--address", f"{seeds}:7000", *args], env=self.env)

@@ -91,7 +91,7 @@ The container of a Troupe node: a service's program, the gateway, or the sidecar
     periodSeconds: 1
     failureThreshold: 60
   readinessProbe:
-    httpGet: {path: /ready, port: 9100}
+    grpc: {port: 9100, service: /ready}  # unlike with httpGet, the reason for a failure appears in the pod's events
     periodSeconds: 2
     timeoutSeconds: 2
     failureThreshold: 2  # fails within minReadySeconds, so a pod that is ready only briefly does not advance a rollout
