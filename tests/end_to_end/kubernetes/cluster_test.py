@@ -194,6 +194,26 @@ class Operations:
             run("helm rollback demo")
         assert "discount" in self.error_of("/demo.Shop/charge", cents=100, discount=30)
 
+    def roll_out_incompatible_schema(self):
+        def list_new_pods():
+            return [pod for pod in pods_of("shop") if name_of(pod) not in old_pods]
+
+        def find_refusal():
+            text = "".join(run(f"kubectl describe pod {name_of(pod)}") for pod in list_new_pods())
+            return next((line for line in text.splitlines() if "is refused" in line and "cents" in line), "")
+
+        old_pods, old_containers = set(map(name_of, pods_of("shop"))), list_containers("shop")
+        with self.step("roll out an incompatible schema, and roll back"):
+            upgrade("--set services.shop.image.tag=v3")
+            wait_until(find_refusal, "the new pod names the field")
+            print(find_refusal())
+            run("! kubectl rollout status deployment/demo-shop --timeout 30s")
+            expect(list(map(is_ready, list_new_pods())), [False])
+            problems = self.call("/api/dashboard/summary")["problems"]
+            assert any("is refused" in item["title"] and "cents" in item["detail"] for item in problems), problems
+            run("helm rollback demo")
+        expect(list_containers("shop"), old_containers)
+
     def roll_out_mistakes(self):
         with self.step("roll out a misspelled option, and roll back"):
             upgrade("--set services.shop.options.log_levle=debug")
@@ -307,6 +327,7 @@ def main():
     operations.scale()
     operations.check_that_no_node_died()
     operations.change_schema()
+    operations.roll_out_incompatible_schema()
     operations.roll_out_mistakes()
     operations.edit_policy()
     operations.rotate_key()
