@@ -64,3 +64,38 @@ TEST_CASE_FIXTURE(rollout_fixture, "a rolling restart stops at a replica that is
   CHECK(contains(run_ok("members").out, reason));
   CHECK(contains(run_ok("services").out, "till-1 (not ready), till-2, till-3"));
 }
+
+TEST_CASE_FIXTURE(rollout_fixture,
+                  "a rolling restart fails at once at a refused replica and names the field") {
+  run_ok("up . --no-gateway");
+  const auto old_pid = pid_of("till-2");
+  write_release("Float64");
+  const auto restarted = run("restart --rolling till");
+  CHECK(restarted.exit_code == 1);
+  CHECK(contains(restarted.err, "troupe down"));
+  CHECK(pid_of("till-2") == old_pid);
+  for (const auto& text :
+       {restarted.err, run("wait bank.Till --replicas 3 --timeout 100ms").err, run_ok("members").out}) {
+    CAPTURE(text);
+    CHECK(contains(text, "bank.Till is refused"));
+    CHECK(contains(text, "cents"));
+  }
+  CHECK(run_ok("services -o json").as_json().at("services")[0].at("unready").dump() ==
+        R"({"till-1":"refused"})");
+}
+
+TEST_CASE_FIXTURE(rollout_fixture, "dev keeps the old replicas for as long as the new version is refused") {
+  write_release("Int64", "", "program.in");
+  const running_dev dev(*this, "--no-gateway --build 'cp -u program.in program'");
+  dev.wait_for_event("started");
+  const auto old_pid = pid_of("till-2");
+  write_release("Float64", "", "program.in");
+  const auto message = dev.wait_for_event("failed").at("message").get<std::string>();
+  CHECK(contains(message, "cents"));
+  CHECK(contains(message, "restart troupe dev"));
+  directory().write("unused.hpp", "");  // This build leaves the program as it is.
+  dev.wait_for_event("failed");
+  CHECK(pid_of("till-2") == old_pid);
+  write_release("Int64", "", "program.in");
+  CHECK(dev.wait_for_event("restarted").at("nodes").dump() == R"(["till-1","till-2","till-3"])");
+}
