@@ -183,7 +183,8 @@ struct Service {
   servingSince @10 :UInt64;
   # When the replica's version first took calls, in Unix microseconds, or 0 if it has not yet. It orders the versions. A
   # version is a combination of `schemaDigest`, `accessRules`, `config` and the node's `versionLabel`. A replica copies
-  # the earliest value of its version. The first one chooses a value above all that it sees, whatever its clock says.
+  # the earliest value among the serving replicas of its version. The first one chooses a value above all that it sees,
+  # whatever its clock says.
 
   enum Readiness {
     ready @0;

@@ -139,10 +139,8 @@ bool local_replicas::follow_versions(record& replica) {
   const bool is_open = apply_gate(replica, ordered);
   const auto methods_version = add_older_rules(replica, ordered);
   if (replica.interface == nullptr) return false;
-  const versions::version_id own{entry.schema_digest, entry.access_rules, policy_file_of(entry.name),
-                                 node_.options.version_label};
-  entry.serving_since = versions::next_serving_since(ordered, node_.shared->name, own, entry.serving_since,
-                                                     runtime::wall_micros());
+  entry.serving_since = versions::next_serving_since(ordered, node_.shared->name, version_of(replica),
+                                                     entry.serving_since, runtime::wall_micros());
   const bool has_changed =
       replica.methods.methods_version != methods_version || replica.methods.is_withheld == is_open;
   replica.methods.methods_version = methods_version;
@@ -202,7 +200,7 @@ std::uint64_t local_replicas::add_older_rules(record& replica, const ordered_ver
   auto& rules = replica.methods.authorizer = replica.own_rules;
   auto hash = mix(reinterpret_cast<std::uintptr_t>(replica.interface));
   std::string report;
-  for (const auto& older : versions::older_versions(ordered, replica.entry.access_rules)) {
+  for (const auto& older : versions::older_versions(ordered, version_of(replica))) {
     const auto methods = rules.add_rules_of_replica(older.id.access_rules);
     if (methods.empty()) continue;
     hash = hash_of(older.id.access_rules, hash);
@@ -216,6 +214,11 @@ std::uint64_t local_replicas::add_older_rules(record& replica, const ordered_ver
 }
 
 // --- Announcements -------------------------------------------------------------------------------------
+
+versions::version_id local_replicas::version_of(const record& replica) const {
+  const auto& entry = replica.entry;
+  return {entry.schema_digest, entry.access_rules, policy_file_of(entry.name), node_.options.version_label};
+}
 
 std::string local_replicas::policy_file_of(const std::string& service) const {
   const auto found = policy_files_.find(service);

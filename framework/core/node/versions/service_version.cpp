@@ -39,7 +39,8 @@ service_version make_version(std::vector<replica> replicas, const rpc::traffic_s
                           .is_canary = shares.canaries.contains(best.version.label),
                           .is_stuck = best.is_stuck};
   for (const auto& member : replicas)
-    version.serving_since = earlier_of(version.serving_since, member.serving_since);
+    if (own_standing_of(member, shares) == version.standing)
+      version.serving_since = earlier_of(version.serving_since, member.serving_since);
   version.replicas = std::move(replicas);
   return version;
 }
@@ -109,10 +110,9 @@ std::vector<service_version> best_versions(std::vector<service_version> ordered)
   return ordered;
 }
 
-std::vector<service_version> older_versions(std::vector<service_version> ordered,
-                                            const std::string& own_rules) {
+std::vector<service_version> older_versions(std::vector<service_version> ordered, const version_id& own) {
   const auto has_own_rules = [&](const service_version& version) {
-    return version.id.access_rules == own_rules;
+    return version.id == own || (version.is_serving() && version.id.access_rules == own.access_rules);
   };
   ordered.erase(std::ranges::find_if(ordered, has_own_rules), ordered.end());
   std::erase_if(ordered, [](const service_version& version) { return !version.is_serving(); });
@@ -122,9 +122,9 @@ std::vector<service_version> older_versions(std::vector<service_version> ordered
 std::uint64_t next_serving_since(const std::vector<service_version>& ordered, std::string_view name,
                                  const version_id& own, std::uint64_t current, std::uint64_t wall_micros) {
   const auto same = std::ranges::find(ordered, own, &service_version::id);
-  if (same == ordered.end()) return current;
+  if (same == ordered.end() || !same->is_serving()) return current;
   const auto inherited = earlier_of(current, same->serving_since);
-  if (inherited != 0 || !same->is_serving() || !same->has_replica(name)) return inherited;
+  if (inherited != 0 || !same->has_replica(name)) return inherited;
   const auto latest = std::ranges::max_element(ordered, {}, &service_version::serving_since)->serving_since;
   return std::max(wall_micros, std::min(latest, std::numeric_limits<std::uint64_t>::max() - 1) + 1);
 }

@@ -48,7 +48,7 @@ enum class standing : std::uint8_t {
 struct service_version {
   version_id id;
   versions::standing standing = versions::standing::draining;  // the best among its replicas
-  std::uint64_t serving_since = 0;  // the earliest among its replicas, or 0 if none has served yet
+  std::uint64_t serving_since = 0;  // the earliest among the replicas with that standing, or 0
   bool is_canary = false;
   bool is_stuck = false;  // all replicas with that standing are stuck
   /// Not empty. The replicas that are most likely to respond come first.
@@ -68,12 +68,11 @@ std::vector<service_version> order_versions(std::vector<replica> replicas, const
 /// Returns the versions with the best standing. Those are the serving ones, unless there are none.
 std::vector<service_version> best_versions(std::vector<service_version> ordered);
 
-/// Returns the serving versions whose access rules a replica with `own_rules` must also enforce.
-std::vector<service_version> older_versions(std::vector<service_version> ordered,
-                                            const std::string& own_rules);
+/// Returns the serving versions whose access rules a replica of the version `own` must also enforce.
+std::vector<service_version> older_versions(std::vector<service_version> ordered, const version_id& own);
 
 /// Returns the `serving_since` that the replica `name` should announce, given that it has announced
-/// `current`. A replica inherits the value from others of its version. The first one to serve takes
+/// `current`. A replica inherits the value from serving ones of its version. The first one to serve takes
 /// `wall_micros`, or a later value if necessary, so that a slow clock cannot make its version older than a
 /// running one.
 std::uint64_t next_serving_since(const std::vector<service_version>& ordered, std::string_view name,

@@ -168,4 +168,16 @@ TEST_CASE("a newer version that hides a method gets no external calls to it, and
   });
 }
 
+TEST_CASE("a lenient replica that takes no calls does not let a newcomer of its version widen access") {
+  check_with_shop([](simulation& sim, deployment& shop) {
+    shop.start("idle", {});
+    shop.start("strict", guarded);
+    sim.apply_traffic_policy("[service.\"shop.Till\"]\nreplicas.idle-1 = 0");
+    sim.wait(2s);
+    const auto newcomer = shop.start("new", {});
+    sim.wait(2s);
+    sim.check(!charge_at(sim, newcomer), "the newcomer enforces the serving version's rules");
+  });
+}
+
 }  // namespace shop::rollout_rules
