@@ -151,8 +151,10 @@ std::vector<membership::member> connection::members_serving(const std::string& s
                                           format_alternatives(service, service_names));
 }
 
+const replica_table& connection::replicas() const { return node_access(*observer_).managed().replicas; }
+
 std::vector<versions::service_version> connection::serving_versions(const std::string& service) const {
-  return versions::best_versions(node_access(*observer_).managed().replicas.versions_of(service));
+  return versions::best_versions(replicas().versions_of(service));
 }
 
 std::vector<membership::member> connection::actor_hosts(const std::string& service) const {

@@ -19,7 +19,7 @@
 #include "command.hpp"
 #include "membership/swim/member.hpp"
 #include "net/security/credentials.hpp"
-#include "node/versions/service_version.hpp"
+#include "node/admin/replica_table.hpp"
 
 namespace troupe::reflection {
 class schema_resolver;
@@ -64,6 +64,7 @@ class connection {
   /// listing the available services, if there are none.
   std::vector<membership::member> members_serving(const std::string& service) const;
 
+  const replica_table& replicas() const;
   /// Returns the versions of `service` that take its calls, oldest first; see `versions::best_versions`.
   std::vector<versions::service_version> serving_versions(const std::string& service) const;
 

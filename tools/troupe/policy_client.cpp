@@ -160,11 +160,12 @@ policy_client::policy_client(const connection& cluster)
   for (const auto& member : cluster.live_members())
     for (const auto& hosted : member.registration.services) file_texts_.try_emplace(hosted.name);
   for (auto& [service, texts] : file_texts_) {
-    const auto serving = cluster.serving_versions(service);
-    for (const auto& version : serving) texts.insert(version.id.policy_file);
-    if (serving.empty() || serving.front().id.policy_file.empty()) continue;
+    const auto in_effect = policy_file_for_callers(cluster.replicas(), service);
+    texts.insert(in_effect);
+    for (const auto& version : cluster.serving_versions(service)) texts.insert(version.id.policy_file);
+    if (in_effect.empty()) continue;
     if (auto& revision = by_service[service]; revision.text.empty())
-      revision = {service, revision.version, 0, policy_file_author, serving.front().id.policy_file};
+      revision = {service, revision.version, 0, policy_file_author, in_effect};
   }
   for (auto& entry : by_service) newest_.push_back(std::move(entry.second));
 }

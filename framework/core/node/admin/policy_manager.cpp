@@ -203,26 +203,26 @@ void policy_manager::poll_file() {
   announce_(file_texts_);
 }
 
-policy_manager::replica_file policy_manager::find_replica_file(const std::string& service) const {
-  // The files themselves say which versions are canaries, and a canary's file does not apply to the others.
-  rpc::traffic_shares canaries;
-  replica_file found;
-  const auto all_versions = node_.replicas.versions_of(service, canaries);
-  for (const auto& version : all_versions) {
-    found.includes_this_node |= version.has_replica(node_.shared->name);
-    if (all_versions.size() > 1 && version.is_serving())
-      for (const auto& canary : shares_in(service, version.id.policy_file).canaries)
-        canaries.canaries[canary.first] = 1;
+std::string policy_file_for_callers(const replica_table& replicas, const std::string& service) {
+  // The files themselves say which versions are canaries. A file can demote its own version, but only that of
+  // an unlabelled version can demote another. Otherwise a new release could declare the stable one a canary.
+  rpc::traffic_shares demoted;
+  auto ordered = replicas.versions_of(service, demoted);
+  if (ordered.size() > 1) {
+    for (const auto& version : ordered)
+      for (const auto& [label, percent] : shares_in(service, version.id.policy_file).canaries)
+        if (version.is_serving() && (version.id.label.empty() || version.id.label == label))
+          demoted.canaries[label] = 1;
+    ordered = versions::best_versions(replicas.versions_of(service, demoted));
   }
-  const auto deciding = versions::best_versions(node_.replicas.versions_of(service, canaries));
-  if (!deciding.empty()) found.text = deciding.front().id.policy_file;
-  return found;
+  return ordered.empty() ? "" : ordered.front().id.policy_file;
 }
 
 void policy_manager::on_replicas_changed(const std::set<std::string>& services) {
   bool has_changed = false;
   for (const auto& service : services) {
-    const auto file = find_replica_file(service);
+    const replica_file file{policy_file_for_callers(node_.replicas, service),
+                            node_.replicas.has_replica(service, node_.shared->self.node())};
     has_changed |= file.text.empty() ? replica_files_.erase(service) > 0
                                      : std::exchange(replica_files_[service], file) != file;
     if (file_texts_.contains(service)) report_soon();

@@ -29,11 +29,15 @@
 namespace troupe {
 
 class managed_node;
+class replica_table;
 
 /// Fails with `failed_precondition` unless the author of `revision` has signed it as an operator of
 /// `cluster`.
 result<void> check_policy_signature(const policy_revision& revision, const std::string& cluster,
                                     security::signature_verifier& verifier);
+
+/// Returns the entry of the replicas' policy files that the callers of `service` use, which may be empty.
+std::string policy_file_for_callers(const replica_table& replicas, const std::string& service);
 
 /// Turns the texts of revisions into the policies that a node's routers and servers use. Not thread-safe.
 class traffic_policy_loader {
@@ -95,7 +99,6 @@ class policy_manager {
   result<void> restore();
   void save();
   void poll_file();
-  replica_file find_replica_file(const std::string& service) const;
   std::vector<policy_revision> policies_in_effect() const;
   void publish();
   std::string find_disagreement(const std::string& service) const;

@@ -54,6 +54,12 @@ void replica_table::watch(const std::string& service, std::weak_ptr<const listen
   listeners_.emplace(service, std::move(on_changed));
 }
 
+bool replica_table::has_replica(const std::string& service, node_id node) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = services_.find(service);
+  return found != services_.end() && found->second.contains(node);
+}
+
 std::vector<versions::service_version> replica_table::versions_of(
     const std::string& service, const std::optional<rpc::traffic_shares>& shares) const {
   const std::lock_guard lock(mutex_);

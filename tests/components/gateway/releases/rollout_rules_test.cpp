@@ -180,4 +180,16 @@ TEST_CASE("a lenient replica that takes no calls does not let a newcomer of its 
   });
 }
 
+TEST_CASE("a newcomer's policy file cannot declare the stable version a canary") {
+  check_with_shop([](simulation& sim, deployment& shop) {
+    const auto stable = shop.start("stable", {.label = "v1"});
+    auto newcomer = guarded;
+    newcomer.label = "v2";
+    newcomer.policy_file = "[service.\"shop.Till\"]\ncanary.v1 = 5\ntimeout = \"1ms\"";
+    shop.start("new", newcomer);
+    sim.wait(2s);
+    sim.check(charge_at(sim, stable), "neither its timeout nor its rule applies to the stable replica");
+  });
+}
+
 }  // namespace shop::rollout_rules
