@@ -273,6 +273,8 @@ method_policy authorization_policy::policy_for(std::string_view method, std::str
   for (auto& list : matching_lists(allow_, method)) policy.lists_.push_back(std::move(list));
   for (auto& list : policy.lists_) {
     if (is_admin_method(method)) std::erase_if(list.patterns, is_end_user_pattern);
+    // A rule must not turn off the comparison of schemas between replicas.
+    if (method == std::string(admin_service_name) + ".describe") list.patterns.emplace_back("node:*");
     policy.lists_users_ |= list.lists_users();
   }
   return policy;

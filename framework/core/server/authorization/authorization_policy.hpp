@@ -99,7 +99,7 @@ class authorization_policy {
   /// Returns the policy for `method`, such as "shop.Payment.charge". A caller must be listed in each of
   /// `annotations` and in each matching `allow` rule. If `allow_override` rules match, they take the place of
   /// the annotations. A malformed annotation or an undefined role matches no principal. For an admin service,
-  /// users and claims match nothing.
+  /// users and claims match nothing. Every node may call `troupe.Admin.describe`.
   method_policy policy_for(std::string_view method, std::string_view annotations) const;
   /// Returns the `allow_override` rules that match `method`.
   std::vector<principal_list> overrides_of(std::string_view method) const {
