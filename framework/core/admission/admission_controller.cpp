@@ -8,10 +8,9 @@ std::optional<reject_reason> admission_controller::unavailable_reason(
     const service_admission& service) const {
   if (draining_) return reject_reason::draining;
   if (service.phase == service_phase::down) return reject_reason::restarting;
-  if (service.phase == service_phase::starting || service.readiness == ready_state::starting ||
-      service.is_withheld)
+  if (service.phase == service_phase::starting || service.readiness == ready_state::starting)
     return reject_reason::starting;
-  if (service.readiness == ready_state::not_ready) return reject_reason::not_ready;
+  if (service.readiness == ready_state::not_ready || service.is_withheld) return reject_reason::not_ready;
   return std::nullopt;
 }
 

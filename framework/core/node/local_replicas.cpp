@@ -157,7 +157,15 @@ bool local_replicas::apply_gate(record& replica, const ordered_versions& ordered
           return compare_schema(service, own, digest);
         },
         never);
-  const auto verdict = replica.gate.decide(ordered);
+  // Virtual actors have no canaries, and take shards as soon as they have announced their store.
+  const bool has_store = node_.health.get(service).store_id != 0;
+  const bool is_canary = !has_store && node_.replicas.is_canary(service, node_.options.version_label);
+  const auto verdict = replica.gate.decide(ordered, is_canary, runtime::now());
+  if (std::exchange(replica.verdict_expires_at, verdict.expires_at) != verdict.expires_at &&
+      verdict.expires_at != never)
+    node_.run_task(
+        "the end of the refusal of " + service,
+        [this, service, time = verdict.expires_at](context&) { return refresh_at(service, time); }, never);
   const auto previous = node_.health.set_schema_status(service, {verdict.state, verdict.reason});
   auto& log = *node_.shared->log;
   if (verdict.state == ready_state::refused && previous != ready_state::refused)
@@ -165,13 +173,16 @@ bool local_replicas::apply_gate(record& replica, const ordered_versions& ordered
   if (verdict.state == ready_state::ready && previous == ready_state::refused)
     log.info("service {} is no longer refused, because the conflicting version has stopped serving", service);
   const bool is_open = verdict.state == ready_state::ready;
-  // Virtual actors take shards as soon as they have announced their store.
-  const auto health = node_.health.get(service);
   if (is_open && has_joined_ && replica.has_started &&
-      (health.status.state == ready_state::ready || health.store_id != 0))
+      (has_store || node_.health.get(service).status.state == ready_state::ready))
     replica.gate.admit();
   node_.disagreements.set({service, "versions"}, verdict.warning, log);
   return is_open;
+}
+
+task<> local_replicas::refresh_at(std::string service, time_point time) {
+  while (runtime::now() < time) co_await sleep(time - runtime::now());
+  if (!node_.stopped()) refresh(service);
 }
 
 task<> local_replicas::compare_schema(std::string service, const interface_descriptor* own,

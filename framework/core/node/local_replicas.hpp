@@ -60,11 +60,13 @@ class local_replicas {
     membership::service_entry entry;                  // without the health and the policy file
     security::authorizer own_rules{};
     versions::schema_gate gate{entry.schema_digest};
+    time_point verdict_expires_at = never;
     server::service_spec methods{};  // the argument of `server_group::set_methods`
     bool has_started = false;
     std::shared_ptr<const replica_table::listener> listener{};
   };
 
+  task<> refresh_at(std::string service, time_point time);
   task<> compare_schema(std::string service, const interface_descriptor* own, std::uint64_t digest);
 
   // The caller of these functions must hold `mutex_`.

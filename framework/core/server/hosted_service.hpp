@@ -58,7 +58,7 @@ struct service_spec {
   service_tuning tuning{};
   std::vector<request_format> formats{};  // In the order of the authorizer's methods. May be empty.
   std::uint64_t methods_version = 0;      // Equal for equal values of `authorizer` and `formats`.
-  bool is_withheld = false;               // If true, requests are rejected, as if the service were starting.
+  bool is_withheld = false;               // If true, requests are rejected, as if the service were not ready.
 };
 
 /// The warning that the log and the dashboard show if a service's handlers keep timing out, and overload

@@ -54,6 +54,12 @@ void replica_table::watch(const std::string& service, std::weak_ptr<const listen
   listeners_.emplace(service, std::move(on_changed));
 }
 
+bool replica_table::is_canary(const std::string& service, const std::string& label) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = shares_.find(service);
+  return found != shares_.end() && found->second.canaries.contains(label);
+}
+
 bool replica_table::has_replica(const std::string& service, node_id node) const {
   const std::lock_guard lock(mutex_);
   const auto found = services_.find(service);

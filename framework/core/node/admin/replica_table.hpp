@@ -30,6 +30,8 @@ class replica_table {
   /// Calls `on_changed` whenever the versions of `service` may have changed, for as long as it exists.
   void watch(const std::string& service, std::weak_ptr<const listener> on_changed);
 
+  /// Returns true if the version label has a canary percentage, which may be 0.
+  bool is_canary(const std::string& service, const std::string& label) const;
   bool has_replica(const std::string& service, node_id node) const;
   /// Returns the versions of the live replicas, as `versions::order_versions` does. `shares` replaces those
   /// of the service.

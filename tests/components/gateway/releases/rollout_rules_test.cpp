@@ -28,7 +28,7 @@ TEST_CASE(
     sim.check(!charge_at(sim, new_node), "a call that is addressed to it fails");
     sim.check(shop.charge_json(20).right == 20, "the old version serves");
     sim.drain(old_node);
-    sim.check(becomes_ready(shop, new_node), "a deliberate break is possible");
+    sim.check(becomes_ready(shop, new_node, 10s), "a deliberate break is possible");
     sim.check(shop.charge_json(20).right == 20, "the gateway converts for the new version");
     sim.check(shop.reports_of(0) + shop.reports_of(new_node) == "", "nothing is reported afterwards");
   });
@@ -189,6 +189,27 @@ TEST_CASE("a newcomer's policy file cannot declare the stable version a canary")
     shop.start("new", newcomer);
     sim.wait(2s);
     sim.check(charge_at(sim, stable), "neither its timeout nor its rule applies to the stable replica");
+  });
+}
+
+TEST_CASE("a refused replica does not take over while the only old replica restarts") {
+  check_with_shop([](simulation& sim, deployment& shop) {
+    const auto old_node = shop.start("old", {}), new_node = shop.start("new", retyped);
+    sim.restart(old_node);
+    sim.wait(20s);
+    sim.check(shop.readiness_of(new_node).state == ready_state::refused, "the new replica stays refused");
+    sim.check(charge_at(sim, old_node), "the old replica serves again");
+  });
+}
+
+TEST_CASE("a canary that started first yields to a conflicting stable version") {
+  check_with_shop([](simulation& sim, deployment& shop) {
+    sim.apply_traffic_policy("[service.\"shop.Till\"]\ncanary.v2 = 5");
+    const auto canary = shop.start("canary", {.edit = schema_edit::retyped, .label = "v2"});
+    sim.check(becomes_ready(shop, shop.start("stable", {})), "the stable version serves");
+    sim.wait(2s);
+    sim.check(shop.readiness_of(canary).state == ready_state::refused, "the canary is refused");
+    sim.check(shop.charge_json(20).right == 20, "the gateway converts for the stable version");
   });
 }
 

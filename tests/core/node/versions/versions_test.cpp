@@ -64,7 +64,7 @@ TEST_CASE("the gate fetches nothing while all replicas have its schema") {
   schema_gate gate(1);
   const auto ordered = order_versions({make_replica("a", 1, 10), make_replica("b", 1, 20, "v2")}, {});
   CHECK(gate.update(ordered, {}).empty());
-  CHECK(gate.decide(ordered).state == ready_state::ready);
+  CHECK(gate.decide(ordered, false, {}).state == ready_state::ready);
 }
 
 TEST_CASE("the gate waits a limited time for a schema, and still refuses a conflict that it finds later") {
@@ -74,15 +74,12 @@ TEST_CASE("the gate waits a limited time for a schema, and still refuses a confl
   CHECK(gate.update(ordered, start) == std::vector<std::uint64_t>{1});
   CHECK(gate.update(ordered, start).empty());
   gate.on_fetch_failed(1, "timed out", start + schema_gate::fetch_timeout / 2);
-  CHECK(gate.decide(ordered).state == ready_state::starting);
+  CHECK(gate.decide(ordered, false, {}).state == ready_state::starting);
   gate.on_fetch_failed(1, "timed out", start + schema_gate::fetch_timeout);
-  CHECK(gate.decide(ordered).state == ready_state::ready);
-  CHECK(contains(gate.decide(ordered).warning, "old: timed out"));
+  CHECK(gate.decide(ordered, false, {}).state == ready_state::ready);
+  CHECK(contains(gate.decide(ordered, false, {}).warning, "old: timed out"));
   gate.on_compared(1, "Order.cents");
-  CHECK(gate.decide(ordered).state == ready_state::refused);
-  gate.admit();
-  CHECK(gate.decide(ordered).state == ready_state::ready);
-  CHECK(contains(gate.decide(ordered).warning, "Order.cents"));
+  CHECK(gate.decide(ordered, false, {}).state == ready_state::refused);
 }
 
 TEST_CASE("a version whose replicas are all stuck does not close the gate") {
@@ -91,9 +88,28 @@ TEST_CASE("a version whose replicas are all stuck does not close the gate") {
   gate.update(order_versions(replicas, {}), {});
   gate.on_compared(1, "Order.cents");
   replicas[0].is_stuck = true;
-  CHECK(gate.decide(order_versions(replicas, {})).state == ready_state::refused);
+  CHECK(gate.decide(order_versions(replicas, {}), false, {}).state == ready_state::refused);
   replicas[1].is_stuck = true;
-  CHECK(gate.decide(order_versions(replicas, {})).state == ready_state::ready);
+  CHECK(gate.decide(order_versions(replicas, {}), false, {}).state == ready_state::ready);
+}
+
+TEST_CASE("a refusal outlasts an outage and a restart of the old version, but not its end") {
+  auto old_replica = make_replica("old", 1, 10);
+  schema_gate gate(2);
+  const time_point start{};
+  const auto state_with = [&](std::vector<replica> replicas, duration elapsed) {
+    const auto ordered = order_versions(std::move(replicas), {});
+    gate.update(ordered, start + elapsed);
+    gate.on_compared(1, "Order.cents");
+    return gate.decide(ordered, false, start + elapsed).state;
+  };
+  CHECK(state_with({old_replica}, 0s) == ready_state::refused);
+  old_replica.readiness = ready_state::not_ready;
+  CHECK(state_with({old_replica}, 1h) == ready_state::refused);
+  CHECK(state_with({}, 2h) == ready_state::refused);
+  CHECK(state_with({old_replica}, 2h + 1s) == ready_state::refused);
+  CHECK(state_with({}, 3h) == ready_state::refused);
+  CHECK(state_with({}, 3h + schema_gate::restart_grace) == ready_state::ready);
 }
 
 }  // namespace versions_test
