@@ -5,9 +5,6 @@
 #include <set>
 #include <utility>
 
-#include <troupe/timer.hpp>
-
-#include "node/admin/fetch_schema.hpp"
 #include "router/calls/schema_filter.hpp"
 #include "wire/schemas/misreads.hpp"
 
@@ -102,29 +99,32 @@ void schema_resolver::start_fetches(const std::vector<versions::service_version>
     const auto digest = version.id.schema_digest;
     if (fetches_.contains(digest)) continue;
     const std::weak_ptr target = fetches_[digest] = std::make_shared<fetch_state>();
+    const auto on_attempt = [owner = weak_from_this(), target](const result<fetched_schema>& fetched) {
+      const auto self = owner.lock();
+      return self && self->on_fetched(target, fetched);
+    };
     node_.run_task(
         "the fetch of the schema of " + service_,
-        [owner = weak_from_this(), digest, target](context&) { return fetch(owner, digest, target); }, never);
+        [&node = node_, service = service_, digest, on_attempt](context&) {
+          return fetch_schema(node, service, digest, on_attempt);
+        },
+        never);
   }
 }
 
-task<> schema_resolver::fetch(std::weak_ptr<schema_resolver> owner, std::uint64_t digest,
-                              std::weak_ptr<fetch_state> target) {
-  for (std::size_t attempt = 0;; ++attempt) {
-    const auto self = owner.lock();
-    if (!self || target.expired()) co_return;
-    const auto fetched = co_await fetch_schema(self->node_, self->service_, digest, attempt);
-    auto view = fetched ? interface_view::load(self->service_, fetched->interface) : fetched.error();
-    const bool is_final = view || view.error().code != code::unavailable;
-    if (const auto state = target.lock()) {
-      const std::lock_guard lock(self->update_mutex_);
-      state->schema = view ? outcome(std::make_shared<const interface_view>(*std::move(view))) : view.error();
-      state->attempts = is_final ? std::numeric_limits<std::size_t>::max() : attempt + 1;
-    }
-    self->update();
-    if (is_final) co_return;
-    co_await sleep(schema_retry_delay);
+bool schema_resolver::on_fetched(const std::weak_ptr<fetch_state>& target,
+                                 const result<fetched_schema>& fetched) {
+  const auto state = target.lock();
+  if (!state) return false;
+  auto view = fetched ? interface_view::load(service_, fetched->interface) : fetched.error();
+  const bool is_final = view || view.error().code != code::unavailable;
+  {
+    const std::lock_guard lock(update_mutex_);
+    state->schema = view ? outcome(std::make_shared<const interface_view>(*std::move(view))) : view.error();
+    state->attempts = is_final ? std::numeric_limits<std::size_t>::max() : state->attempts + 1;
   }
+  update();
+  return !is_final;
 }
 
 // --- Resolving -----------------------------------------------------------------------------------------

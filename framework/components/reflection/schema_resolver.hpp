@@ -16,8 +16,8 @@
 #include <vector>
 
 #include <troupe/reflection/interface_view.hpp>
-#include <troupe/task.hpp>
 
+#include "node/admin/fetch_schema.hpp"
 #include "node/admin/managed_node.hpp"
 #include "node/versions/service_version.hpp"
 
@@ -66,9 +66,8 @@ class schema_resolver : public std::enable_shared_from_this<schema_resolver> {
       : node_(node), service_(std::move(service)), options_(std::move(options)) {}
 
   void update();
-  /// Retries for as long as `target` exists.
-  static task<> fetch(std::weak_ptr<schema_resolver> owner, std::uint64_t digest,
-                      std::weak_ptr<fetch_state> target);
+  /// Records an attempt to fetch a schema. Returns true if another one is needed.
+  bool on_fetched(const std::weak_ptr<fetch_state>& target, const result<fetched_schema>& fetched);
 
   // The caller of these functions must hold `update_mutex_`.
 

@@ -1,5 +1,6 @@
 #include "node/local_replicas.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/ranges.h>
@@ -8,7 +9,6 @@
 
 #include "actors/clock.hpp"
 #include "base/admin_services.hpp"
-#include "node/admin/fetch_schema.hpp"
 #include "node/ask_actor.hpp"
 #include "node/config/options.hpp"
 #include "wire/schema_nodes.hpp"
@@ -24,6 +24,24 @@ std::vector<server::request_format> request_formats_of(const interface_descripto
     formats.push_back({interface.loaded != nullptr ? interface.loaded->cost_function_of(method) : method.cost,
                        method.layout});
   return formats;
+}
+
+/// Describes the first misread in a method that both this replica and one with `digest` implement. A retired
+/// method may thus lose its parameters. Returns an empty string if there is none.
+std::string first_that_matters(const std::vector<reflection::misread>& misreads,
+                               const method_set& own_methods,
+                               const std::vector<versions::service_version>& ordered, std::uint64_t digest) {
+  for (const auto& found : misreads) {
+    const auto implements = [&](const versions::service_version& version) {
+      return version.id.schema_digest == digest &&
+             std::ranges::any_of(version.replicas,
+                                 [&](const auto& other) { return !other.methods.lacks(*found.method_key); });
+    };
+    if (!found.method_key ||
+        (!own_methods.lacks(*found.method_key) && std::ranges::any_of(ordered, implements)))
+      return found.description;
+  }
+  return "";
 }
 
 }  // namespace
@@ -154,7 +172,8 @@ bool local_replicas::apply_gate(record& replica, const ordered_versions& ordered
     node_.run_task(
         "the comparison of the schemas of " + service,
         [this, service, own = replica.interface, digest](context&) {
-          return compare_schema(service, own, digest);
+          return fetch_schema(node_, service, digest,
+                              std::bind_front(&local_replicas::compare_schema, this, service, own, digest));
         },
         never);
   // Virtual actors have no canaries, and take shards as soon as they have announced their store.
@@ -185,26 +204,21 @@ task<> local_replicas::refresh_at(std::string service, time_point time) {
   if (!node_.stopped()) refresh(service);
 }
 
-task<> local_replicas::compare_schema(std::string service, const interface_descriptor* own,
-                                      std::uint64_t digest) {
-  for (std::size_t attempt = 0;; ++attempt) {
-    const auto other = co_await fetch_schema(node_, service, digest, attempt);
-    const auto misreads = other ? reflection::find_misreads(other->interface, schema_of(*own))
-                                : std::vector<reflection::misread>();
-    {
-      const std::lock_guard lock(mutex_);
-      const auto found = records_.find(service);
-      if (found == records_.end() || found->second.interface != own || node_.stopped()) co_return;
-      auto& replica = found->second;
-      if (other)
-        replica.gate.on_compared(digest, misreads.empty() ? "" : misreads.front().description);
-      else
-        replica.gate.on_fetch_failed(digest, other.error().message, runtime::now());
-      update(replica);
-      if (!replica.gate.awaits(digest)) co_return;
-    }
-    co_await sleep(schema_retry_delay * std::min<std::int64_t>(static_cast<std::int64_t>(attempt) + 1, 4));
-  }
+bool local_replicas::compare_schema(const std::string& service, const interface_descriptor* own,
+                                    std::uint64_t digest, const result<fetched_schema>& other) {
+  const auto misreads = other ? reflection::find_misreads(other->interface, schema_of(*own))
+                              : std::vector<reflection::misread>();
+  const std::lock_guard lock(mutex_);
+  const auto found = records_.find(service);
+  if (found == records_.end() || found->second.interface != own || node_.stopped()) return false;
+  auto& replica = found->second;
+  if (other)
+    replica.gate.on_compared(digest, first_that_matters(misreads, replica.entry.methods,
+                                                        node_.replicas.versions_of(service), digest));
+  else
+    replica.gate.on_fetch_failed(digest, other.error().message, runtime::now());
+  update(replica);
+  return replica.gate.awaits(digest);
 }
 
 std::uint64_t local_replicas::add_older_rules(record& replica, const ordered_versions& ordered) {

@@ -15,6 +15,7 @@
 
 #include <troupe/task.hpp>
 
+#include "node/admin/fetch_schema.hpp"
 #include "node/admin/managed_node.hpp"
 #include "node/admin/policy_manager.hpp"
 #include "node/node_authorization.hpp"
@@ -67,7 +68,9 @@ class local_replicas {
   };
 
   task<> refresh_at(std::string service, time_point time);
-  task<> compare_schema(std::string service, const interface_descriptor* own, std::uint64_t digest);
+  /// Handles an attempt to fetch the schema with `digest`. Returns true if another one is needed.
+  bool compare_schema(const std::string& service, const interface_descriptor* own, std::uint64_t digest,
+                      const result<fetched_schema>& other);
 
   // The caller of these functions must hold `mutex_`.
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include <troupe/admin.troupe.hpp>
+#include <troupe/timer.hpp>
 #include <troupe/when_quorum.hpp>
 
 #include "wire/kj_errors.hpp"
@@ -14,7 +15,7 @@ namespace troupe {
 
 namespace {
 
-constexpr duration describe_timeout = 1s;
+constexpr duration describe_timeout = 1s, min_retry_delay = 250ms, max_retry_delay = 2s;
 constexpr std::size_t max_replicas_asked = 3;
 
 result<fetched_schema> load_description(const std::string& service,
@@ -28,9 +29,7 @@ result<fetched_schema> load_description(const std::string& service,
   return reflection::unreadable_schema(service, wire::describe_exception(failure));
 }
 
-}  // namespace
-
-task<result<fetched_schema>> fetch_schema(managed_node& node, std::string service, std::uint64_t digest,
+task<result<fetched_schema>> ask_replicas(managed_node& node, std::string service, std::uint64_t digest,
                                           std::size_t attempt) {
   std::vector<node_id> replicas;
   for (const auto& version : node.replicas.versions_of(service))
@@ -51,6 +50,18 @@ task<result<fetched_schema>> fetch_schema(managed_node& node, std::string servic
   }
   co_return error{code::unavailable,
                   "cannot fetch the schema of " + service + " from its replicas: " + reason};
+}
+
+}  // namespace
+
+task<> fetch_schema(managed_node& node, std::string service, std::uint64_t digest,
+                    std::function<bool(const result<fetched_schema>&)> on_attempt) {
+  duration delay = min_retry_delay;
+  for (std::size_t attempt = 0;; ++attempt) {
+    const auto fetched = co_await ask_replicas(node, service, digest, attempt);
+    if (!on_attempt(fetched)) co_return;
+    co_await sleep(std::exchange(delay, std::min(2 * delay, max_retry_delay)));
+  }
 }
 
 }  // namespace troupe

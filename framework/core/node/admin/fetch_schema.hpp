@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -14,18 +15,16 @@
 
 namespace troupe {
 
-/// How long to wait between two calls of `fetch_schema` for the same version.
-inline constexpr duration schema_retry_delay = std::chrono::milliseconds(250);
-
 /// A schema that has passed validation.
 struct fetched_schema {
   std::shared_ptr<capnp::SchemaLoader> loader;  // owns the data of `interface`
   capnp::InterfaceSchema interface;
 };
 
-/// Asks up to three replicas that announce `digest`, and waits for at most 1 s. Each `attempt`, counted from
-/// 0, asks other replicas. Errors: `data_loss` if the schema is invalid, and otherwise `unavailable`.
-task<result<fetched_schema>> fetch_schema(managed_node& node, std::string service, std::uint64_t digest,
-                                          std::size_t attempt);
+/// Asks the replicas that announce `digest`, three at a time, for at most 1 s in each attempt. Passes the
+/// outcome of each attempt to `on_attempt`, and retries with backoff for as long as that returns true.
+/// Errors: `data_loss` if the schema is invalid, and otherwise `unavailable`.
+task<> fetch_schema(managed_node& node, std::string service, std::uint64_t digest,
+                    std::function<bool(const result<fetched_schema>&)> on_attempt);
 
 }  // namespace troupe

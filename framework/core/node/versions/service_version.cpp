@@ -63,6 +63,7 @@ replica replica_of(const membership::member& host, const membership::service_ent
           .name = host.name,
           .version = {service.schema_digest, service.access_rules, service.config,
                       host.registration.version_label},
+          .methods = service.methods,
           .serving_since = service.serving_since,
           .readiness = service.readiness,
           .is_draining = host.mode == member_mode::draining,

@@ -31,6 +31,7 @@ struct replica {
   node_id node;
   std::string name;
   version_id version;
+  method_set methods{};
   std::uint64_t serving_since = 0;
   ready_state readiness = ready_state::ready;
   bool is_draining = false, is_suspected = false, is_stuck = false;

@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include <troupe/detail/method_set.hpp>
+
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
 #include "wire/schemas/imported_changes.hpp"
@@ -101,6 +103,9 @@ std::vector<misread> find_misreads(capnp::InterfaceSchema older, capnp::Interfac
     auto description = comparison->compare(method);
     if (description.empty()) continue;
     misreads.push_back({method_name_of(method), std::move(description)});
+    if (!imported_name_of(method))
+      misreads.back().method_key =
+          method_set::key_of({method.getContainingInterface().getProto().getId(), method.getOrdinal()});
     comparison.emplace(newer_methods);  // Later methods may use the same type.
   }
   return misreads;

@@ -5,6 +5,8 @@
 // symmetric: if a release may follow another, so may its rollback.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +17,8 @@ namespace troupe::reflection {
 struct misread {
   std::string method;       // its name in the older version
   std::string description;  // such as "Order.cents: changed from Int64 to Float64; add a new field instead"
+  /// See `method_set::key_of`. Empty for an imported method, whose ordinal differs between imports.
+  std::optional<std::uint64_t> method_key{};
 };
 
 /// Returns one entry for each affected method of `older`, including inherited ones. Both schemas must be
