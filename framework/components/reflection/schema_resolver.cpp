@@ -13,7 +13,9 @@ namespace troupe::reflection {
 /// A merged schema, and the versions that its calls may go to.
 class schema_resolver::resolved_schema final : public detail::schema_filter {
  public:
-  explicit resolved_schema(interface_view merged) : view(std::move(merged)) {}
+  /// `sources` are the versions that were merged, oldest first.
+  resolved_schema(interface_view merged, std::vector<interface_ptr> sources)
+      : view(std::move(merged)), sources_(std::move(sources)) {}
 
   bool accepts(std::uint64_t schema_digest, std::string_view method) const override {
     const std::lock_guard lock(mutex_);
@@ -37,10 +39,20 @@ class schema_resolver::resolved_schema final : public detail::schema_filter {
   using method_names = std::set<std::string, std::less<>>;
   using methods_by_digest = std::map<std::uint64_t, method_names>;
 
+  /// The union can differ from such a version in harmless ways, such as the members of a oneof.
+  bool agrees_with_older_sources(const interface_view& version) const {
+    for (const auto& source : sources_) {
+      if (source.get() == &version) return true;
+      if (!find_misreads(source->schema(), version.schema()).empty()) return false;
+    }
+    return false;
+  }
+
   method_names find_excluded_methods(const interface_view& version, const resolver_options& options) const {
     method_names excluded;
-    for (auto& found : find_misreads(view.schema(), version.schema()))
-      excluded.insert(std::move(found.method));
+    if (!agrees_with_older_sources(version))
+      for (auto& found : find_misreads(view.schema(), version.schema()))
+        excluded.insert(std::move(found.method));
     if (options.is_exposed)
       for (const auto& method : view.methods())
         if (const auto* const same = version.find_counterpart(method)) {
@@ -52,6 +64,7 @@ class schema_resolver::resolved_schema final : public detail::schema_filter {
     return excluded;
   }
 
+  const std::vector<interface_ptr> sources_;
   mutable std::mutex mutex_;
   methods_by_digest excluded_methods_;  // has an entry for each known version
 };
@@ -151,10 +164,11 @@ schema_resolver::known_versions schema_resolver::collect(
 
 result<void> schema_resolver::merge(const std::vector<std::uint64_t>& digests) {
   std::vector<const interface_view*> views;
-  for (const auto digest : digests) views.push_back(fetches_.at(digest)->schema->get());
+  std::vector<interface_ptr> sources;
+  for (const auto digest : digests) views.push_back(sources.emplace_back(*fetches_.at(digest)->schema).get());
   auto view = interface_view::merge(views, options_.is_usable);
   if (!view) return view.error();
-  merged_ = std::make_shared<resolved_schema>(*std::move(view));
+  merged_ = std::make_shared<resolved_schema>(*std::move(view), std::move(sources));
   merged_->view.set_readers(merged_);
   merged_digests_ = digests;
   in_use_.push_back(merged_);
