@@ -141,6 +141,11 @@ std::vector<membership::member> connection::members_serving(const std::string& s
       if (std::find(service_names.begin(), service_names.end(), hosted.name) == service_names.end())
         service_names.push_back(hosted.name);
     }
+  const auto serving = serving_versions(service);
+  std::ranges::stable_sort(found, {}, [&](const membership::member& member) {
+    return std::ranges::find_if(serving,
+                                [&](const auto& version) { return version.has_replica(member.name); });
+  });
   if (!found.empty()) return found;
   std::sort(service_names.begin(), service_names.end());
   std::vector<std::string> dead;

@@ -60,7 +60,8 @@ class connection {
   membership::member select_member(const std::string& node_name) const;
   /// Returns true if a live member hosts `service`.
   bool is_served(const std::string& service) const;
-  /// Returns the live members that host `service`, in the order of `live_members`. Throws `command_error`,
+  /// Returns the live members that host `service`: those of the oldest serving version first, and
+  /// otherwise in the order of `live_members`. Throws `command_error`,
   /// listing the available services, if there are none.
   std::vector<membership::member> members_serving(const std::string& service) const;
 

@@ -89,7 +89,12 @@ bool compare_with_replicas(const connection& cluster, const idl_check::release& 
     return name;
   };
   auto replicas = cluster.live_members();
-  std::erase_if(replicas, [&](const auto& member) { return hosted_name_on(member).empty(); });
+  std::erase_if(replicas, [&](const auto& member) {
+    // A refused release must not keep this check from passing for its rollback.
+    const auto& offered = member.registration.services;
+    const auto entry = std::ranges::find(offered, hosted_name_on(member), &membership::service_entry::name);
+    return entry == offered.end() || entry->readiness == ready_state::refused;
+  });
   const auto responses = fan_out(replicas, [&](const auto& member) {
     return cluster.admin().describe(hosted_name_on(member)).to_node(member.id.node);
   });
