@@ -89,13 +89,9 @@ std::vector<service_version> order_versions(std::vector<replica> replicas,
   }
   std::vector<service_version> ordered;
   for (auto& [id, group] : by_version) ordered.push_back(make_version(std::move(group), shares));
-  const bool is_stable_on_standby = canaries_take_all_calls(ordered, shares);
-  const bool is_any_serving = std::ranges::any_of(ordered, &service_version::is_serving);
-  for (auto& version : ordered) {
-    if (version.is_serving() && !version.is_canary && is_stable_on_standby)
-      version.standing = standing::standby;
-    if (version.standing == standing::standby && !is_any_serving) version.standing = standing::serving;
-  }
+  if (canaries_take_all_calls(ordered, shares))
+    for (auto& version : ordered)
+      if (version.is_serving() && !version.is_canary) version.standing = standing::standby;
   // Versions have the same age if some replicas have reloaded their policy file. The majority then wins.
   std::ranges::stable_sort(ordered, {}, [](const service_version& version) {
     return std::tuple(version.is_canary, age_rank_of(version.serving_since), -std::ssize(version.replicas),

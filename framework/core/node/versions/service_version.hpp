@@ -63,7 +63,7 @@ struct service_version {
 
 /// Returns the versions of `replicas`, oldest first. A canary counts as newer than all other versions, and a
 /// version that has never served as newer than those that have. All nodes get the same order from the same
-/// input. If `shares` leaves no replica with any calls, those on standby are serving, as for the router.
+/// input.
 std::vector<service_version> order_versions(std::vector<replica> replicas, const rpc::traffic_shares& shares);
 
 /// Returns the versions with the best standing. Those are the serving ones, unless there are none.

@@ -213,4 +213,15 @@ TEST_CASE("a canary that started first yields to a conflicting stable version") 
   });
 }
 
+TEST_CASE("taking the old version out of rotation ends a refusal") {
+  check_with_shop([](simulation& sim, deployment& shop) {
+    shop.start("old", {});
+    const auto new_node = shop.start("new", retyped);
+    sim.apply_traffic_policy("[service.\"shop.Till\"]\nreplicas.old-1 = 0");
+    sim.check(becomes_ready(shop, new_node), "the new version serves");
+    sim.wait(2s);
+    sim.check(shop.charge_json(20).right == 20, "the gateway converts for it");
+  });
+}
+
 }  // namespace shop::rollout_rules

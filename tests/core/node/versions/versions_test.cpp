@@ -35,10 +35,13 @@ TEST_CASE("versions are ordered by their first replica, and canaries come last")
   CHECK(serving_names(replicas, {.canaries = {{"v2", 100}}}) == "[b]");
 }
 
-TEST_CASE("a version on standby serves if no other can") {
+TEST_CASE("a version on standby is the best if no other is ready") {
   auto stable = make_replica("stable", 1, 10);
   stable.readiness = ready_state::not_ready;
-  CHECK(serving_names({stable, make_replica("canary", 2, 0, "v2")}, {.canaries = {{"v2", 0}}}) == "[canary]");
+  const auto best =
+      best_versions(order_versions({stable, make_replica("canary", 2, 0, "v2")}, {.canaries = {{"v2", 0}}}));
+  REQUIRE(best.size() == 1);
+  CHECK(best.front().describe() == "canary");
 }
 
 TEST_CASE("the majority decides between the policy files of replicas that started as one version") {
