@@ -621,7 +621,7 @@ task<> activation::fire_reminder(storage::entry due, std::uint64_t now) {
     put_reminder(storage_, due.name, *timer);
     if (retry.is_dead) report_dead_letter(storage_, subject, retry);
   };
-  const bool may_run = co_await retry.begin_attempt(storage_, subject, due.due);
+  const bool may_run = co_await begin_retry(storage_, retry, subject, due.due);
   if (!may_run && !retry.is_dead)
     runtime().log_error(subject + " of " + name() + " is postponed: " + retry.last_error);
   if (!may_run) co_return save_retry_state();

@@ -123,9 +123,9 @@ activation_manager::activation_manager(runtime_context actor_context)
                  }),
       handoffs_(runtime_, table_, ownership_,
                 [this](activation_ptr actor) { start_background_task(deactivate(std::move(actor))); }),
-      due_scanner_(*this, due_scanner::target::due_entries),
-      inbox_scanner_(*this, due_scanner::target::inboxes),
-      hold_scanner_(*this, due_scanner::target::held_messages) {
+      due_scanner_(runtime_, *this, due_scanner::target::due_entries),
+      inbox_scanner_(runtime_, *this, due_scanner::target::inboxes),
+      hold_scanner_(runtime_, *this, due_scanner::target::held_messages) {
   runtime_.ownership = &ownership_;
   runtime_.receivers = &receivers_;
   runtime_.on_alarm_changed = [this](activation& actor) { update_alarm(actor, runtime_.now()); };
@@ -383,6 +383,11 @@ void activation_manager::start_background_task(task<> work) {
 bool activation_manager::has_capacity() const {
   return background_tasks_.size() < max_background_tasks &&
          runtime_.background_operations < background_window;
+}
+
+bool activation_manager::has_backlog() const {
+  constexpr duration max_lag = 100ms;
+  return table_.next_alarm() <= runtime_.now() - max_lag;
 }
 
 void activation_manager::collect_idle(time_point now) {

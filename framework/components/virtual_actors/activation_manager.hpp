@@ -70,7 +70,7 @@ using turn_outcome = std::variant<done, redirection, abandoned>;
 /// reaches its deadline. While the handler is suspended, other reads can join its turn.
 task<> run_read(activation& actor, const context& ctx, task<> handler);
 
-class activation_manager {
+class activation_manager final : public actor_instance {
  public:
   /// REQUIRES: the first manager of `actor_context.group` is that of the coordinator's instance.
   explicit activation_manager(runtime_context actor_context);
@@ -84,8 +84,6 @@ class activation_manager {
   /// reported as `abandoned` if the actor's in-memory instance ends, or if it is a stream and this replica's
   /// lease expires. Otherwise like `run_turn`.
   task<turn_outcome> run_interleaved(const turn& request, bool is_stream);
-  /// Makes an actor look at its due entries or its inbox, and loads it if necessary and possible.
-  void wake(const wakeup& target);
   /// Starts `work` and keeps it alive until it completes. The task must not throw.
   void start_background_task(task<> work);
 
@@ -101,8 +99,12 @@ class activation_manager {
   const sharding::shard_lease_manager& leases() const { return ownership_.leases(); }
   const activation_table& table() const { return table_; }
   shard_ownership& ownership() { return ownership_; }
-  /// REQUIRES: this is the coordinator's instance.
-  shard_coordinator& coordinator() { return *coordinator_; }
+
+  void wake(const wakeup& target) override;
+  bool has_backlog() const override;
+  void update_ownership() override { ownership_.update(); }
+  void request_heartbeat() override { coordinator_->request_heartbeat(); }
+  shard_coordinator& coordinator() override { return *coordinator_; }
 
  private:
   /// Waits for exclusive access to the actor and returns it marked as busy. If this replica cannot run the

@@ -10,11 +10,11 @@
 #include <string_view>
 #include <vector>
 
-#include "virtual_actors/call_log.hpp"
 #include "virtual_actors/entries.hpp"
 #include "virtual_actors/flat_struct.hpp"
 #include "virtual_actors/log_index.hpp"
-#include "virtual_actors/suspects.hpp"
+#include "virtual_actors/logged_call.hpp"
+#include "virtual_actors/suspect.hpp"
 
 namespace troupe::virtual_actors {
 

@@ -23,10 +23,12 @@
 
 #include "actors/output_gate.hpp"
 #include "virtual_actors/actor_record.hpp"
+#include "virtual_actors/call_log.hpp"
 #include "virtual_actors/change_set.hpp"
 #include "virtual_actors/entry_cache.hpp"
 #include "virtual_actors/runtime_context.hpp"
 #include "virtual_actors/sharding/directory.hpp"
+#include "virtual_actors/suspects.hpp"
 
 namespace troupe::virtual_actors {
 

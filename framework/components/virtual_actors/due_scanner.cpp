@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "virtual_actors/activation_manager.hpp"
 #include "virtual_actors/entries.hpp"
+#include "virtual_actors/shard_ownership.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -18,21 +18,19 @@ void due_scanner::tick(time_point now) {
 
 task<> due_scanner::scan(bool is_idle) {
   constexpr std::uint32_t entries_per_page = 1024;
-  constexpr duration max_lag = 100ms;  // a scan pauses between pages while due work has waited for this long
-  const auto& runtime = manager_.runtime();
-  auto& ownership = manager_.ownership();
-  const auto now = runtime.now();
-  const auto started = runtime.store_time();
+  auto& ownership = *runtime_.ownership;
+  const auto now = runtime_.now();
+  const auto started = runtime_.store_time();
   const auto expected_pause = std::max(std::exchange(pause_, interval), is_idle ? idle_interval : interval);
   last_scan_ = now, was_idle_ = is_idle;
-  storage::due_query query{.service = runtime.service, .limit = entries_per_page};
+  storage::due_query query{.service = runtime_.service, .limit = entries_per_page};
   if (target_ == target::inboxes)
     query.service += inbox_suffix;
   else if (target_ == target::held_messages)
     query.after.due = held_due, query.until = waiting_due;
   else
     query.until = started + to_micros(expected_pause + interval);
-  query.shards.assign(runtime.shards, '0');
+  query.shards.assign(runtime_.shards, '0');
   for (const auto shard : ownership.shards())
     if (ownership.serves(shard, now))
       query.shards[shard] = '1';
@@ -41,17 +39,17 @@ task<> due_scanner::scan(bool is_idle) {
   std::uint64_t count = 0, earliest = started;
   duration spent{0};
   for (bool has_more = true; has_more;) {
-    const auto page_started = runtime.now();
-    const auto page = co_await runtime.scan_due(query);
-    if (!page || !page->entries.empty()) expect_work(runtime.now());
+    const auto page_started = runtime_.now();
+    const auto page = co_await runtime_.scan_due(query);
+    if (!page || !page->entries.empty()) expect_work(runtime_.now());
     if (!page) co_return;
     // A long backlog, also that of other nodes, makes scans less frequent.
-    spent += std::min<duration>(runtime.now() - page_started, interval / 2);
+    spent += std::min<duration>(runtime_.now() - page_started, interval / 2);
     pause_ = std::max(interval, 10 * spent);
     for (const auto& entry : page->entries) {
-      if (target_ != target::held_messages && entry.shard < runtime.shards &&
+      if (target_ != target::held_messages && entry.shard < runtime_.shards &&
           (count == 0 || entry.key != query.after.key))
-        manager_.wake({entry.key, entry.shard, target_ == target::inboxes ? 0 : entry.due});
+        instance_.wake({entry.key, entry.shard, target_ == target::inboxes ? 0 : entry.due});
       // The name of a message ends with its number, which is the time at which it was sent.
       if (target_ == target::held_messages && entry.due != waiting_due)
         earliest = std::min(earliest, entry.due - held_due);
@@ -61,8 +59,7 @@ task<> due_scanner::scan(bool is_idle) {
       ++count;
     }
     has_more = page->is_full;
-    while (has_more && manager_.table().next_alarm() <= runtime.now() - max_lag)
-      co_await ownership.wait_for_update();
+    while (has_more && instance_.has_backlog()) co_await ownership.wait_for_update();
   }
   found_ = count;
   oldest_micros_ = started - earliest;

@@ -18,8 +18,9 @@ class due_scanner {
 
   static constexpr duration interval = 1s, idle_interval = 5s;
 
-  /// Wakes the actors of `manager`, which must outlive this object.
-  due_scanner(activation_manager& manager, target scanned) : manager_(manager), target_(scanned) {}
+  /// Wakes the actors of `instance`. The references must outlive this object.
+  due_scanner(const runtime_context& runtime, actor_instance& instance, target scanned)
+      : runtime_(runtime), instance_(instance), target_(scanned) {}
   due_scanner(const due_scanner&) = delete;
 
   /// Starts a scan if it is time for one and the previous scan has finished.
@@ -33,7 +34,8 @@ class due_scanner {
  private:
   task<> scan(bool is_idle);
 
-  activation_manager& manager_;
+  const runtime_context& runtime_;
+  actor_instance& instance_;
   target target_;
   std::uint64_t found_ = 0, oldest_micros_ = 0;
   time_point last_scan_{}, busy_until_{};

@@ -142,7 +142,7 @@ void inbox::update_in_place(const located_message& found) {
 task<> inbox::start(located_message found, std::uint64_t due_since) {
   const auto& runtime = stored_.runtime();
   const bool may_run =
-      co_await found.message.retry.begin_attempt(stored_, found.message.describe(), due_since);
+      co_await begin_retry(stored_, found.message.retry, found.message.describe(), due_since);
   if (!may_run) co_return co_await set_aside(std::move(found));
   const auto seen_at = found.is_in_inbox ? read_at_ : runtime.store_time();
   const auto deadline = seen_at + found.message.target().getTimeout() + to_micros(max_lateness);

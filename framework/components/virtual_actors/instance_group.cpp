@@ -2,11 +2,9 @@
 
 #include <utility>
 
-#include "virtual_actors/activation_manager.hpp"
-
 namespace troupe::virtual_actors {
 
-void instance_group::attach(std::size_t instance, activation_manager& manager) {
+void instance_group::attach(std::size_t instance, actor_instance& manager) {
   const std::lock_guard lock(mutex_);
   members_[instance] = {.queue = runtime::run_queue::current(), .manager = &manager};
 }
@@ -17,7 +15,7 @@ void instance_group::detach(std::size_t instance) {
   members_[instance] = {};
 }
 
-bool instance_group::post(std::size_t instance, std::function<void(activation_manager&)> callback) const {
+bool instance_group::post(std::size_t instance, std::function<void(actor_instance&)> callback) const {
   const std::lock_guard lock(mutex_);
   const auto& target = members_[instance];
   if (!target.queue) return false;
@@ -27,7 +25,7 @@ bool instance_group::post(std::size_t instance, std::function<void(activation_ma
 
 void instance_group::post_to_coordinator(std::function<void(shard_coordinator&)> callback) const {
   post(coordinator_instance,
-       [callback = std::move(callback)](activation_manager& manager) { callback(manager.coordinator()); });
+       [callback = std::move(callback)](actor_instance& manager) { callback(manager.coordinator()); });
 }
 
 void instance_group::wake(std::vector<wakeup> wakeups) const {
@@ -36,7 +34,7 @@ void instance_group::wake(std::vector<wakeup> wakeups) const {
     if (actor.shard < reports_.size()) by_instance[instance_of(actor.shard)].push_back(std::move(actor));
   for (std::size_t instance = 0; instance < size(); ++instance)
     if (!by_instance[instance].empty())
-      post(instance, [actors = std::move(by_instance[instance])](activation_manager& manager) {
+      post(instance, [actors = std::move(by_instance[instance])](actor_instance& manager) {
         for (const auto& actor : actors) manager.wake(actor);
       });
 }
@@ -47,7 +45,7 @@ void instance_group::publish(std::shared_ptr<const ownership_snapshot> snapshot)
   for (std::size_t instance = 0; instance < size(); ++instance) {
     auto& target = members_[instance];
     if (instance != coordinator_instance && target.queue && !std::exchange(target.is_notified, true))
-      target.queue->post([manager = target.manager] { manager->ownership().update(); });
+      target.queue->post([manager = target.manager] { manager->update_ownership(); });
   }
 }
 

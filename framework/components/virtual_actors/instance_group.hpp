@@ -11,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <vector>
 
 #include "actors/run_queue.hpp"
@@ -19,10 +20,36 @@
 
 namespace troupe::virtual_actors {
 
-class activation_manager;
 class shard_coordinator;
 struct ownership_snapshot;
-struct wakeup;
+
+/// Notifies the owner of an actor that the store has a new entry for it. See `Wakeup` in actor_admin.capnp.
+struct wakeup {
+  std::string key;
+  sharding::shard shard = 0;
+  std::uint64_t due = 0;  // 0 for a message in the inbox
+
+  friend auto operator<=>(const wakeup&, const wakeup&) = default;
+};
+
+/// One instance of the service, as the layers below its activations see it. Use it only on its run queue.
+class actor_instance {
+ public:
+  /// Makes an actor look at its due entries or its inbox, and loads it if necessary and possible.
+  virtual void wake(const wakeup& target) = 0;
+  /// Returns true while work that is already due is waiting, so that more wakeups would only pile up.
+  virtual bool has_backlog() const = 0;
+  /// Fetches the latest snapshot of the shards' ownership.
+  virtual void update_ownership() = 0;
+
+  // These two functions require that this is the coordinator's instance.
+
+  virtual void request_heartbeat() = 0;
+  virtual shard_coordinator& coordinator() = 0;
+
+ protected:
+  ~actor_instance() = default;
+};
 
 /// Thread-safe.
 class instance_group {
@@ -48,11 +75,11 @@ class instance_group {
   shard_report& report_of(sharding::shard shard) { return reports_[shard]; }
 
   /// Registers `manager` with the current run queue, which must be closed before `manager` is destroyed.
-  void attach(std::size_t instance, activation_manager& manager);
+  void attach(std::size_t instance, actor_instance& manager);
   void detach(std::size_t instance);
   /// Posts `callback` to an instance's run queue. Returns false if the instance is not running. The callback
   /// is dropped in that case, and also if the instance exits first.
-  bool post(std::size_t instance, std::function<void(activation_manager&)> callback) const;
+  bool post(std::size_t instance, std::function<void(actor_instance&)> callback) const;
   void post_to_coordinator(std::function<void(shard_coordinator&)> callback) const;
   /// Passes each wakeup to the instance that runs its actor.
   void wake(std::vector<wakeup> wakeups) const;
@@ -73,7 +100,7 @@ class instance_group {
  private:
   struct member {
     std::shared_ptr<runtime::run_queue> queue;  // null while the instance is down
-    activation_manager* manager = nullptr;
+    actor_instance* manager = nullptr;
     bool is_notified = false;
     actor_totals counters;
   };

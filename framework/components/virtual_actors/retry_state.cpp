@@ -2,24 +2,11 @@
 
 #include <algorithm>
 
-#include <troupe/ids.hpp>
-
-#include "virtual_actors/actor_storage.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::virtual_actors {
 
 namespace {
-
-/// Returns true at every third start of work that is older than a failed commit of its shard. Its own commits
-/// may be the ones that fail, and it would then block the actor's other work.
-bool keeps_losing_commits(const actor_storage& stored, const std::string& work, std::uint64_t since) {
-  constexpr std::size_t max_counters = 4096;
-  if (since > stored.runtime().group->report_of(stored.shard()).unsettled_at) return false;
-  auto& restarts = stored.runtime().restarts;
-  if (restarts.size() >= max_counters) restarts.clear();
-  return ++restarts[hash_of(work, hash_of(stored.key().text, since))] % 3 == 0;
-}
 
 std::uint64_t backoff(std::uint32_t attempts, const actor_options& options) {
   duration delay = 1s;
@@ -28,26 +15,6 @@ std::uint64_t backoff(std::uint32_t attempts, const actor_options& options) {
 }
 
 }  // namespace
-
-task<bool> retry_state::begin_attempt(actor_storage& stored, std::string work, std::uint64_t since) {
-  const auto now = stored.runtime().store_time();
-  if (has_committed) co_return give_up("an attempt committed changes, but did not finish"), false;
-  if (keeps_losing_commits(stored, work, since))
-    co_return postpone("its attempts keep being interrupted, probably because their commits fail", now, 2s),
-        false;
-  const auto admitted = co_await screen_work(stored, work, since);
-  if (admitted) co_return ++attempts, true;
-  if (admitted.error().code == code::unavailable) {
-    postpone(admitted.error().message, now, 1s);
-  } else if (stored.runtime().options.max_attempts == 0) {
-    postpone(admitted.error().message, now, suspect::quarantine_time);
-  } else {
-    give_up(admitted.error().message);
-    clear_suspect(stored, work);  // so that an operator can retry it
-    clear_suspect(stored, name_of_callback(work));
-  }
-  co_return false;
-}
 
 void retry_state::fail_attempt(std::string_view reason, std::uint64_t now, const actor_options& options) {
   give_up(reason);

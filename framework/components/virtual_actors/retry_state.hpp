@@ -8,11 +8,8 @@
 
 #include <troupe/options/service_config.hpp>
 #include <troupe/stored.capnp.h>
-#include <troupe/task.hpp>
 
 namespace troupe::virtual_actors {
-
-class actor_storage;
 
 /// See `Retry` in idl/troupe/stored.capnp.
 struct retry_state {
@@ -22,9 +19,6 @@ struct retry_state {
   std::uint64_t not_before = 0;
   std::string last_error;
 
-  /// Counts an attempt of `work`, which has been due `since` then; see `screen_work`. Returns false instead
-  /// if the work has become a dead letter, or must wait until `not_before`.
-  task<bool> begin_attempt(actor_storage& stored, std::string work, std::uint64_t since);
   void fail_attempt(std::string_view reason, std::uint64_t now, const actor_options& options);
   /// Ends an attempt that has failed through no fault of the work, so that other work goes first.
   void postpone(std::string_view reason, std::uint64_t now, duration delay = 10s);

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "virtual_actors/shard_coordinator.hpp"
-
 namespace troupe::virtual_actors {
 
 namespace {
@@ -35,7 +33,7 @@ task<result<Value>> run_store_operation(const runtime_context& runtime,
   ++totals.errors;
   runtime.last_store_error = outcome.error().message;
   runtime.log_error(std::string(store_unavailable_message) + ": " + runtime.last_store_error);
-  runtime.group->post_to_coordinator(&shard_coordinator::request_heartbeat);
+  runtime.group->post(instance_group::coordinator_instance, &actor_instance::request_heartbeat);
   co_return error{code::unavailable, store_unavailable_message};
 }
 

@@ -16,12 +16,13 @@
 
 #include "actors/budget.hpp"
 #include "api/callback_awaiter.hpp"
+#include "api/running_call.hpp"
 #include "router/calls/shard_placement.hpp"
 #include "virtual_actors/actor_totals.hpp"
 #include "virtual_actors/instance_group.hpp"
 #include "virtual_actors/sharding/directory.hpp"
 #include "virtual_actors/sharding/membership_snapshot.hpp"
-#include "virtual_actors/suspects.hpp"
+#include "virtual_actors/suspect_limiter.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -40,15 +41,6 @@ enum class store_user : std::uint8_t { replica, call, background };
 inline auto yield_to_queue() {
   return await_callback<bool>([](auto resume) { resume(true); });
 }
-
-/// Notifies the owner of an actor that the store has a new entry for it. See `Wakeup` in actor_admin.capnp.
-struct wakeup {
-  std::string key;
-  sharding::shard shard = 0;
-  std::uint64_t due = 0;  // 0 for a message in the inbox
-
-  friend auto operator<=>(const wakeup&, const wakeup&) = default;
-};
 
 struct runtime_context {
   std::string service;
@@ -125,7 +117,7 @@ struct runtime_context {
   /// For each operation in flight, a function that fails it if an actor has waited for it for a lease period.
   mutable std::list<std::function<void()>> interrupters;
   mutable std::size_t background_operations = 0;            // those in flight for work that has no caller
-  mutable std::map<std::uint64_t, std::uint32_t> restarts;  // see `keeps_losing_commits` in retry_state.cpp
+  mutable std::map<std::uint64_t, std::uint32_t> restarts;  // see `keeps_losing_commits` in suspects.cpp
   mutable actor_totals counters;
   mutable std::string last_store_error;  // the store's own message, which only operators may see
 };

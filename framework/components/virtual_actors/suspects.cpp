@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/ids.hpp>
+
 #include "api/handler_host.hpp"
 #include "server/incoming_request.hpp"
 #include "virtual_actors/actor_storage.hpp"
@@ -69,26 +71,17 @@ void count_death(actor_storage& stored, suspect& accused) {
   });
 }
 
+/// Returns true at every third start of work that is older than a failed commit of its shard. Its own commits
+/// may be the ones that fail, and it would then block the actor's other work.
+bool keeps_losing_commits(const actor_storage& stored, const std::string& work, std::uint64_t since) {
+  constexpr std::size_t max_counters = 4096;
+  if (since > stored.runtime().group->report_of(stored.shard()).unsettled_at) return false;
+  auto& restarts = stored.runtime().restarts;
+  if (restarts.size() >= max_counters) restarts.clear();
+  return ++restarts[hash_of(work, hash_of(stored.key().text, since))] % 3 == 0;
+}
+
 }  // namespace
-
-void suspect_limiter::enlist(const std::string& actor, time_point now) {
-  const std::lock_guard lock(mutex_);
-  if (now - std::exchange(last_enlisted_, now) > 10s) enlisted_.clear();
-  enlisted_.insert(actor);
-}
-
-suspect_limiter::permit suspect_limiter::try_start(std::uint32_t last_limit) {
-  const std::lock_guard lock(mutex_);
-  const auto enlisted = static_cast<std::uint32_t>(enlisted_.size());
-  const auto limit = std::max((last_limit != 0 ? std::min(last_limit, enlisted) : enlisted) / 2, 1u);
-  running_.remove_if([](const auto& other) { return other.expired(); });
-  if (running_.size() >= limit) return nullptr;
-  for (const auto& other : running_)
-    if (const auto held = other.lock(); held && running_.size() >= *held) return nullptr;
-  auto granted = std::make_shared<const std::uint32_t>(limit);
-  running_.emplace_back(granted);
-  return granted;
-}
 
 std::uint64_t fingerprint_of(const context& ctx) {
   auto& request = detail::context_access::request(ctx);
@@ -183,6 +176,27 @@ task<result<void>> screen_work(actor_storage& stored, std::string work, std::uin
 void clear_suspect(actor_storage& stored, const std::string& work) {
   if (find_suspect(stored.head(), work) != nullptr)
     std::erase_if(stored.stage().head.suspects, [&](const suspect& known) { return known.work == work; });
+}
+
+task<bool> begin_retry(actor_storage& stored, retry_state& retry, std::string work, std::uint64_t since) {
+  const auto now = stored.runtime().store_time();
+  if (retry.has_committed) co_return retry.give_up("an attempt committed changes, but did not finish"), false;
+  if (keeps_losing_commits(stored, work, since))
+    co_return retry.postpone("its attempts keep being interrupted, probably because their commits fail", now,
+                             2s),
+        false;
+  const auto admitted = co_await screen_work(stored, work, since);
+  if (admitted) co_return ++retry.attempts, true;
+  if (admitted.error().code == code::unavailable) {
+    retry.postpone(admitted.error().message, now, 1s);
+  } else if (stored.runtime().options.max_attempts == 0) {
+    retry.postpone(admitted.error().message, now, suspect::quarantine_time);
+  } else {
+    retry.give_up(admitted.error().message);
+    clear_suspect(stored, work);  // so that an operator can retry it
+    clear_suspect(stored, name_of_callback(work));
+  }
+  co_return false;
 }
 
 }  // namespace troupe::virtual_actors

@@ -8,56 +8,20 @@
 #pragma once
 
 #include <cstdint>
-#include <list>
-#include <memory>
-#include <mutex>
-#include <set>
 #include <string>
 
 #include <troupe/result.hpp>
-#include <troupe/stored.capnp.h>
 #include <troupe/task.hpp>
 #include <troupe/time.hpp>
 
 #include "api/running_call.hpp"
+#include "virtual_actors/retry_state.hpp"
+#include "virtual_actors/suspect.hpp"
 
 namespace troupe::virtual_actors {
 
 class actor_storage;
 struct runtime_context;
-
-/// Limits the suspects that one node runs at once. Thread-safe.
-class suspect_limiter {
- public:
-  /// Points to the number of suspects that may run for as long as the permit exists.
-  using permit = std::shared_ptr<const std::uint32_t>;
-
-  /// Counts `actor` among those with a suspect. A waiting suspect must repeat this every few seconds.
-  void enlist(const std::string& actor, time_point now);
-  /// Returns null if the suspect must wait. Its limit is half of the enlisted actors or of `last_limit`,
-  /// whichever is less. `last_limit` is 0 if it had none.
-  permit try_start(std::uint32_t last_limit);
-
- private:
-  std::mutex mutex_;
-  std::set<std::string> enlisted_;
-  time_point last_enlisted_{};
-  std::list<permit::weak_type> running_;
-};
-
-/// See `Suspect` in idl/troupe/stored.capnp.
-struct suspect {
-  /// After this time, quarantined work may run once more, in case its handler has been fixed.
-  static constexpr duration quarantine_time = 10min;
-  bool is_idle() const { return phase == stored::Actor::Suspect::Phase::IDLE; }
-  std::uint64_t expires_at() const { return updated_at + to_micros(24h); }
-
-  std::string work;
-  stored::Actor::Suspect::Phase phase{};
-  std::uint32_t deaths = 0, strikes = 0, limit = 0;
-  std::uint64_t updated_at = 0;
-  suspect_limiter::permit permit{};  // only in memory
-};
 
 /// Names a call by its method and parameters, so that it is recognized if a client repeats it.
 std::string name_of_call(const context& ctx);
@@ -77,6 +41,9 @@ result<void> check_quarantine(const actor_storage& stored, const std::string& wo
 /// Commits a note if `work`, which has been pending `since` then, is a suspect. Fails with `unavailable` if
 /// it must wait, or as `check_quarantine` does. It belongs to a turn.
 task<result<void>> screen_work(actor_storage& stored, std::string work, std::uint64_t since);
+/// Counts an attempt of a reminder or message in `retry`; see `screen_work`. Returns false instead if the
+/// work has become a dead letter, or must wait until `retry.not_before`.
+task<bool> begin_retry(actor_storage& stored, retry_state& retry, std::string work, std::uint64_t since);
 /// Stages that `work` is no longer a suspect, because an attempt has ended and the node is alive.
 void clear_suspect(actor_storage& stored, const std::string& work);
 

@@ -210,7 +210,8 @@ class actor_admin_service final : public admin::ActorAdminService {
     const auto group = require_group(name);
     const auto instance = group->instance_of(shard);
     const auto thrown = co_await await_callback<std::exception_ptr>([&](auto on_done) {
-      const bool is_running = group->post(instance, [job, on_done](activation_manager& manager) {
+      const bool is_running = group->post(instance, [job, on_done](actor_instance& target) {
+        auto& manager = static_cast<activation_manager&>(target);
         manager.start_background_task(run_job(job, manager, on_done));
       });
       if (!is_running)
