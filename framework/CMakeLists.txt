@@ -29,7 +29,8 @@ if(CMAKE_UNITY_BUILD)
   troupe_add_precompiled(troupe_dependency_headers HEADERS ${headers} LINKS CapnProto::capnp spdlog::spdlog)
   troupe_add_precompiled(troupe_node_headers
     HEADERS ${headers} <troupe/troupe.hpp> core/node/admin/managed_node.hpp LINKS troupe_node_config troupe_api)
-  set(upper_modules node_admin node virtual_actors virtual_actors_hosting reflection http_port monitoring gateway
+  set(upper_modules node_admin node virtual_actors_records virtual_actors_instance virtual_actors_ownership
+    virtual_actors_transaction virtual_actors_activation virtual_actors_hosting reflection http_port monitoring gateway
     dashboard testing)
   list(TRANSFORM upper_modules PREPEND troupe_)
   get_directory_property(lower_modules TROUPE_ALL_MODULES)
@@ -72,7 +73,7 @@ troupe_add_builtin_service(troupe_node_admin actor_admin troupe.hpp troupe.cpp)
 set(public_stubs admin.troupe.hpp actor_admin.troupe.hpp)
 if(TARGET troupe_virtual_actors_hosting)
   troupe_add_builtin_service(troupe_virtual_actors_hosting job troupe.hpp troupe.cpp capnp.h capnp.c++)
-  troupe_add_builtin_service(troupe_virtual_actors topics troupe.hpp troupe.cpp capnp.h capnp.c++)
+  troupe_add_builtin_service(troupe_virtual_actors_hosting topics troupe.hpp troupe.cpp capnp.h capnp.c++)
   list(APPEND public_stubs topics.troupe.hpp topics.capnp.h)
 endif()
 list(TRANSFORM public_stubs PREPEND "${generated_root}/troupe/")
@@ -102,7 +103,8 @@ endif()
 
 troupe_add_component(reflection MODULES reflection)
 troupe_add_component(virtual_actors
-  MODULES virtual_actors_hosting virtual_actors virtual_actors_sharding virtual_actors_storage)
+  MODULES virtual_actors_hosting virtual_actors_activation virtual_actors_transaction virtual_actors_ownership
+    virtual_actors_instance virtual_actors_records virtual_actors_sharding virtual_actors_storage)
 troupe_add_component(http MODULES http_port http http_codec)
 troupe_add_component(monitoring MODULES monitoring)
 troupe_add_component(gateway MODULES gateway gateway_protobuf)

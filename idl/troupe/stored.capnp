@@ -1,6 +1,6 @@
 @0xe2a122732717fda5;
 # The storage format of virtual actors. Each row and most entries of the store hold one of these structs as a single
-# segment without framing, which `capnp decode --flat` can read. framework/components/virtual_actors/entries.hpp lists the
+# segment without framing, which `capnp decode --flat` can read. framework/components/virtual_actors/records/entries.hpp lists the
 # names of the entries. Durations are in microseconds, and timestamps are in microseconds since the Unix epoch.
 
 using Cxx = import "/capnp/c++.capnp";

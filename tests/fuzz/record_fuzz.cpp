@@ -3,10 +3,10 @@
 // to read with any schema.
 #include "expect.hpp"
 #include "reflection/stored_schema.hpp"
-#include "virtual_actors/actor_record.hpp"
-#include "virtual_actors/durable_message.hpp"
-#include "virtual_actors/records.hpp"
-#include "virtual_actors/scheduled_timer.hpp"
+#include "virtual_actors/records/actor_record.hpp"
+#include "virtual_actors/records/durable_message.hpp"
+#include "virtual_actors/records/records.hpp"
+#include "virtual_actors/records/scheduled_timer.hpp"
 #include "wire/kj_errors.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

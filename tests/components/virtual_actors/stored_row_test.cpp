@@ -1,11 +1,11 @@
 // Tests that the parsers of stored rows accept large valid rows, and reject tiny rows that claim to be large.
-#include "virtual_actors/stored_row.hpp"
+#include "virtual_actors/records/stored_row.hpp"
 
 #include <doctest/doctest.h>
 
-#include "virtual_actors/actor_record.hpp"
-#include "virtual_actors/durable_message.hpp"
-#include "virtual_actors/records.hpp"
+#include "virtual_actors/records/actor_record.hpp"
+#include "virtual_actors/records/durable_message.hpp"
+#include "virtual_actors/records/records.hpp"
 
 using namespace troupe;
 

@@ -15,7 +15,7 @@
 
 #include "api/handler_host.hpp"
 #include "cell.hpp"
-#include "virtual_actors/activation_manager.hpp"
+#include "virtual_actors/activation/activation_manager.hpp"
 
 namespace troupe::test {
 

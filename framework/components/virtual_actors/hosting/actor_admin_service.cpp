@@ -17,7 +17,7 @@
 #include "base/escape.hpp"
 #include "virtual_actors/hosting/actor_registry.hpp"
 #include "virtual_actors/hosting/operator_commands.hpp"
-#include "virtual_actors/topic_actor.hpp"
+#include "virtual_actors/hosting/topic_actor.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::virtual_actors {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "node/node_impl.hpp"
-#include "virtual_actors/host.hpp"
+#include "virtual_actors/activation/host.hpp"
 
 namespace troupe::virtual_actors {
 

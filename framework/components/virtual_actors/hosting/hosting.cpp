@@ -4,8 +4,8 @@
 
 #include "node/node_access.hpp"
 #include "virtual_actors/hosting/actor_registry.hpp"
+#include "virtual_actors/hosting/topic_actor.hpp"
 #include "virtual_actors/storage/backends.hpp"
-#include "virtual_actors/topic_actor.hpp"
 
 namespace troupe {
 

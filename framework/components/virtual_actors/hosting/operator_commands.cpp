@@ -11,7 +11,7 @@
 #include <troupe/reflection/json.hpp>
 
 #include "base/escape.hpp"
-#include "virtual_actors/stored_json.hpp"
+#include "virtual_actors/hosting/stored_json.hpp"
 #include "wire/marked_field.hpp"
 #include "wire/text.hpp"
 

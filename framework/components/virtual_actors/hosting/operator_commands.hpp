@@ -11,7 +11,7 @@
 
 #include <troupe/actor_admin.capnp.h>
 
-#include "virtual_actors/activation_manager.hpp"
+#include "virtual_actors/activation/activation_manager.hpp"
 
 namespace troupe::virtual_actors {
 

@@ -9,8 +9,8 @@
 #include <troupe/testing/virtual_actors.hpp>
 
 #include "shelves.troupe.hpp"
-#include "virtual_actors/entries.hpp"
-#include "virtual_actors/records.hpp"
+#include "virtual_actors/records/entries.hpp"
+#include "virtual_actors/records/records.hpp"
 
 namespace shelves {
 

@@ -10,8 +10,8 @@
 #include <troupe/testing/virtual_actors.hpp>
 
 #include "components/virtual_actors/cell.hpp"
-#include "virtual_actors/actor_record.hpp"
-#include "virtual_actors/records.hpp"
+#include "virtual_actors/records/actor_record.hpp"
+#include "virtual_actors/records/records.hpp"
 
 using namespace troupe;
 

@@ -14,12 +14,12 @@
 #include "output.hpp"
 #include "reflection/stored_schema.hpp"
 #include "store_copy.hpp"
-#include "virtual_actors/actor_record.hpp"
-#include "virtual_actors/durable_message.hpp"
-#include "virtual_actors/records.hpp"
-#include "virtual_actors/scheduled_timer.hpp"
+#include "virtual_actors/hosting/stored_json.hpp"
+#include "virtual_actors/records/actor_record.hpp"
+#include "virtual_actors/records/durable_message.hpp"
+#include "virtual_actors/records/records.hpp"
+#include "virtual_actors/records/scheduled_timer.hpp"
 #include "virtual_actors/storage/backends.hpp"
-#include "virtual_actors/stored_json.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::command {

@@ -16,9 +16,9 @@
 #include <unistd.h>
 
 #include "command.hpp"
-#include "virtual_actors/actor_record.hpp"
-#include "virtual_actors/entries.hpp"
-#include "virtual_actors/records.hpp"
+#include "virtual_actors/records/actor_record.hpp"
+#include "virtual_actors/records/entries.hpp"
+#include "virtual_actors/records/records.hpp"
 #include "virtual_actors/sharding/store_health.hpp"
 #include "virtual_actors/storage/backends.hpp"
 

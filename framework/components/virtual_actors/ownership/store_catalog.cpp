@@ -1,0 +1,140 @@
+#include "virtual_actors/ownership/store_catalog.hpp"
+
+#include <map>
+#include <utility>
+
+#include "virtual_actors/records/entries.hpp"
+#include "virtual_actors/records/records.hpp"
+
+namespace troupe::virtual_actors {
+
+task<result<std::vector<storage::row>>> load_schemas(const runtime_context& runtime) {
+  std::vector<storage::row> rows;
+  for (storage::scan_range range{.service = schema_service};; range.after = rows.back()) {
+    auto page = co_await runtime.scan(range);
+    if (!page) co_return page;
+    rows.insert(rows.end(), page->begin(), page->end());
+    if (page->empty()) co_return rows;
+  }
+}
+
+task<result<void>> store_catalog::verify() {
+  if (rejection_) co_return *rejection_;
+  result<void> status;
+  // The node can become a member during the checks, and must not take shards before it has recorded.
+  while (status && (!std::exchange(is_verified_, true) || (is_member() && !has_recorded_))) {
+    has_recorded_ = is_member();
+    status = co_await verify_store();
+  }
+  if (!status) {
+    // If the store was wiped, its old id stays announced, so that a restarted replica rejects it too.
+    is_verified_ = false;
+    if (status.error().code != code::unavailable) rejection_ = status.error();
+    co_return status;
+  }
+  status = compare_with_replicas();
+  if (!status) rejection_ = status.error();
+  // Before this node has joined, it has not seen the other replicas.
+  const auto id = status && is_member() ? id_ : 0;
+  if (std::exchange(announced_id_, id) != id) runtime_.announce_store(id);
+  co_return status;
+}
+
+task<result<void>> store_catalog::verify_store() {
+  auto status = co_await read_id();
+  if (status && announced_id_ == 0) status = compare_with_replicas();
+  if (status)
+    status = co_await register_schema(
+        runtime_.service, reflection::stored_schema::of_actors(runtime_.key_type, runtime_.actors.state));
+  for (const auto type : runtime_.actors.message_types)
+    if (status)
+      status =
+          co_await register_schema(message_schema_name(runtime_.service, type.getProto().getId()), {type});
+  co_return status;
+}
+
+// --- The store's id ------------------------------------------------------------------------------------
+
+task<result<void>> store_catalog::read_id() {
+  const auto expected = id_ != 0 ? to_hex(id_) : runtime_.options.store_id;
+  for (;;) {
+    storage::row query{.service = store_id_service};
+    const auto stored = co_await runtime_.load(query);
+    if (!stored) co_return stored.error();
+    const auto found = decode_number(stored->bytes);
+    if (!expected.empty() && expected != to_hex(found))
+      co_return error{code::failed_precondition,
+                      "the actor store " + (found == 0 ? "is empty" : "has the id " + to_hex(found)) +
+                          ", but this node expects the store " + expected +
+                          (id_ != 0 ? "; stop all nodes, and restore it from a backup"
+                                    : "; correct its location, or hosting.actors.store_id")};
+    if ((id_ = found) != 0) co_return result<void>();
+    const auto created = mix(runtime_.self.value ^ runtime_.wall_micros()) | 1;
+    storage::row_update update{{store_id_service, "", stored->version + 1, encode_number(created)},
+                               stored->version};
+    const auto saved = co_await runtime_.save(update);
+    if (!saved) co_return saved.error();
+  }
+}
+
+// A replica counts only after it has passed this check, so new ones that see the old cannot displace them.
+result<void> store_catalog::compare_with_replicas() const {
+  std::map<std::uint64_t, std::vector<const sharding::peer*>> users{{id_, {}}};
+  for (const auto& [node, member] : membership_.members)
+    if (member.state <= member_state::suspect)
+      users[node == runtime_.self ? announced_id_ : member.store_id].push_back(&member);
+  for (const auto& [id, replicas] : users)
+    if (id != 0 && id != id_ && replicas.size() >= users.at(id_).size())
+      return error{code::failed_precondition,
+                   "this node has the actor store " + to_hex(id_) + ", but replica " +
+                       replicas.front()->name + " has " + to_hex(id) +
+                       "; all replicas must use the same store, which cannot be in memory"};
+  return {};
+}
+
+// --- Schemas -------------------------------------------------------------------------------------------
+
+task<result<void>> store_catalog::register_schema(std::string name, reflection::stored_schema own) {
+  const bool claims_interface = name == runtime_.service && !runtime_.options.has_separate_data;
+  for (;;) {
+    storage::row query{schema_service, name};
+    const auto stored = co_await runtime_.load(query);
+    if (!stored) co_return stored.error();
+    if (stored->version == 0 && claims_interface)
+      if (auto status = co_await check_for_rename(); !status) co_return status;
+    auto history = stored->version != 0 ? reflection::schema_history::parse(stored->bytes)
+                                        : reflection::schema_history();
+    if (!history) co_return history.error();
+    if (auto status = history->admit(runtime_.service, own); !status) co_return status;
+    // A release that never serves must not constrain later ones.
+    if (!has_recorded_) co_return result<void>();
+    history->interface_id = claims_interface ? runtime_.interface_id : 0;
+    history->file_id = claims_interface ? runtime_.actors.file_id : 0;
+    storage::row_update update{{schema_service, name, stored->version + 1, history->serialize()},
+                               stored->version};
+    if (update.new_row.bytes == stored->bytes) co_return result<void>();
+    // A schema that exceeds the limits of validation would keep every later node from starting.
+    if (const auto loadable = reflection::schema_history::parse(update.new_row.bytes); !loadable)
+      co_return loadable.error();
+    const auto saved = co_await runtime_.save(update);
+    if (!saved) co_return saved.error();
+    if (*saved == storage::save_result::ok) co_return result<void>();
+  }
+}
+
+task<result<void>> store_catalog::check_for_rename() const {
+  const auto rows = co_await load_schemas(runtime_);
+  if (!rows) co_return rows.error();
+  for (const auto& row : *rows) {
+    const auto other = reflection::schema_history::parse(row.bytes);
+    if (other && row.key != runtime_.service &&
+        other->is_renamed_by(runtime_.interface_id, runtime_.actors.file_id, runtime_.actors.file_interfaces))
+      co_return error{code::failed_precondition,
+                      runtime_.service + " seems to be a renamed service, and " +
+                          reflection::describe_orphaned_actors(row.key) +
+                          "; if it is meant to start empty, set hosting.actors.has_separate_data"};
+  }
+  co_return result<void>();
+}
+
+}  // namespace troupe::virtual_actors

@@ -1,0 +1,52 @@
+// The checks that a replica must pass before it serves actors: it has the same store as the other replicas,
+// and its types can read the stored data. See framework/docs/guides/stored-data.md.
+//
+// The store's catalog consists of a row with its random id, and one `schema_history` for each service and
+// each type of topic messages.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "reflection/stored_schema.hpp"
+#include "virtual_actors/instance/runtime_context.hpp"
+
+namespace troupe::virtual_actors {
+
+/// Returns the rows of all schema histories.
+task<result<std::vector<storage::row>>> load_schemas(const runtime_context& runtime);
+
+class store_catalog {
+ public:
+  /// Both arguments must outlive this object. The owner keeps `membership` up to date.
+  store_catalog(const runtime_context& runtime, const sharding::membership_snapshot& membership)
+      : runtime_(runtime), membership_(membership) {}
+
+  /// Runs the checks. Once this node is in `membership`, also records its schemas, and then no longer uses
+  /// the store. Any error but `unavailable` is final, so that a replica with the wrong store does not take
+  /// over when the others stop.
+  task<result<void>> verify();
+  /// Returns true if `verify` has succeeded since this node joined, and so has seen the other replicas.
+  bool is_confirmed() const { return announced_id_ != 0 && !rejection_; }
+  /// Makes `verify` read the store again, because it has lost data.
+  void invalidate() { is_verified_ = false; }
+
+ private:
+  bool is_member() const { return membership_.find(runtime_.self) != nullptr; }
+  task<result<void>> verify_store();
+  task<result<void>> read_id();
+  result<void> compare_with_replicas() const;
+  /// Checks `own` against the history in the row `name`, and adds it if `has_recorded_` is set.
+  task<result<void>> register_schema(std::string name, reflection::stored_schema own);
+  task<result<void>> check_for_rename() const;
+
+  const runtime_context& runtime_;
+  const sharding::membership_snapshot& membership_;
+  std::uint64_t id_ = 0, announced_id_ = 0;
+  bool is_verified_ = false, has_recorded_ = false;
+  std::optional<error> rejection_;
+};
+
+}  // namespace troupe::virtual_actors
