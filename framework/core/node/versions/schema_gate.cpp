@@ -57,8 +57,7 @@ schema_gate::verdict schema_gate::decide(const std::vector<service_version>& ord
   bool is_older = true;
   for (const auto& other : ordered) {
     const auto digest = other.id.schema_digest;
-    const bool has_own_schema = other.is_serving() && digest == own_digest_ && other.serving_since != 0;
-    if (has_own_schema || (other.is_canary && !is_canary)) is_older = false;
+    if (other.is_serving() && digest == own_digest_ && other.serving_since != 0) is_older = false;
     if (!must_compare(other)) continue;
     const auto found = comparisons_.find(digest);
     const auto known = found != comparisons_.end() ? found->second : comparison{};

@@ -1,11 +1,12 @@
 // Decides whether a new replica may become ready, from comparisons of its schema with those of the serving
 // versions. The owner fetches and compares the schemas.
 //
-// A replica is refused if it would misread the messages of an older, serving version. A version that hangs
-// cannot block its own fix: it does not count if its replicas are stuck, or do not provide their schema in
-// time. A refusal outlasts an outage or a restart of that version, and ends when it has been stopped or taken
-// out of rotation. A replica that has been admitted only reports the conflicts that it meets later, unless it
-// is a canary, which yields to the stable version.
+// A replica is refused if it would misread the messages of an older, serving version. That includes a canary,
+// whose percentage may be left over from its rollout. A version that hangs cannot block its own fix: it does
+// not count if its replicas are stuck, or do not provide their schema in time. A refusal outlasts an outage
+// or a restart of that version, and ends when it has been stopped or taken out of rotation. A replica that
+// has been admitted only reports the conflicts that it meets later, unless it is a canary, which yields to
+// the stable version.
 #pragma once
 
 #include <cstdint>

@@ -202,9 +202,20 @@ TEST_CASE("a refused replica does not take over while the only old replica resta
   });
 }
 
-TEST_CASE("a canary that started first yields to a conflicting stable version") {
+TEST_CASE("a percentage that is left over from a rollout does not admit a conflicting release") {
   check_with_shop([](simulation& sim, deployment& shop) {
-    sim.apply_traffic_policy("[service.\"shop.Till\"]\ncanary.v2 = 5");
+    const auto old_node = shop.start("old", {.label = "v2"});
+    sim.apply_traffic_policy("[service.\"shop.Till\"]\ncanary.v2 = 25");
+    const auto new_node = shop.start("new", {.edit = schema_edit::retyped, .label = "v3"});
+    sim.wait(2s);
+    sim.check(shop.readiness_of(new_node).state == ready_state::refused, "the new replica is refused");
+    sim.check(charge_at(sim, old_node), "the old replica serves");
+  });
+}
+
+TEST_CASE("a canary at 0% that started first yields to a conflicting stable version") {
+  check_with_shop([](simulation& sim, deployment& shop) {
+    sim.apply_traffic_policy("[service.\"shop.Till\"]\ncanary.v2 = 0");
     const auto canary = shop.start("canary", {.edit = schema_edit::retyped, .label = "v2"});
     sim.check(becomes_ready(shop, shop.start("stable", {})), "the stable version serves");
     sim.wait(2s);
