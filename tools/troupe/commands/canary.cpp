@@ -1,4 +1,5 @@
 // `troupe canary` shows or changes the percentage of a service's calls that a version receives.
+#include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -10,6 +11,7 @@
 #include "../fan_out.hpp"
 #include "../output.hpp"
 #include "../policy_client.hpp"
+#include "node/admin/policy_manager.hpp"
 
 namespace troupe::command {
 
@@ -25,13 +27,19 @@ struct canary_options {
 };
 
 void show_canaries(const common_options& common, const connection& cluster, const std::string& service) {
-  const auto reply =
-      response_or_throw(first_success(cluster.members_serving(service), [&](const auto& member) {
-        return cluster.admin()
-            .explain(service, admin::ANY_METHOD, false, 0)
-            .to_node(member.id.node)
-            .timeout(admin_call_timeout);
-      }));
+  // A replica reports the percentages of its own policy file, so prefer those whose file the callers use.
+  auto replicas = cluster.members_serving(service);
+  const auto file = policy_file_for_callers(cluster.replicas(), service);
+  std::ranges::stable_partition(replicas, [&](const membership::member& member) {
+    return std::ranges::find(member.registration.services, service, &membership::service_entry::name)
+               ->config == file;
+  });
+  const auto reply = response_or_throw(first_success(replicas, [&](const auto& member) {
+    return cluster.admin()
+        .explain(service, admin::ANY_METHOD, false, 0)
+        .to_node(member.id.node)
+        .timeout(admin_call_timeout);
+  }));
   const auto explanation = reply->getExplanation();
   json canaries = json::array();
   table output({{"VERSION"}, {"PERCENT", align::right}, {"REPLICAS", align::right}});
