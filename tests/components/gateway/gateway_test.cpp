@@ -271,6 +271,24 @@ TEST_CASE_FIXTURE(gateway_fixture, "an HTTP call in flight completes before the 
   stop_thread.join();
 }
 
+TEST_CASE_FIXTURE(gateway_fixture,
+                  "a stopping gateway waits for the next request of an idle HTTP/1.1 client") {
+  const auto address = *server.gateway_address();
+  raw_http::connection connection(address);
+  REQUIRE(raw_http::get(address, "/live").status == 200);  // so the first connection has been accepted
+  const auto grace_end = std::chrono::steady_clock::now() + 1s;
+  std::thread stop_thread([this] { server.stop(); });
+  CHECK(lab::eventually([&] { return raw_http::refuses_connections(address); }));
+  std::this_thread::sleep_for(100ms);
+  handler_state->release = true;
+  connection.send(
+      "POST /lab.Bench/hold HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: "
+      "2\r\n\r\n{}");
+  const auto response = connection.read_all();
+  CHECK((response.starts_with("HTTP/1.1 200") || std::chrono::steady_clock::now() >= grace_end));
+  stop_thread.join();
+}
+
 TEST_CASE("a gateway on the network needs an explicit option to do without encryption or credentials") {
   const auto problem_of = [](troupe::gateway_options config) {
     config.listen = "0.0.0.0:8080";

@@ -330,12 +330,9 @@ void request_server::log_overload(time_point now) {
 
 void request_server::drain(std::function<void()> on_drained) {
   server_->drain();
-  // An HTTP/2 connection closes once its client has seen the GOAWAY. Until then, more requests may be on
-  // their way.
-  const auto has_http2_connections = [this] {
-    return std::ranges::any_of(connections_, [](const auto& entry) { return entry.second->uses_http2; });
-  };
-  tasks_.spawn(wait_for_clients(has_http2_connections, std::move(on_drained)));
+  // A connection closes once its client has seen the GOAWAY, or a response with `Connection: close`. Until
+  // then, more requests may be on their way.
+  tasks_.spawn(wait_for_clients([this] { return !connections_.empty(); }, std::move(on_drained)));
 }
 
 void request_server::close(std::function<void()> on_closed) {

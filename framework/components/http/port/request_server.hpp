@@ -42,7 +42,8 @@ class request_server {
   /// Returns `resource_exhausted` if a call must be shed, because it has waited too long for an overloaded
   /// event loop. Its connection then closes. `timeout` is empty unless the client has stated one.
   result<void> check_wait(client_request& request, std::optional<duration> timeout);
-  /// Asks clients to reconnect elsewhere. Calls `on_drained` when no call is in flight on any event loop.
+  /// Asks clients to reconnect elsewhere. Calls `on_drained` when no call is in flight on any event loop,
+  /// and the clients have closed their connections or have had a second to do so.
   void drain(std::function<void()> on_drained);
   /// Like `drain`, but sets `connection_info::rejects_calls` for all connections, and also waits until the
   /// responses have been sent.
