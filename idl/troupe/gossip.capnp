@@ -177,10 +177,7 @@ struct Service {
   config @8 :Text;
   # The service's table in the replica's traffic policy file, if any.
 
-  storeId @9 :UInt64;
-  # For a virtual actor service, the id of its store. 0 until the replica has checked it against the other replicas.
-
-  servingSince @10 :UInt64;
+  servingSince @9 :UInt64;
   # When the replica's version first took calls, in Unix microseconds, or 0 if it has not yet. It orders the versions. A
   # version is a combination of `schemaDigest`, `accessRules`, `config` and the node's `versionLabel`. A replica copies
   # the earliest value among the serving replicas of its version. The first one chooses a value above all that it sees,

@@ -51,7 +51,7 @@ membership::update sample_update() {
                                           .methods = method_set::from_keys({method_set::key_of(cart_method)}),
                                           .stuck = true,
                                           .readiness = ready_state::not_ready,
-                                          .store_id = 0x5eed};
+                                          .serving_since = 0x5eed};
   return {.subject = identity_of("cart-2"),
           .incarnation = 2,
           .state = member_state::suspect,

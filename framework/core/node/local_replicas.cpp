@@ -176,8 +176,8 @@ bool local_replicas::apply_gate(record& replica, const ordered_versions& ordered
                               std::bind_front(&local_replicas::compare_schema, this, service, own, digest));
         },
         never);
-  // Virtual actors have no canaries, and take shards as soon as they have announced their store.
-  const bool has_store = node_.health.get(service).store_id != 0;
+  // Virtual actors have no canaries, and take shards as soon as they have confirmed their store.
+  const bool has_store = node_.health.get(service).has_store;
   const bool is_canary = !has_store && node_.replicas.is_canary(service, node_.options.version_label);
   const auto verdict = replica.gate.decide(ordered, is_canary, runtime::now());
   if (std::exchange(replica.verdict_expires_at, verdict.expires_at) != verdict.expires_at &&
@@ -258,7 +258,6 @@ std::vector<membership::service_entry> local_replicas::advertised_services() con
     auto& entry = entries.emplace_back(replica.entry);
     entry.stuck = health.stuck;
     entry.readiness = has_joined_ || is_admin_service(name) ? health.status.state : ready_state::starting;
-    entry.store_id = health.store_id;
   }
   return entries;
 }

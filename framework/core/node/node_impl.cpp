@@ -391,8 +391,8 @@ void node_impl::set_store_problem(const std::string& service, const std::string&
   hosted_->refresh(service);
 }
 
-void node_impl::set_store_id(const std::string& service, std::uint64_t id) {
-  health.set_store_id(service, id);
+void node_impl::confirm_store(const std::string& service) {
+  health.confirm_store(service);
   hosted_->refresh(service);
 }
 

@@ -60,8 +60,8 @@ class node_impl final : public managed_node {
   std::optional<error> blocking_call_error() const;
   /// Makes a virtual actor service not ready for `reason`, or ready if `reason` is empty. Thread-safe.
   void set_store_problem(const std::string& service, const std::string& reason);
-  /// Announces which store a virtual actor service uses. Thread-safe.
-  void set_store_id(const std::string& service, std::uint64_t id);
+  /// Records that a virtual actor service has passed the checks of its store. Thread-safe.
+  void confirm_store(const std::string& service);
   /// Implements `node::system`.
   caf::actor_system& share_system();
   /// An abrupt stop is like a killed process: it drains nothing, and does not notify the cluster.

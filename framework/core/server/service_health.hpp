@@ -30,8 +30,8 @@ struct readiness_status {
 
 struct service_health {
   readiness_status status;
-  bool stuck = false;  // no running instance is making progress
-  std::uint64_t store_id = 0;
+  bool stuck = false;           // no running instance is making progress
+  bool has_store = false;       // a virtual actor service has passed the checks of its store
   bool has_lost_store = false;  // the service has been ready, and only its actor store makes it unready
   friend bool operator==(const service_health&, const service_health&) = default;
 };
@@ -62,9 +62,9 @@ class service_health_table {
     const std::lock_guard lock(mutex_);
     return std::exchange(services_[service].schema_status, std::move(status)).state;
   }
-  void set_store_id(const std::string& service, std::uint64_t id) {
+  void confirm_store(const std::string& service) {
     const std::lock_guard lock(mutex_);
-    services_[service].store_id = id;
+    services_[service].has_store = true;
   }
   /// A service without a report is healthy.
   service_health get(std::string_view service) const {
@@ -91,16 +91,16 @@ class service_health_table {
  private:
   struct entry {
     service_health combined() const {
-      if (schema_status.state != ready_state::ready) return {schema_status, reported.stuck, store_id};
+      if (schema_status.state != ready_state::ready) return {schema_status, reported.stuck, has_store};
       if (!store_status || reported.status.state != ready_state::ready)
-        return {reported.status, reported.stuck, store_id};
-      return {*store_status, reported.stuck, store_id, store_status->state == ready_state::not_ready};
+        return {reported.status, reported.stuck, has_store};
+      return {*store_status, reported.stuck, has_store, store_status->state == ready_state::not_ready};
     }
 
     service_health reported;
     readiness_status schema_status;
     std::optional<readiness_status> store_status;
-    std::uint64_t store_id = 0;
+    bool has_store = false;
   };
 
   mutable std::mutex mutex_;

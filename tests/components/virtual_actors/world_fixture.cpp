@@ -93,7 +93,7 @@ time_point world_fixture::clock_of(const machine& host) const {
 
 void world_fixture::start(machine& host) {
   ++host.current_epoch.value;
-  host.store_id = 0;
+  host.readiness = ready_state::starting;
   set_member_state(host, host, member_state::alive);
   host.group = std::make_shared<virtual_actors::instance_group>(instance_count, total_shards);
   host.instances.resize(instance_count);
@@ -115,7 +115,7 @@ void world_fixture::start_instance(machine& host, std::size_t index) {
   host_context.interface_id = interface_id;
   host_context.key_type = capnp::schema::Type::INT64;
   host_context.state_version = wire::state_version(actors.state);
-  host_context.announce_store = [this, &host](std::uint64_t id) { announce_store(host, id); };
+  host_context.on_store_confirmed = [] {};
   host_context.now = [this, &host] { return clock_of(host); };
   host_context.wall_micros = [this, &host] {
     return to_micros(clock_of(host).time_since_epoch() + 1000h + host.wall_clock_offset);
@@ -131,7 +131,9 @@ void world_fixture::start_instance(machine& host, std::size_t index) {
   };
   host_context.log_error = [this](const std::string& message) { logged_errors.push_back(message); };
   host_context.log_incident = host_context.log_error;
-  host_context.set_unready_reason = [](const std::string&) {};
+  host_context.set_unready_reason = [this, &host](const std::string& reason) {
+    if (reason.empty()) mark_ready(host);
+  };
   host_context.make_context = [this](background_state& state) {
     return std::make_unique<context>(state, no_channel_, hook_host_);
   };
@@ -167,15 +169,14 @@ void world_fixture::drain(machine& host, std::function<void()> on_drained) {
 
 void world_fixture::set_member_state(machine& observer, const machine& subject, member_state new_state) {
   observer.view.members[subject.id] = {subject.current_epoch, "n" + std::to_string(subject.id.value),
-                                       new_state, 100};
-  observer.view.members[subject.id].store_id = subject.store_id;
+                                       new_state, 100, subject.readiness};
 }
 
-void world_fixture::announce_store(machine& host, std::uint64_t id) {
-  host.store_id = id;
+void world_fixture::mark_ready(machine& host) {
+  host.readiness = ready_state::ready;
   for (auto& observer : machines)
     for (auto& [node, member] : observer.view.members)
-      if (node == host.id && member.state == member_state::alive) member.store_id = id;
+      if (node == host.id && member.state == member_state::alive) member.readiness = host.readiness;
 }
 
 void world_fixture::advance(duration elapsed) {

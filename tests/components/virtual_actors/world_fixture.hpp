@@ -37,7 +37,7 @@ class world_fixture {
 
     node_id id;
     epoch current_epoch;
-    std::uint64_t store_id = 0;  // as the current process has announced it
+    ready_state readiness = ready_state::starting;  // as the current process has announced it
     std::shared_ptr<virtual_actors::instance_group> group;
     std::vector<instance> instances;
     sharding::membership_snapshot view;
@@ -109,7 +109,7 @@ class world_fixture {
   /// Returns the instance of `host` that runs the actor `key`, or null if it is down.
   static instance* instance_for(machine& host, std::uint32_t key);
   /// Updates the views in which `host` is alive.
-  void announce_store(machine& host, std::uint64_t id);
+  void mark_ready(machine& host);
   void run_turns(machine& host, std::size_t index);
 
   actor_options settings_;

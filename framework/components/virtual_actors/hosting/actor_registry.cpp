@@ -27,7 +27,8 @@ sharding::membership_snapshot make_snapshot(const node_impl& node, const std::st
     for (const auto& entry : source.registration.services) {
       if (entry.name != service) continue;
       member.methods = entry.methods;
-      member.store_id = entry.store_id;
+      member.hosts_service = true;
+      member.is_stuck = entry.stuck;
       member.readiness = entry.readiness;
       if (source.mode == membership::mode::ready) member.weight = entry.weight;
     }
@@ -68,7 +69,7 @@ runtime_context make_runtime_context(node_impl& node, const std::string& service
                        service](const std::string& message) { log->error("{}: {}", service, message); },
       .set_unready_reason = [&node,
                              service](const std::string& reason) { node.set_store_problem(service, reason); },
-      .announce_store = std::bind_front(&node_impl::set_store_id, &node, service)};
+      .on_store_confirmed = std::bind_front(&node_impl::confirm_store, &node, service)};
 }
 
 }  // namespace

@@ -87,8 +87,8 @@ struct runtime_context {
   std::function<void(const std::string& reason)> set_unready_reason;
   /// Applies `excuse_replica` to all services of the node. May be null.
   crash_recorder excuse_node;
-  /// Sets the id of the store that the other replicas see for this one.
-  std::function<void(std::uint64_t)> announce_store;
+  /// Called when the replica has passed the checks of its store, and may take shards.
+  std::function<void()> on_store_confirmed;
 
   // The `activation_manager` sets the next three members.
 

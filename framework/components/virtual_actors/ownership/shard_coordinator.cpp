@@ -46,6 +46,7 @@ task<> shard_coordinator::poll_membership() {
   auto snapshot = co_await await_callback<sharding::membership_snapshot>(
       [this](auto on_snapshot) { runtime_.fetch_membership(std::move(on_snapshot)); });
   leases_.update_membership(std::move(snapshot), runtime_.now());
+  if (leases_.is_enrolled() && sharding::awaits_heartbeat(leases_.membership())) monitor_.request_heartbeat();
   log_persistent_problem(runtime_.now());
   probes_.remove_if([](const task<>& probe) { return probe.done(); });
   if (const auto target = leases_.start_probe(runtime_.now()))

@@ -103,7 +103,7 @@ class shard_coordinator {
   std::function<void()> on_published_, on_left_;
   sharding::shard_lease_manager leases_;
   store_monitor monitor_;
-  store_catalog catalog_{runtime_, leases_.membership()};
+  store_catalog catalog_{runtime_, leases_};
   store_clock clock_{runtime_.wall_micros(), runtime_.now()};
   ownership_revisions revisions_;
   std::shared_ptr<const ownership_snapshot> published_;

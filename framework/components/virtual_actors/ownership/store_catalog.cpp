@@ -1,6 +1,5 @@
 #include "virtual_actors/ownership/store_catalog.hpp"
 
-#include <map>
 #include <utility>
 
 #include "virtual_actors/records/entries.hpp"
@@ -20,29 +19,26 @@ task<result<std::vector<storage::row>>> load_schemas(const runtime_context& runt
 
 task<result<void>> store_catalog::verify() {
   if (rejection_) co_return *rejection_;
-  result<void> status;
-  // The node can become a member during the checks, and must not take shards before it has recorded.
-  while (status && (!std::exchange(is_verified_, true) || (is_member() && !has_recorded_))) {
-    has_recorded_ = is_member();
-    status = co_await verify_store();
+  // The node can become a member during the checks, and must not take shards before it has passed them as
+  // one.
+  for (bool was_member = is_member();; was_member = true) {
+    if (was_member)
+      if (auto status = co_await prove_shared_store(); !status) co_return status;
+    while (!std::exchange(is_verified_, true) || (was_member && !has_recorded_)) {
+      has_recorded_ = was_member;
+      auto status = co_await verify_store();
+      if (status) continue;
+      is_verified_ = false;
+      if (status.error().code != code::unavailable) rejection_ = status.error();
+      co_return status;
+    }
+    if (was_member && !std::exchange(is_confirmed_, true)) runtime_.on_store_confirmed();
+    if (was_member || !is_member()) co_return result<void>();
   }
-  if (!status) {
-    // If the store was wiped, its old id stays announced, so that a restarted replica rejects it too.
-    is_verified_ = false;
-    if (status.error().code != code::unavailable) rejection_ = status.error();
-    co_return status;
-  }
-  status = compare_with_replicas();
-  if (!status) rejection_ = status.error();
-  // Before this node has joined, it has not seen the other replicas.
-  const auto id = status && is_member() ? id_ : 0;
-  if (std::exchange(announced_id_, id) != id) runtime_.announce_store(id);
-  co_return status;
 }
 
 task<result<void>> store_catalog::verify_store() {
   auto status = co_await read_id();
-  if (status && announced_id_ == 0) status = compare_with_replicas();
   if (status)
     status = co_await register_schema(
         runtime_.service, reflection::stored_schema::of_actors(runtime_.key_type, runtime_.actors.state));
@@ -53,7 +49,7 @@ task<result<void>> store_catalog::verify_store() {
   co_return status;
 }
 
-// --- The store's id ------------------------------------------------------------------------------------
+// --- Which store it is ---------------------------------------------------------------------------------
 
 task<result<void>> store_catalog::read_id() {
   const auto expected = id_ != 0 ? to_hex(id_) : runtime_.options.store_id;
@@ -77,18 +73,28 @@ task<result<void>> store_catalog::read_id() {
   }
 }
 
-// A replica counts only after it has passed this check, so new ones that see the old cannot displace them.
-result<void> store_catalog::compare_with_replicas() const {
-  std::map<std::uint64_t, std::vector<const sharding::peer*>> users{{id_, {}}};
-  for (const auto& [node, member] : membership_.members)
-    if (member.state <= member_state::suspect)
-      users[node == runtime_.self ? announced_id_ : member.store_id].push_back(&member);
-  for (const auto& [id, replicas] : users)
-    if (id != 0 && id != id_ && replicas.size() >= users.at(id_).size())
-      return error{code::failed_precondition,
-                   "this node has the actor store " + to_hex(id_) + ", but replica " +
-                       replicas.front()->name + " has " + to_hex(id) +
-                       "; all replicas must use the same store, which cannot be in memory"};
+task<result<void>> store_catalog::prove_shared_store() {
+  const auto writers = proof_.heartbeats_to_read(leases_.current_directory(), leases_.membership());
+  for (const auto& writer : writers) {
+    auto query = heartbeat_row(runtime_.service, writer.heartbeat_slot);
+    const auto stored = co_await runtime_.load(query);
+    if (!stored) co_return stored.error();
+    proof_.observe_heartbeat(writer, stored->version);
+  }
+  if (!is_member()) co_return error{code::unavailable, leases_.uncertainty_reason()};
+  co_return proof_.check(leases_.current_directory(), leases_.membership(), runtime_.now());
+}
+
+// A restored backup may replace a lost store, but a store that has never had the service would lose its
+// actors.
+result<void> store_catalog::check_for_lost_data() const {
+  for (const auto& [node, member] : leases_.membership().members)
+    if (node != runtime_.self && member.state == member_state::alive &&
+        member.readiness == ready_state::not_ready)
+      return error{code::unavailable,
+                   "this node's actor store has no data of the service, although replica " + member.name +
+                       " has run it; all replicas must use the same store. If it is "
+                       "lost, stop all nodes, and restore it from a backup"};
   return {};
 }
 
@@ -100,6 +106,8 @@ task<result<void>> store_catalog::register_schema(std::string name, reflection::
     storage::row query{schema_service, name};
     const auto stored = co_await runtime_.load(query);
     if (!stored) co_return stored.error();
+    if (stored->version == 0 && name == runtime_.service)
+      if (auto status = check_for_lost_data(); !status) co_return status;
     if (stored->version == 0 && claims_interface)
       if (auto status = co_await check_for_rename(); !status) co_return status;
     auto history = stored->version != 0 ? reflection::schema_history::parse(stored->bytes)

@@ -12,6 +12,8 @@
 
 #include "reflection/stored_schema.hpp"
 #include "virtual_actors/instance/runtime_context.hpp"
+#include "virtual_actors/sharding/shard_lease_manager.hpp"
+#include "virtual_actors/sharding/store_proof.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -20,32 +22,34 @@ task<result<std::vector<storage::row>>> load_schemas(const runtime_context& runt
 
 class store_catalog {
  public:
-  /// Both arguments must outlive this object. The owner keeps `membership` up to date.
-  store_catalog(const runtime_context& runtime, const sharding::membership_snapshot& membership)
-      : runtime_(runtime), membership_(membership) {}
+  /// Both arguments must outlive this object. `leases` provides the membership and the directory.
+  store_catalog(const runtime_context& runtime, const sharding::shard_lease_manager& leases)
+      : runtime_(runtime), leases_(leases), proof_(runtime.self, runtime.options.lease) {}
 
-  /// Runs the checks. Once this node is in `membership`, also records its schemas, and then no longer uses
-  /// the store. Any error but `unavailable` is final, so that a replica with the wrong store does not take
-  /// over when the others stop.
+  /// Runs the checks. Call it after each read of the directory. Once this node is a member and has the same
+  /// store as the others, also records its schemas, and then no longer uses the store. A wrong id or schema
+  /// is final.
   task<result<void>> verify();
   /// Returns true if `verify` has succeeded since this node joined, and so has seen the other replicas.
-  bool is_confirmed() const { return announced_id_ != 0 && !rejection_; }
+  bool is_confirmed() const { return is_confirmed_ && !rejection_; }
   /// Makes `verify` read the store again, because it has lost data.
   void invalidate() { is_verified_ = false; }
 
  private:
-  bool is_member() const { return membership_.find(runtime_.self) != nullptr; }
+  bool is_member() const { return leases_.membership().find(runtime_.self) != nullptr; }
   task<result<void>> verify_store();
   task<result<void>> read_id();
-  result<void> compare_with_replicas() const;
+  task<result<void>> prove_shared_store();
+  result<void> check_for_lost_data() const;
   /// Checks `own` against the history in the row `name`, and adds it if `has_recorded_` is set.
   task<result<void>> register_schema(std::string name, reflection::stored_schema own);
   task<result<void>> check_for_rename() const;
 
   const runtime_context& runtime_;
-  const sharding::membership_snapshot& membership_;
-  std::uint64_t id_ = 0, announced_id_ = 0;
-  bool is_verified_ = false, has_recorded_ = false;
+  const sharding::shard_lease_manager& leases_;
+  sharding::store_proof proof_;
+  std::uint64_t id_ = 0;
+  bool is_verified_ = false, has_recorded_ = false, is_confirmed_ = false;
   std::optional<error> rejection_;
 };
 

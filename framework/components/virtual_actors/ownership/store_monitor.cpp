@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/escape.hpp"
+#include "virtual_actors/records/records.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -64,10 +65,6 @@ void store_monitor::publish(time_point now) {
 
 // --- Heartbeats ----------------------------------------------------------------------------------------
 
-storage::row store_monitor::heartbeat_row(std::uint32_t slot) const {
-  return {.service = runtime_.service + "/heartbeat", .key = std::to_string(slot)};
-}
-
 void store_monitor::forget_heartbeat() {
   version_ = 0;
   is_version_forgotten_ = true;
@@ -91,7 +88,7 @@ task<result<storage::save_result>> store_monitor::advance_heartbeat_row() {
   for (int attempt = 0; attempt < max_attempts; ++attempt) {
     if (const auto slot = leases_.heartbeat_slot(); std::exchange(slot_, slot) != slot) version_ = 0;
     is_version_forgotten_ = false;
-    storage::row_update update{heartbeat_row(slot_), version_};
+    storage::row_update update{heartbeat_row(runtime_.service, slot_), version_};
     update.new_row.version = version_ + 1;
     const auto outcome = co_await runtime_.save(update);
     if (!outcome) co_return outcome;
@@ -99,7 +96,7 @@ task<result<storage::save_result>> store_monitor::advance_heartbeat_row() {
       if (!is_version_forgotten_) ++version_;
       co_return outcome;
     }
-    auto query = heartbeat_row(slot_);
+    auto query = heartbeat_row(runtime_.service, slot_);
     const auto stored_row = co_await runtime_.load(query);
     if (!stored_row) co_return stored_row.error();
     if (is_version_forgotten_) continue;
@@ -116,7 +113,7 @@ task<result<storage::save_result>> store_monitor::advance_heartbeat_row() {
 task<> store_monitor::read_watched_heartbeats() {
   const auto replicas = leases_.watched_replicas();
   for (const auto& watched : replicas) {
-    auto query = heartbeat_row(watched.heartbeat_slot);
+    auto query = heartbeat_row(runtime_.service, watched.heartbeat_slot);
     const auto stored_row = co_await runtime_.load(query);
     if (!stored_row) co_return;
     leases_.observe_heartbeat(watched.id, stored_row->version, runtime_.now());

@@ -57,7 +57,6 @@ class store_monitor {
   task<> write_heartbeat();
   /// Increments the heartbeat row's version. Returns `conflict` if other replicas keep writing the row first.
   task<result<storage::save_result>> advance_heartbeat_row();
-  storage::row heartbeat_row(std::uint32_t slot) const;
   task<> read_watched_heartbeats();
   task<> check_cluster_claim();
 

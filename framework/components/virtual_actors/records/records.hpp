@@ -1,10 +1,12 @@
 // Serialization of the shard directory. The format is defined in idl/troupe/stored.capnp.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
 #include <troupe/result.hpp>
+#include <troupe/store.hpp>
 
 #include "virtual_actors/sharding/directory.hpp"
 
@@ -18,6 +20,11 @@ inline bool is_internal_service(std::string_view row_service) {
 
 /// The `service` of the rows of the catalog (store_catalog.hpp).
 inline constexpr const char *store_id_service = "troupe/id", *schema_service = "troupe/schema";
+
+/// Returns the address of the heartbeat row of the replica with the given `heartbeat_slot`.
+inline storage::row heartbeat_row(const std::string& service, std::uint32_t slot) {
+  return {.service = service + "/heartbeat", .key = std::to_string(slot)};
+}
 /// Returns the key of the schema of one type of topic messages.
 inline std::string message_schema_name(const std::string& service, std::uint64_t type_id) {
   return service + '/' + to_hex(type_id);

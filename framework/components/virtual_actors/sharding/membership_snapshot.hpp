@@ -20,7 +20,7 @@ struct peer {
   /// `starting` until the replica has first been able to use the store, and `not_ready` if it no longer can.
   ready_state readiness = ready_state::ready;
   method_set methods{};
-  std::uint64_t store_id = 0;  // 0 if it is not known
+  bool hosts_service = false, is_stuck = false;
 };
 
 struct membership_snapshot {

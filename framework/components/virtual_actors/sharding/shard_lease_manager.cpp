@@ -40,10 +40,6 @@ shard_lease_manager::shard_lease_manager(node_id self, std::uint64_t generation,
 void shard_lease_manager::update_membership(membership_snapshot snapshot, time_point now) {
   watch_.record_losses(membership_, snapshot, now);
   membership_ = std::move(snapshot);
-  std::erase_if(once_enrolled_, [&](const identity& id) {
-    const auto* const member = membership_.find(id.node);
-    return member == nullptr || member->epoch != id.epoch;
-  });
   const auto previous = std::exchange(unready_since_, {});
   for (const auto& [node, member] : membership_.members)
     if (member.readiness == ready_state::not_ready)
@@ -62,9 +58,6 @@ std::vector<shard> shard_lease_manager::update_directory(directory stored, time_
   if (announces_rollback(stored)) must_announce_rollback_ = false;
   last_rollback_ = std::max(last_rollback_.value_or(0), stored.last_rollback);
   directory_ = std::move(stored);
-  // A directory that has never had an owner may belong to another store than the previous one did.
-  if (directory_.shards.front().term == 0) once_enrolled_.clear();
-  for (const auto& listed : directory_.replicas) once_enrolled_.insert(listed.id);
   if (placement_changed)
     placement_ = place_shards(directory_.eligible_nodes(), static_cast<std::uint32_t>(shard_states_.size()));
   target_owners_ = find_target_owners(directory_);
@@ -126,12 +119,8 @@ std::optional<directory> shard_lease_manager::propose_directory(time_point now,
                                                                 std::uint64_t wall_micros) const {
   auto proposed = directory_;
   apply_local_changes(proposed, now, wall_micros);
-  // If no shard has ever been assigned and another live replica is missing from the shard directory, the
-  // replicas may be using different stores. Assign no shards until that replica has added itself to the
-  // directory.
-  const bool may_be_wrong_store = proposed.shards.front().term == 0 && find_unenrolled_replica() != nullptr;
   update_required_methods(proposed);
-  if (!may_be_wrong_store) proposed.assign(find_target_owners(proposed), wall_micros);
+  proposed.assign(find_target_owners(proposed), wall_micros);
   raise_outdated_terms(proposed);
   if (must_announce_rollback_) proposed.last_rollback = std::max(last_rollback_.value_or(0) + 1, wall_micros);
   return proposed != directory_ ? std::optional(std::move(proposed)) : std::nullopt;
@@ -260,15 +249,6 @@ bool shard_lease_manager::has_stopped(const watched_replica& watched) const {
   return store_.is_stable && watched.is_silent();
 }
 
-const peer* shard_lease_manager::find_unenrolled_replica() const {
-  for (const auto& [node, member] : membership_.members)
-    if (node != self_ && member.weight > 0 && member.state <= member_state::suspect &&
-        member.readiness == ready_state::ready && directory_.find(node) == nullptr &&
-        !once_enrolled_.contains({node, member.epoch}))
-      return &member;
-  return nullptr;
-}
-
 bool shard_lease_manager::should_move(shard shard_id) const {
   return shard_states_[shard_id].term != 0 && target_owners_[shard_id] != self_ &&
          (must_hand_off_all() || (membership_.is_alive(target_owners_[shard_id]) &&
@@ -370,9 +350,6 @@ std::string shard_lease_manager::health_problem() const {
       return "this node cannot reach replica " + name_of(replica_id.node) +
              ", which is running and keeps its actors; check the network between the two nodes";
   }
-  if (const auto* const other = find_unenrolled_replica(); other != nullptr && is_enrolled())
-    return "replica " + other->name +
-           " is missing from this node's store; all replicas must use the same store";
   return "";
 }
 

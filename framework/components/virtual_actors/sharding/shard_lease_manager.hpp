@@ -34,7 +34,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -165,8 +164,6 @@ class shard_lease_manager {
   bool is_enrolled_in(const directory& candidate) const;
   bool may_enroll(time_point now) const;
   bool should_evict(const replica& other) const;
-  /// Returns another replica that gossip has reported but that the directory has never listed, or null.
-  const peer* find_unenrolled_replica() const;
   bool should_move(shard shard_id) const;
   bool must_hand_off_all() const { return is_leaving_ || is_unreachable_; }
   void report_unreachable_replicas(directory& proposed) const;
@@ -192,8 +189,6 @@ class shard_lease_manager {
   std::vector<term> highest_terms_;  // per shard: the highest term seen in a directory or an actor's row
   /// For each replica that gossip reports as unable to write to the store, when that was first noticed.
   std::map<node_id, time_point> unready_since_;
-  /// The members that the directory has listed. They use this store, even while they wait to enroll again.
-  std::set<identity> once_enrolled_;
   store_status store_;
   std::optional<std::uint64_t> last_rollback_;  // the highest `directory::last_rollback` seen
   bool must_announce_rollback_ = false;

@@ -26,7 +26,9 @@ class store_health {
 
   /// A replica stays ready for 3 s after a successful heartbeat, or for three times `lease` if that is
   /// longer.
-  explicit store_health(duration lease) : timeout_(3 * std::max(lease, heartbeat_interval)) {}
+  static duration ready_timeout(duration lease) { return 3 * std::max(lease, heartbeat_interval); }
+
+  explicit store_health(duration lease) : timeout_(ready_timeout(lease)) {}
 
   bool is_heartbeat_due(time_point now) const { return now >= next_heartbeat_; }
   /// Makes the next heartbeat due immediately, because another store operation has failed. Does nothing if

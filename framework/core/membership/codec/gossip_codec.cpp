@@ -59,7 +59,6 @@ void write(idl::Registration::Builder builder, const registration& source) {
     services[i].setInterfaceId(service.interface_id);
     services[i].setWeight(service.weight);
     services[i].setSchemaDigest(service.schema_digest);
-    services[i].setStoreId(service.store_id);
     services[i].setServingSince(service.serving_since);
     if (!service.access_rules.empty()) services[i].setAccessRules(to_text_reader(service.access_rules));
     if (!service.config.empty()) services[i].setConfig(to_text_reader(service.config));
@@ -150,7 +149,6 @@ service_entry read(idl::Service::Reader reader) {
                         .schema_digest = reader.getSchemaDigest(),
                         .access_rules = text_of(reader.getAccessRules()),
                         .config = text_of(reader.getConfig()),
-                        .store_id = reader.getStoreId(),
                         .serving_since = reader.getServingSince()};
   for (const auto bound : reader.getMethods()) service.methods.bounds.push_back(bound);
   return service;

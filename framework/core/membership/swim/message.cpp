@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t word_bytes = 8;
 constexpr std::size_t update_fixed_bytes = 10 * word_bytes;       // 8 data words, 2 pointers
 constexpr std::size_t registration_fixed_bytes = 4 * word_bytes;  // 1 data word, 3 pointers
-constexpr std::size_t service_fixed_bytes = 9 * word_bytes;       // 5 data words, 4 pointers
+constexpr std::size_t service_fixed_bytes = 8 * word_bytes;       // 4 data words, 4 pointers
 constexpr std::size_t list_tag_bytes = word_bytes;
 
 /// Cap'n Proto terminates a string with a zero byte and pads it to a whole number of words.

@@ -31,7 +31,7 @@ struct service_entry {
   ready_state readiness = ready_state::ready;
   std::uint64_t schema_digest = 0;
   std::string access_rules{}, config{};  // opaque to membership; see `Service` in gossip.capnp
-  std::uint64_t store_id = 0, serving_since = 0;
+  std::uint64_t serving_since = 0;
   friend bool operator==(const service_entry&, const service_entry&) = default;
 };
 

@@ -20,8 +20,7 @@ struct lease_fixture {
     shard_lease_manager manager;
     membership_snapshot view;
     bool is_frozen = false;
-    bool is_busy = false;  // if true, running calls keep the member from releasing its shards
-    directory* store = nullptr;
+    bool is_busy = false;                 // if true, running calls keep the member from releasing its shards
     std::set<node_id> blocked_targets{};  // the member's probes of these nodes fail
   };
 
@@ -37,7 +36,6 @@ struct lease_fixture {
     auto& new_member = members.emplace(node.value, member{{node, 1, settings, shards}, view}).first->second;
     for (auto& [number, replica] : members)
       replica.view.members[node] = {{1}, "n" + std::to_string(node.value), member_state::alive, 100};
-    new_member.store = &stored;
     return new_member;
   }
   using node_numbers = std::initializer_list<std::uint64_t>;
@@ -62,9 +60,9 @@ struct lease_fixture {
       members.at(observer).view.members[{caller}] = {{1}, "caller", state};
   }
 
-  void step(member& replica) const {
+  void step(member& replica) {
     replica.manager.update_membership(replica.view, now);
-    replica.manager.update_directory(*replica.store, now, now);
+    replica.manager.update_directory(stored, now, now);
     for (const auto& watched : replica.manager.watched_replicas()) {
       const bool is_running = !members.at(watched.id.node.value).is_frozen;
       replica.manager.observe_heartbeat(watched.id, is_running ? to_micros(now.time_since_epoch()) : 1, now);
@@ -75,7 +73,7 @@ struct lease_fixture {
     for (shard index = 0; index < shards && !replica.is_busy; ++index)
       if (replica.manager.phase_of(index) == phase::closing) replica.manager.release(index);
     if (auto next = replica.manager.propose_directory(now, 0))
-      replica.manager.update_directory(*replica.store = *next, now, now);
+      replica.manager.update_directory(stored = *next, now, now);
   }
   void advance(duration elapsed) {
     for (const auto end = now + elapsed; now < end;) {
@@ -318,26 +316,7 @@ TEST_CASE("a node that starts without discovering the others does not take their
   CHECK(cluster.served_count({1, 2, 3}) == 64);
 }
 
-TEST_CASE("a replica with a different store serves no shards and reports the reason") {
-  lease_fixture cluster(2);
-  directory other_store{.shards = std::vector<shard_assignment>(64)};
-  cluster.join().store = &other_store;
-  cluster.advance(1min);
-  CHECK(cluster.served_count({1, 2}) == 64);
-  CHECK(cluster.served_count({3}) == 0);
-  CHECK(cluster.members.at(3).manager.uncertainty_reason() ==
-        "replica n1 is missing from this node's store; all replicas must use the same store");
-}
-
-TEST_CASE("a running replica whose store is replaced by an empty one takes no shards") {
-  lease_fixture cluster(2);
-  directory other_store{.shards = std::vector<shard_assignment>(64)};
-  cluster.members.at(2).store = &other_store;
-  cluster.advance(1min);
-  CHECK(cluster.served_count({2}) == 0);
-}
-
-TEST_CASE("a replica that returns after its eviction is not suspected of using a different store") {
+TEST_CASE("a replica that returns after its eviction causes no health problem") {
   lease_fixture cluster(3);
   cluster.members.at(3).is_frozen = true;
   cluster.set_member_state({1, 2}, {3}, member_state::dead);

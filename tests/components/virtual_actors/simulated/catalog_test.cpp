@@ -163,7 +163,7 @@ TEST_CASE("catalog: a renamed service is rejected unless it has separate data") 
   });
 }
 
-// --- The store's id ------------------------------------------------------------------------------------
+// --- Which store it is ---------------------------------------------------------------------------------
 
 TEST_CASE("catalog: replicas with another store neither disturb nor replace the running one" *
           doctest::test_suite("slow")) {
@@ -177,6 +177,27 @@ TEST_CASE("catalog: replicas with another store neither disturb nor replace the 
     cluster.sim.drain(deployment::caller_count);
     cluster.sim.wait(20s);
     CHECK_THROWS_AS(cluster.add(1), call_failed);
+  });
+}
+
+std::shared_ptr<storage::store> copy_of(storage::store& source) {
+  const auto copy = open_store("memory");
+  source.scan({.limit = 1000}, [&](const auto& rows) {
+    for (const auto& row : rows.value()) copy->save({row, 0}, [](const auto&) {});
+  });
+  return copy;
+}
+
+TEST_CASE("catalog: a replica with a copy of the running one's store is refused") {
+  simulate_deployment([](deployment& cluster) {
+    const auto real_store = std::exchange(cluster.store, copy_of(*cluster.store));
+    cluster.start<original>();
+    cluster.check_refused("all replicas must use the same store");
+    CHECK(cluster.add(1) == 6);
+    cluster.store = real_store;
+    cluster.start<original>();
+    cluster.sim.drain(deployment::caller_count);
+    CHECK(cluster.add(1) == 7);
   });
 }
 

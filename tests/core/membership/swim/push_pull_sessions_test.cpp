@@ -249,15 +249,15 @@ TEST_CASE("a sync notifies a member that has a tombstone here but is alive on th
 
 TEST_CASE("a joining node has the full member list after one round trip and is known to the seed") {
   test_node seed(1), joiner(5000);
-  seed.add_members(2, 800);
+  seed.add_members(2, 850);
   joiner.core.join({address_of(1)}, time_point{}, joiner.out);
   CHECK(joiner.out.syncs == std::vector{address_of(1)});
   CHECK_FALSE(joiner.core.has_joined());
   const auto messages = sync_nodes(joiner, seed);
   CHECK(messages.size() == 3);
-  CHECK(messages[1].updates.size() == 800);
+  CHECK(messages[1].updates.size() == 850);
   CHECK(joiner.core.has_joined());
-  CHECK(joiner.core.members().size() == 801);
+  CHECK(joiner.core.members().size() == 851);
   CHECK(joiner.core.find({77})->registration.services.size() == 2);
   CHECK(seed.has_member(5000));
   CHECK(sync_nodes(joiner, seed).size() == 2);
@@ -293,8 +293,8 @@ TEST_CASE("a seed rejects syncs while it is over its limit on bytes per second")
   options config;
   config.sync_bytes_per_second = std::size_t{64} << 10;
   test_node seed(1, config), synced_peer(2);
-  seed.add_members(2, 880);
-  synced_peer.add_members(1, 880);
+  seed.add_members(2, 930);
+  synced_peer.add_members(1, 930);
   int served_count = 0;
   std::size_t bytes = 0;
   for (std::uint64_t i = 0; i < 300; ++i) {

@@ -115,28 +115,33 @@ bool compare_with_replicas(const connection& cluster, const idl_check::release& 
 }
 
 /// Returns the schemas in all actor stores of the cluster.
-std::multimap<std::string, reflection::schema_history> fetch_stored_schemas(const connection& cluster,
-                                                                            const idl_check::release& after) {
-  std::map<std::uint64_t, std::pair<node_id, std::string>> users;  // a replica for each store
-  for (const auto& member : cluster.live_members())
-    for (const auto& offered : member.registration.services)
-      if (offered.store_id != 0 || after.actors.contains(offered.name))
-        users[offered.store_id] = {member.id.node, offered.name};
-  if (users.size() > 1) users.erase(0);  // That replica may have the wrong store.
-  std::multimap<std::string, reflection::schema_history> histories;
-  for (const auto& [store, replica] : users) {
-    const auto reply = response_or_throw(
-        cluster.actor_admin().storedSchemas(replica.second).to_node(replica.first).result().wait());
-    for (const auto schema : reply->getSchemas())
-      histories.emplace(
-          wire::text_of(schema.getName()),
-          value_or_throw(reflection::schema_history::parse(wire::bytes_of(schema.getHistory()))));
+std::multimap<std::string, reflection::schema_history> fetch_stored_schemas(const connection& cluster) {
+  // One replica of each service that may have actors. One that is not ready may have the wrong store.
+  std::map<std::string, node_id> replicas;
+  for (const auto& member : cluster.live_members()) {
+    const auto& services = member.registration.services;
+    if (std::ranges::count(services, actor_admin_service_name, &membership::service_entry::name) == 0)
+      continue;
+    for (const auto& offered : services)
+      if (offered.readiness == ready_state::ready || !replicas.contains(offered.name))
+        replicas[offered.name] = member.id.node;
   }
+  std::set<std::pair<std::string, std::string>> rows;  // without the repeats from services that share a store
+  for (const auto& [service, node] : replicas) {
+    auto reply = cluster.actor_admin().storedSchemas(service).to_node(node).result().wait();
+    if (!reply && reply.error().code == code::not_found) continue;  // an ordinary service
+    reply = response_or_throw(std::move(reply));
+    for (const auto schema : reply->getSchemas())
+      rows.emplace(wire::text_of(schema.getName()), wire::bytes_of(schema.getHistory()));
+  }
+  std::multimap<std::string, reflection::schema_history> histories;
+  for (const auto& [name, bytes] : rows)
+    histories.emplace(name, value_or_throw(reflection::schema_history::parse(bytes)));
   return histories;
 }
 
 std::vector<detected_change> compare_with_stores(const connection& cluster, const idl_check::release& after) {
-  const auto histories = fetch_stored_schemas(cluster, after);
+  const auto histories = fetch_stored_schemas(cluster);
   std::vector<std::uint64_t> interfaces;
   for (const auto& entry : after.actors) interfaces.push_back(entry.second.interface_id);
   std::vector<detected_change> changes;

@@ -1,0 +1,62 @@
+// Decides whether a replica has the same store as the running replicas. An id in the store cannot tell,
+// because a copy of the database has it too. The proof is that a running replica's write arrives in this
+// store. This class does no I/O. See framework/docs/guides/stored-data.md.
+//
+// Only ready replicas are witnesses, so those that have lost their store do not block their replacements. A
+// replica without witnesses needs no proof. Groups with different stores can therefore form, and when they
+// meet, only the largest keeps serving.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <troupe/result.hpp>
+
+#include "virtual_actors/sharding/directory.hpp"
+#include "virtual_actors/sharding/membership_snapshot.hpp"
+
+namespace troupe::sharding {
+
+/// Returns true if a replica is starting, and would get its proof sooner from an early heartbeat.
+bool awaits_heartbeat(const membership_snapshot& membership);
+
+/// Not thread-safe.
+class store_proof {
+ public:
+  /// `lease` is `actor_options::lease`.
+  store_proof(node_id self, duration lease);
+
+  /// Returns the replicas whose heartbeat rows the owner must read before `check`. Empty once there is proof.
+  std::vector<replica> heartbeats_to_read(const directory& listed,
+                                          const membership_snapshot& membership) const;
+  void observe_heartbeat(const replica& writer, std::uint64_t version);
+
+  /// Call it after each read of the directory, once this node is in `membership`. Fails with `unavailable`
+  /// while it waits for proof, and with `failed_precondition` if none has come in time. Only proof ends that
+  /// failure, so a replica with a stale copy does not take over when the others stop.
+  result<void> check(const directory& listed, const membership_snapshot& membership, time_point now);
+
+ private:
+  /// The ready replicas of other nodes that the directory lists, or should soon list.
+  std::vector<identity> witnesses(const directory& listed, const membership_snapshot& membership) const;
+  /// Returns a witness that the directory has never listed, if those outnumber this store's replicas.
+  std::optional<identity> find_larger_group(const std::vector<identity>& witnesses, identity self) const;
+  /// Returns true if an older replica is not ready yet, but may soon be.
+  bool has_older_starting_replica(const membership_snapshot& membership, identity self) const;
+
+  node_id self_;
+  duration ready_timeout_;  // see `store_health::ready_timeout`
+  bool is_proven_ = false;
+  std::string mismatch_;  // why the store counts as another one; empty if it does not
+  time_point first_check_ = never, waiting_since_ = never, outnumbered_since_ = never;
+  /// The members that the directory has listed. They use this store, even while they wait to enroll again.
+  std::set<identity> once_listed_;
+  /// The first version that was read, by the writer and its slot.
+  std::map<std::pair<identity, std::uint32_t>, std::uint64_t> first_heartbeats_;
+};
+
+}  // namespace troupe::sharding

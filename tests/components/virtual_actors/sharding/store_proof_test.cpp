@@ -1,0 +1,101 @@
+// When a replica believes that it has the same store as the others.
+#include "virtual_actors/sharding/store_proof.hpp"
+
+#include <doctest/doctest.h>
+
+namespace store_proof_test {
+
+using namespace troupe;
+using namespace troupe::sharding;
+
+/// The view of node 5. A node with a lower number is older.
+struct newcomer {
+  static constexpr std::uint32_t self = 5;
+
+  newcomer() { add_member(self).readiness = ready_state::starting; }
+
+  peer& add_member(std::uint32_t number) {
+    return view.members[{number}] = {
+               .epoch = {number}, .name = "n" + std::to_string(number), .weight = 100, .hosts_service = true};
+  }
+  void list(std::uint32_t number) {
+    listed.replicas.push_back({.id = {{number}, {number}}, .name = "", .heartbeat_slot = number});
+  }
+  /// Polls for `elapsed`, and returns the last verdict.
+  code run(duration elapsed) {
+    for (const auto end = now + elapsed;; now += 100ms) {
+      for (const auto& writer : proof.heartbeats_to_read(listed, view))
+        proof.observe_heartbeat(writer, heartbeat += do_heartbeats_arrive);
+      const auto verdict = proof.check(listed, view, now);
+      if (now >= end) return verdict ? code::ok : verdict.error().code;
+    }
+  }
+
+  store_proof proof{{self}, 1s};
+  membership_snapshot view;
+  directory listed;
+  time_point now{};
+  std::uint64_t heartbeat = 7;
+  bool do_heartbeats_arrive = false;
+};
+
+TEST_CASE_FIXTURE(newcomer, "store proof: a heartbeat proves the store, and no more are read") {
+  add_member(1), list(1);
+  CHECK(run(1s) == code::unavailable);
+  do_heartbeats_arrive = true;
+  CHECK(run(0s) == code::ok);
+  CHECK(proof.heartbeats_to_read(listed, view).empty());
+}
+
+TEST_CASE_FIXTURE(newcomer, "store proof: a copy is not accepted when the other replicas stop") {
+  add_member(1), list(1);
+  CHECK(run(10s) == code::failed_precondition);
+  view.members.at({1}).state = member_state::left;
+  CHECK(run(1min) == code::failed_precondition);
+}
+
+TEST_CASE_FIXTURE(newcomer, "store proof: a replica that cannot write does not block its replacement") {
+  auto& other = add_member(1);
+  list(1);
+  CHECK(run(4s) == code::unavailable);
+  SUBCASE("it has lost its store") { other.readiness = ready_state::not_ready; }
+  SUBCASE("it has crashed") { other.state = member_state::suspect; }
+  CHECK(run(0s) == code::ok);
+}
+
+TEST_CASE_FIXTURE(newcomer, "store proof: replicas that start together wait briefly for the oldest") {
+  add_member(6).readiness = ready_state::starting;
+  SUBCASE("this one is the oldest") { CHECK(run(0s) == code::ok); }
+  SUBCASE("the oldest enrolls") {
+    add_member(1).readiness = ready_state::starting;
+    CHECK(run(200ms) == code::unavailable);
+    add_member(1), list(1);
+    CHECK(run(0s) == code::ok);
+  }
+  SUBCASE("the oldest never becomes ready") {
+    add_member(1).readiness = ready_state::starting;
+    CHECK(run(1s) == code::ok);
+  }
+}
+
+TEST_CASE_FIXTURE(newcomer, "store proof: of two groups that meet, the larger or else the older serves") {
+  list(self);
+  REQUIRE(run(0s) == code::ok);
+  add_member(6);
+  CHECK(run(1min) == code::ok);
+  SUBCASE("the other group is larger") { add_member(7); }
+  SUBCASE("the other group is older") { view.members.erase({6}), add_member(1); }
+  CHECK(run(2s) == code::ok);
+  CHECK(run(2s) == code::failed_precondition);
+}
+
+TEST_CASE_FIXTURE(newcomer, "store proof: evicted replicas are not another group") {
+  list(self), list(1), list(2);
+  add_member(1), add_member(2);
+  do_heartbeats_arrive = true;
+  REQUIRE(run(100ms) == code::ok);
+  listed.replicas.resize(1);
+  CHECK(run(1min) == code::ok);
+}
+
+}  // namespace store_proof_test
