@@ -88,6 +88,10 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use the actor store of {{ $labels.service }}"
           description: "The node's log has the store's error."
+      - alert: TroupeStoreLoginFails
+        expr: sum by (instance) (rate(troupe_actor_store_login_failures_total[1m])) > 0
+        annotations:
+          summary: "{{ $labels.instance }} cannot log in to the actor store; check its database password"
       - alert: TroupeStoreErrors
         expr: |
           sum by (service) (rate(troupe_actor_store_errors_total[1m]))

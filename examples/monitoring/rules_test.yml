@@ -42,6 +42,8 @@ tests:
     input_series:
       - series: 'troupe_actor_store_ready{service="bank.Account",instance="bank-1"}'
         values: "1x4 0x16"
+      - series: 'troupe_actor_store_login_failures_total{service="bank.Account",instance="bank-1"}'
+        values: "0+10x20"
       - series: 'troupe_actor_store_errors_total{service="bank.Account",operation="save"}'
         values: "0+10x20"
       - series: 'troupe_actor_store_duration_seconds_count{service="bank.Account",operation="save"}'
@@ -100,6 +102,12 @@ tests:
             exp_annotations:
               summary: "bank-1 cannot use the actor store of bank.Account"
               description: "The node's log has the store's error."
+      - eval_time: 4m
+        alertname: TroupeStoreLoginFails
+        exp_alerts:
+          - exp_labels: {instance: bank-1}
+            exp_annotations:
+              summary: "bank-1 cannot log in to the actor store; check its database password"
       - eval_time: 4m
         alertname: TroupeStoreErrors
         exp_alerts:

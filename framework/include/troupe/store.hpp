@@ -116,7 +116,8 @@ using callback = std::function<void(result<Value>)>;
 
 /// An asynchronous store. All functions are thread-safe and must not block. Each callback is invoked exactly
 /// once, on any thread, and must not block either. Loads, reads and saves are linearizable. Failures are
-/// reported as `unavailable`. Their messages are meant for the log, and may name a host, a file or a table.
+/// reported as `permission_denied` if the login to the database fails, and otherwise as `unavailable`. Their
+/// messages are meant for the log, and may name a host, a file or a table.
 class store {
  public:
   virtual ~store() = default;
@@ -155,11 +156,12 @@ enum class if_missing : bool { fail, create };
 /// - `durability=full`: an acknowledged save survives a power failure. `relaxed` does not wait for the disk.
 /// - `pool_size=4`: the number of PostgreSQL connections for actors, from 2 to 64. The store opens two more.
 /// - `request_timeout=5s`: the limit on waiting in the queue, and then for the database. 10 ms to 1 h.
+/// - `password_file`, not set: a file with the PostgreSQL password, which is read for each new connection.
 ///
 /// Errors, which never contain the password:
 /// - `invalid_argument` if `location` has none of these forms.
 /// - `unavailable` if the database is unreachable, read-only or locked, so that a later attempt may succeed.
-/// - `permission_denied` if PostgreSQL rejects the login.
+/// - `permission_denied` if PostgreSQL rejects the login, or if `password_file` is unusable.
 /// - `not_found` if the PostgreSQL database or role does not exist, or if the file or the tables do not exist
 ///   and `on_missing` is `fail`.
 /// - `failed_precondition` if the tables have another schema version, a privilege is missing, the SQLite

@@ -132,6 +132,20 @@ TEST_CASE("an owner that cannot reach the store serves no calls and reports the 
   CHECK(stats.health_problem == "the actor store is unavailable");
   CHECK(stats.store_error.ends_with("the store is out of reach"));
   CHECK((stats.store_loads.errors > 0 && stats.store_saves.latency.total_duration > 0s));
+  CHECK(stats.store_saves.login_failures + stats.store_loads.login_failures == 0);
+}
+
+TEST_CASE("an owner whose login the store rejects reports that, and not an outage") {
+  manager_fixture world;
+  world.value();
+  world.machines[0].store_failure_rate = 1;
+  world.machines[0].store_failure = {code::permission_denied, "wrong password"};
+  world.advance(5s);
+  const auto stats = world.machines[0].stats();
+  CHECK(stats.health_problem.starts_with("the login to the actor store fails"));
+  CHECK(stats.store_error == "wrong password");
+  CHECK(stats.store_loads.login_failures > 0);
+  CHECK(std::ranges::count(world.logged_errors, stats.health_problem + ": wrong password") > 0);
 }
 
 TEST_CASE("leases are renewed while the eviction of a dead replica hangs in the store") {

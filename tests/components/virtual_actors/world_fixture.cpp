@@ -52,8 +52,7 @@ class world_fixture::remote_store final : public storage::store {
     const bool is_lost = world_.random.uniform() < host_.store_failure_rate;
     const auto request_delay = scaled(is_lost ? 2s : host_.store_delay, world_.random.uniform());
     const auto response_delay = scaled(host_.store_delay, world_.random.uniform());
-    if (is_lost)
-      world_.run_after(20ms, [done] { done(error{code::unavailable, "the store is out of reach"}); });
+    if (is_lost) world_.run_after(20ms, [done, failure = host_.store_failure] { done(failure); });
     // Half of the requests that are reported as failed never reach the store. The other half are still
     // executed, up to 2 s later.
     if (is_lost && world_.random.below(2) == 0) return;

@@ -47,6 +47,7 @@ class world_fixture {
     duration store_delay = 1ms;  // maximum one-way latency to the store
     /// The probability that a store request fails. A failed request may still be executed.
     double store_failure_rate = 0;
+    error store_failure{code::unavailable, "the store is out of reach"};
     time_point saves_hang_until{};
   };
   /// The outcome of one call to an actor, or the message of the exception that the call threw.

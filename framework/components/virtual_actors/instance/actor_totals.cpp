@@ -73,6 +73,7 @@ void actor_totals::add_counts(const actor_totals& other) {
   for (const auto& [name, operation] : store_operations) {
     (this->*operation).latency.add((other.*operation).latency);
     (this->*operation).errors += (other.*operation).errors;
+    (this->*operation).login_failures += (other.*operation).login_failures;
   }
 }
 
@@ -87,7 +88,9 @@ void actor_totals::collect(metric_set& metrics, const std::string& service) cons
     add_metrics(metrics, {{"service", service}, {"operation", name}},
                 {{histogram, "actor_store_duration_seconds", (this->*operation).latency,
                   "Latency of store operations, including failed ones"},
-                 {counter, "actor_store_errors", (this->*operation).errors, "Store operations that failed"}});
+                 {counter, "actor_store_errors", (this->*operation).errors, "Store operations that failed"},
+                 {counter, "actor_store_login_failures", (this->*operation).login_failures,
+                  "Store operations that failed because the node could not log in to the database"}});
 }
 
 }  // namespace troupe::virtual_actors

@@ -19,6 +19,7 @@ inline constexpr std::array<duration, 18> actor_latency_bounds = {250us,  500us,
 struct store_operation_totals {
   duration_histogram<actor_latency_bounds> latency;  // includes the operations that failed
   std::uint64_t errors = 0;
+  std::uint64_t login_failures = 0;  // are among the errors
 };
 
 /// The tables in actor_totals.cpp describe the numbers.

@@ -31,10 +31,13 @@ task<result<Value>> run_store_operation(const runtime_context& runtime,
                       "check the database's load and locks, or raise that option");
   if (outcome) co_return std::move(outcome);
   ++totals.errors;
+  const bool is_login_failure = outcome.error().code == code::permission_denied;
+  totals.login_failures += is_login_failure;
+  const std::string summary = is_login_failure ? store_login_message : store_unavailable_message;
   runtime.last_store_error = outcome.error().message;
-  runtime.log_error(std::string(store_unavailable_message) + ": " + runtime.last_store_error);
+  runtime.log_error(summary + ": " + runtime.last_store_error);
   runtime.group->post(instance_group::coordinator_instance, &actor_instance::request_heartbeat);
-  co_return error{code::unavailable, store_unavailable_message};
+  co_return error{code::unavailable, summary};
 }
 
 }  // namespace

@@ -26,9 +26,10 @@
 
 namespace troupe::virtual_actors {
 
-/// The message that callers get for any failure of the store. The store's own message may contain its
-/// address.
+/// The messages that callers get for a failure of the store. The store's own message may contain its address.
 inline constexpr const char* store_unavailable_message = "the actor store is unavailable";
+inline constexpr const char* store_login_message =
+    "the login to the actor store fails, so check this node's database password";
 
 class activation;
 class receiver_directory;
@@ -103,8 +104,8 @@ struct runtime_context {
   }
 
   // The store's operations. They move from their argument when they are awaited, and record metrics. A
-  // failure is logged, and is then returned with the message `store_unavailable_message`, which is safe for
-  // callers.
+  // failure is logged, and is then returned with a message like `store_unavailable_message`, which is safe
+  // for callers.
   task<result<storage::row>> load(storage::row& query, store_user user = store_user::replica) const;
   task<result<storage::save_result>> save(storage::row_update& update,
                                           store_user user = store_user::replica) const;

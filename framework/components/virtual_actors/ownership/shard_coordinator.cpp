@@ -83,7 +83,9 @@ void shard_coordinator::update_totals(actor_totals& totals, time_point now) cons
   totals.store_foreign_writes = monitor_.foreign_writes();
   totals.health_problem = store_problem(now);
   if (totals.health_problem.empty()) totals.health_problem = leases_.health_problem();
-  totals.store_error = totals.health_problem == store_unavailable_message ? runtime_.last_store_error : "";
+  const bool is_store_failure =
+      totals.health_problem == store_unavailable_message || totals.health_problem == store_login_message;
+  totals.store_error = is_store_failure ? runtime_.last_store_error : "";
 }
 
 void shard_coordinator::observe_term(sharding::shard shard, sharding::term saved_term) {

@@ -18,6 +18,7 @@ struct store_options {
   bool is_durable = true;  // false with `durability=relaxed`
   unsigned pool_size = 4;
   duration request_timeout = 5s;
+  std::string password_file{};  // empty if libpq finds the password itself
   /// False for a backup file, which must be readable on a read-only file system. Not a parameter of a
   /// location.
   bool uses_write_ahead_log = true;

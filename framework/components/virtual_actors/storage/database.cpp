@@ -26,8 +26,8 @@ constexpr duration lock_retry_interval = 20ms;
 constexpr std::uint32_t max_small_bytes = 64 << 10;
 
 /// Fails each of `waiters`. Whatever the cause, the `store` interface reports `unavailable`.
-void fail_all(const auto& waiters, const std::string& message) {
-  for (const auto& waiter : waiters) waiter.on_done(error{code::unavailable, message});
+void fail_all(const auto& waiters, const error& failure) {
+  for (const auto& waiter : waiters) waiter.on_done(as_store_error(failure));
 }
 
 /// Converts the response of an operation that has no batch version.
@@ -140,7 +140,8 @@ class request_lane final : public lane {
     for (auto* const other : runner.lanes)
       if (other->ready_at() != never) wake(other->claim_idle_worker());
     lock.unlock();
-    if (!batch.expired.empty()) fail_all(std::exchange(batch.expired, {}), timeout_message());
+    if (!batch.expired.empty())
+      fail_all(std::exchange(batch.expired, {}), {code::unavailable, timeout_message()});
     const auto put_off = complete(runner, batch);
     lock.lock();
     const auto now = current_time();
@@ -166,7 +167,7 @@ class request_lane final : public lane {
     if (runner.connection)
       responses = execute(*runner.connection, batch.requests, options_.max_response_bytes);
     runner.has_failed = !responses;
-    if (!responses) fail_all(std::exchange(batch.waiters, {}), responses.error().message);
+    if (!responses) fail_all(std::exchange(batch.waiters, {}), responses.error());
     for (std::size_t i = 0; responses && i < responses->size(); ++i) {
       // The callback is destroyed here, because its captures must not be released under the mutex.
       if (auto& response = (*responses)[i])
@@ -334,6 +335,10 @@ result<std::thread> start_storage_thread(std::function<void()> body) {
   }
   pthread_sigmask(SIG_SETMASK, &previous_mask, nullptr);
   return started;
+}
+
+error as_store_error(const error& failure) {
+  return {failure.code == code::permission_denied ? failure.code : code::unavailable, failure.message};
 }
 
 result<void> check_schema(std::int64_t version, const std::string& store_name) {

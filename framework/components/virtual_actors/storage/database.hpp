@@ -92,4 +92,7 @@ struct pool_options {
 result<std::shared_ptr<store>> with_group_commit(
     const std::function<result<std::unique_ptr<database>>()>& connect, const pool_options& pool);
 
+/// Returns `failure` with one of the two codes that the operations of a `store` may report.
+error as_store_error(const error& failure);
+
 }  // namespace troupe::storage

@@ -35,6 +35,9 @@ result<bool> apply_parameter(std::string_view parameter, store_options& options)
     if (!timeout || *timeout < 10ms || *timeout > 1h)
       return invalid_parameter(name, "a duration from 10ms to 1h");
     options.request_timeout = *timeout;
+  } else if (name == "password_file") {
+    if (value.empty()) return invalid_parameter(name, "the path of a file");
+    options.password_file = value;
   } else {
     return false;
   }
@@ -90,7 +93,7 @@ class lazy_store final : public store {
  private:
   void forward(auto method, auto& request, auto& on_done) const {
     const auto opened = target();
-    if (!opened) return on_done(error{code::unavailable, opened.error().message});
+    if (!opened) return on_done(as_store_error(opened.error()));
     std::invoke(method, *opened, std::move(request), std::move(on_done));
   }
 

@@ -120,6 +120,37 @@ TEST_CASE("every PostgreSQL connection follows a switchover while the old primar
   }
 }
 
+TEST_CASE("each new connection reads the password file, and a failed login is not reported as an outage" *
+          doctest::test_suite("postgres")) {
+  SKIP_UNLESS(postgres_fixture::is_available(), "PostgreSQL");
+  const postgres_fixture server;
+  server.execute("CREATE USER ann SUPERUSER PASSWORD 'one'");
+  std::ofstream(server.host() + "/data/pg_hba.conf") << "local all ann scram-sha-256\nlocal all all trust\n";
+  const auto restart = [&] { server.stop(), server.start(); };
+  restart();
+  const auto path = server.host() + "/password";
+  const auto write_password = [&](const char* text) {
+    std::ofstream(path) << text;
+    std::filesystem::permissions(path, std::filesystem::perms(0600));
+  };
+  // The first host is down, as after a failover.
+  const auto uri =
+      "postgresql:///postgres?user=ann&host=/missing," + server.host() + "&password_file=" + path;
+  CHECK(fails_with(open(uri), "No such file or directory", code::permission_denied));
+  write_password("");
+  CHECK(fails_with(open(uri), "is empty", code::permission_denied));
+  write_password("one\n");
+  const auto backend = value_or_fail(open(uri));
+
+  server.execute("ALTER USER ann PASSWORD 'two'");
+  CHECK(save(*backend, {"s", "ann", 1}) == save_result::ok);
+  restart();
+  CHECK(fails_with(try_load(*backend, {"s", "ann"}), "write the current password to '" + path,
+                   code::permission_denied));
+  write_password("two");
+  CHECK(load(*backend, {"s", "ann"}).version == 1);
+}
+
 TEST_CASE("without its synchronous standby, the store acknowledges nothing new and opens no connections" *
           doctest::test_suite("postgres")) {
   SKIP_UNLESS(test::postgres_fixture::is_available(), "PostgreSQL");

@@ -9,6 +9,7 @@
 #include <poll.h>
 
 #include "base/os/thread.hpp"
+#include "net/security/private_file.hpp"
 #include "virtual_actors/storage/database.hpp"
 
 namespace troupe::storage {
@@ -46,10 +47,29 @@ error postgres_error(code error_code, std::string message) {
   return {error_code, "PostgreSQL store: " + message};
 }
 
+/// Returns the first line of the file. libpq's own .pgpass does not fit, because libpq ignores a file that
+/// its group can read, which is how Kubernetes mounts a Secret for a user other than root.
+result<std::string> read_password(const std::string& path) {
+  const auto text = security::read_private_file("the password_file", path);
+  if (!text) return postgres_error(code::permission_denied, text.error().message);
+  auto password = text->substr(0, text->find_first_of("\r\n"));
+  if (!password.empty()) return password;
+  return postgres_error(code::permission_denied, "the first line of the password_file " + path +
+                                                     " is empty; write the password there");
+}
+
 /// Explains a failed connection attempt using fixed strings only. libpq's `message` repeats parts of the URI,
 /// and in a malformed URI any part (host, port, user or database) may be a piece of the password. The code is
 /// `unavailable` if waiting may help with at least one of the hosts.
-error connect_error(std::string_view message) {
+error connect_error(std::string_view message, const std::string& password_file) {
+  // libpq tries no further host after this failure, so it is the cause even if an earlier host is down.
+  if (message.find("password authentication failed") != std::string_view::npos)
+    return postgres_error(
+        code::permission_denied,
+        "cannot connect: authentication failed, because the server rejects the user or the password; " +
+            (password_file.empty()
+                 ? "correct them and restart, or use the parameter password_file, which needs no restart"
+                 : "write the current password to '" + password_file + "', which needs no restart"));
   struct known_failure {
     const char *phrase, *reason;
     code error_code = code::unavailable;
@@ -66,7 +86,8 @@ error connect_error(std::string_view message) {
       {"unreachable", "the network is unreachable"},
       {"No route to host", "there is no route to the host"},
       {"timeout expired", "the connection timed out"},
-      {"no password supplied", "the server requires a password", code::permission_denied},
+      {"no password supplied", "the server requires a password; set the parameter password_file",
+       code::permission_denied},
       {"authentication failed", "authentication failed", code::permission_denied},
       {"pg_hba.conf", "pg_hba.conf does not admit this client", code::permission_denied},
       {"does not exist", "the database, the role or a certificate file does not exist", code::not_found},
@@ -233,15 +254,19 @@ result<void> postgres_connection::connect() {
   if (connection_) return {};
   std::this_thread::sleep_for(next_connect_ - current_time());
   next_connect_ = current_time() + min_connect_interval;
-  // Parameters in the URI override these defaults.
-  const std::array<const char*, 5> names{"connect_timeout", "target_session_attrs",
-                                         "fallback_application_name", "dbname", nullptr};
-  const std::array<const char*, 5> values{"2", "read-write", "troupe", location_.address.c_str(), nullptr};
+  const auto& password_file = location_.options.password_file;
+  const auto password = password_file.empty() ? std::string() : read_password(password_file);
+  if (!password) return password.error();
+  // The URI in `dbname` overrides the parameters before it. libpq ignores an empty password.
+  const std::array<const char*, 6> names{
+      "connect_timeout", "target_session_attrs", "fallback_application_name", "dbname", "password", nullptr};
+  const std::array<const char*, 6> values{
+      "2", "read-write", "troupe", location_.address.c_str(), password->c_str(), nullptr};
   connection_.reset(PQconnectdbParams(names.data(), values.data(), 1));
   auto* const connection = connection_.get();
   if (PQstatus(connection) != CONNECTION_OK || PQsetnonblocking(connection, 1) != 0 ||
       PQenterPipelineMode(connection) == 0) {
-    const auto failure = connect_error(PQerrorMessage(connection));
+    const auto failure = connect_error(PQerrorMessage(connection), password_file);
     connection_.reset();
     return failure;
   }
