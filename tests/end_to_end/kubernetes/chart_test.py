@@ -51,6 +51,7 @@ MISTAKES = {
     "postgresql: {url: 'postgresql://ann:s/e?cret@db/shop'}": "contains a password",
     "postgresql: {url: 'postgresql://ann@db:secret@db/shop'}": "contains a password",
     "postgresql: {url: 'postgresql://db/shop?sslpassword=secret'}": "contains sslpassword",
+    "postgresql: {url: 'postgresql://db/shop?password_file=/a'}": "contains password_file",
     "postgresql: {bundled: {enabled: null}}": "enabled",
     "postgresql: {bundled: {enabled: true, image: {tag: null}}}": "has no image",
     "postgresql: {url: 'postgresql://db/shop', bundled: {enabled: true}}": "choose one",
@@ -105,8 +106,16 @@ class Chart(unittest.TestCase):
 
     def test_only_services_with_actors_get_the_database(self):
         objects = render("{postgresql: {url: 'postgresql://ann@db:5432/shop'}, services: {cart: {storeOption: db}}}")
-        self.assertIn("--db=postgresql://ann@db:5432/shop", pod_of(objects, "cart")["containers"][0]["args"])
         self.assertEqual([key for key, item in objects.items() if "postgresql" in str(item)], ["Deployment/demo-cart"])
+
+    def test_a_service_reads_the_database_password_from_a_mounted_file(self):
+        for url, separator in ("postgresql://ann@db:5432/shop", "?"), ("postgresql://db/shop?sslmode=require", "&"):
+            pod = pod_of(render("{postgresql: {url: '%s', passwordSecret: {name: db, key: word}}, "
+                                "services: {cart: {storeOption: db}}}" % url), "cart")
+            self.assertIn(f"--db={url}{separator}password_file=/etc/troupe/secrets/postgresql-password",
+                          pod["containers"][0]["args"])
+            self.assertIn({"secret": {"name": "db", "items": [{"key": "word", "path": "postgresql-password"}]}},
+                          pod["volumes"][0]["projected"]["sources"])
 
     def test_an_empty_override_and_a_url_with_an_at_sign_are_not_mistakes(self):
         render("{gateway: {disruptionBudget: {}}, postgresql: {url: 'postgresql://ann@db:5432?application_name=a@b'}}")

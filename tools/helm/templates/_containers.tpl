@@ -15,7 +15,9 @@ traffic_policy: /etc/troupe/policies/policies.toml
 drain_timeout: {{ sub .terminationGracePeriodSeconds (add 5 .shutdownDelaySeconds) }}s
 {{- with .storeOption }}
 {{- $bundledHost := include "troupe.fullname" (dict "root" $.root "name" "postgresql") }}
-{{ . }}: {{ $.root.Values.postgresql.url | default (printf "postgresql://troupe@%s/postgres" $bundledHost) | quote }}
+{{- $url := $.root.Values.postgresql.url | default (printf "postgresql://troupe@%s/postgres" $bundledHost) }}
+{{- $separator := contains "?" $url | ternary "&" "?" }}
+{{ . }}: {{ print $url $separator "password_file=/etc/troupe/secrets/postgresql-password" | quote }}
 {{- end }}
 {{- if eq .name "gateway" }}
 gateway.tokens: /etc/troupe/secrets/tokens
@@ -73,9 +75,6 @@ The container of a Troupe node: a service's program, the gateway, or the sidecar
       valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
     - name: TROUPE_KEYRING  # not a flag, so that the troupe command finds it too
       value: /etc/troupe/secrets/keyring
-    {{- if .storeOption }}
-    {{- include "troupe.passwordEnv" .root | nindent 4 }}
-    {{- end }}
     {{- with merge (dict) (.env | default dict) (dict "OTEL_SERVICE_NAME" .name) }}
     {{- include "troupe.env" . | trim | nindent 4 }}
     {{- end }}

@@ -81,17 +81,6 @@ A value that may be empty is a separate item, because a flag must not end with "
 {{- end }}
 
 {{/*
-The list item that passes the password of PostgreSQL in the environment variable that libpq reads.
-*/}}
-{{- define "troupe.passwordEnv" -}}
-- name: PGPASSWORD
-  valueFrom:
-    secretKeyRef:
-      name: {{ .Values.postgresql.passwordSecret.name | default .Release.Name | quote }}
-      key: {{ quote .Values.postgresql.passwordSecret.key }}
-{{- end }}
-
-{{/*
 Writes the map `value` as TOML, with dotted keys that start with `path`. Helm's toToml would turn 2 into 2.0.
 */}}
 {{- define "troupe.toml" -}}

@@ -11,6 +11,9 @@
 {{- if regexMatch "://[^/@]*:[^/@]*@|://[^?]*:([^?]*|[^=]*)@|[?&]password=" $postgresql.url }}
   {{- fail "postgresql.url contains a password, which the pods' specs would show; use postgresql.passwordSecret" }}
 {{- end }}
+{{- if regexMatch "[?&]password_file=" $postgresql.url }}
+  {{- fail "postgresql.url contains password_file, which the chart sets itself; use postgresql.passwordSecret" }}
+{{- end }}
 {{- if regexMatch "[?&]sslpassword=" $postgresql.url }}
   {{- fail "postgresql.url contains sslpassword, which the pods' specs would show; put the decrypted key in a Secret" }}
 {{- end }}
@@ -43,8 +46,7 @@
       {{- fail (printf "%s sets the option %s, which the chart derives from other values; remove it" $name .) }}
     {{- end }}
   {{- end }}
-  {{- $variables := list "POD_NAME" "POD_IP" "POD_ZONE" "TROUPE_KEYRING" }}
-  {{- range empty .storeOption | ternary $variables (append $variables "PGPASSWORD") }}
+  {{- range list "POD_NAME" "POD_IP" "POD_ZONE" "TROUPE_KEYRING" }}
     {{- if hasKey ($workload.env | default dict) . }}
       {{- fail (printf "%s sets the environment variable %s, which the chart sets itself; remove it" $name .) }}
     {{- end }}

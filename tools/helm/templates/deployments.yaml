@@ -59,6 +59,11 @@ spec:
               - secret:
                   name: {{ $.Values.keyringSecret.name | default $.Release.Name | quote }}
                   items: [{key: {{ quote $.Values.keyringSecret.key }}, path: keyring}]
+              {{- if .storeOption }}
+              - secret:
+                  name: {{ $.Values.postgresql.passwordSecret.name | default $.Release.Name | quote }}
+                  items: [{key: {{ quote $.Values.postgresql.passwordSecret.key }}, path: postgresql-password}]
+              {{- end }}
               {{- with .tokensSecret }}
               - secret:
                   name: {{ .name | default $.Release.Name | quote }}

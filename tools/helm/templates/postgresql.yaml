@@ -56,7 +56,11 @@ spec:
               exec postgres -c listen_addresses='*' -c unix_socket_directories= -c max_connections=200
           env:
             - {name: PGDATA, value: /data/postgresql}
-            {{- include "troupe.passwordEnv" . | nindent 12 }}
+            - name: PGPASSWORD
+              valueFrom:
+                secretKeyRef:
+                  name: {{ .Values.postgresql.passwordSecret.name | default .Release.Name | quote }}
+                  key: {{ quote .Values.postgresql.passwordSecret.key }}
           ports:
             - {name: postgresql, containerPort: 5432, protocol: TCP}
           readinessProbe:
