@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -25,6 +26,7 @@
 #include "reflection/schema_text.hpp"
 #include "wire/annotations.hpp"
 #include "wire/kj_errors.hpp"
+#include "wire/layout_converter.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::reflection {
@@ -235,7 +237,17 @@ class json_encoder {
     });
   }
 
+  opaque_value parse_unknown_fields(capnp::DynamicStruct::Reader reader) {
+    const auto type = reader.getSchema();
+    if (!wire::is_proto_message(type)) return {};
+    const auto source = reader.as<capnp::AnyStruct>();
+    if (detail::pointer_at(source, 0).isNull()) return {};
+    return parsers_.try_emplace(type, type).first->second.parse(source, parsing_budget_);
+  }
+
   void write_struct(capnp::DynamicStruct::Reader reader, position pos) {
+    const auto parsed = parse_unknown_fields(reader);
+    if (parsed) reader = parsed.reader().getAs<capnp::DynamicStruct>(reader.getSchema());
     const auto first = fields_.size();
     const auto declared = reader.getSchema().getFields();
     fields_visited_ += declared.size();
@@ -325,6 +337,8 @@ class json_encoder {
   // The number of fields visited so far. It counts toward `max_expanded_size_`, because unset fields take
   // time to visit even though they produce no output.
   std::size_t fields_visited_ = 0;
+  std::unordered_map<capnp::Schema, wire::unknown_field_parser, wire::schema_hash> parsers_;
+  detail::decode_budget parsing_budget_{0};
   std::string text_;
   // `fields_` and `member_starts_` are stacks. They hold the entries of all structs and lists that are still
   // being encoded, with those of the innermost one last.

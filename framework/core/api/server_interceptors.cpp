@@ -76,6 +76,7 @@ class coroutine_host::request_view final : public intercepted_request {
     if (const auto schema = chain_.instance.interface().schema) {
       KJ_IF_MAYBE (declaring, schema().findSuperclass(chain_.method.interface_id)) {
         const auto type = declaring->getMethods()[chain_.method.ordinal].getParamType();
+        chain_.request.has_inspected_params = true;
         return chain_.request.head.params.getAs<capnp::DynamicStruct>(type);
       }
     }

@@ -86,6 +86,7 @@ class incoming_request final : public runtime::queued_request, public detail::po
   /// Set by `try_start` if the caller has too many unread responses. The dispatcher clears it, and delivers
   /// the request again later.
   bool is_deferred = false;
+  bool has_inspected_params = false;  // True once an interceptor has read the parameters.
 
   attempt_id attempt() const { return head.attempt.attempt; }
 

@@ -161,6 +161,11 @@ bool is_hidden(capnp::StructSchema::Field field) {
   return is_removed(annotations) || find_annotation(annotations, proto_unknown_annotation.id);
 }
 
+bool is_proto_message(capnp::StructSchema type) {
+  const auto fields = type.getProto().getStruct().getFields();
+  return fields.size() > 0 && find_annotation(fields[0].getAnnotations(), proto_unknown_annotation.id);
+}
+
 std::vector<capnp::StructSchema::Field> visible_fields(capnp::StructSchema type) {
   std::vector<capnp::StructSchema::Field> fields;
   for (const auto field : type.getFields())

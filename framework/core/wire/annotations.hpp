@@ -100,6 +100,8 @@ bool is_removed(annotation_list annotations);
 /// Returns true for a field that applications and users do not see: one that was removed from a .proto file,
 /// or the one that holds unknown protobuf fields.
 bool is_hidden(capnp::StructSchema::Field field);
+/// Returns true for an imported message, whose first pointer holds its unknown fields as protobuf.
+bool is_proto_message(capnp::StructSchema type);
 /// Returns the fields that are not hidden.
 std::vector<capnp::StructSchema::Field> visible_fields(capnp::StructSchema type);
 

@@ -39,14 +39,13 @@ std::optional<capnp::Type> stream_item_of(capnp::StructSchema list) {
 
 class layout_writer {
  public:
-  std::string write(std::string_view name, capnp::InterfaceSchema::Method method) && {
-    const auto taken = stream_item_of(method.getParamType()),
-               returned = stream_item_of(method.getResultType());
+  std::string write(std::string_view name, capnp::StructSchema params, capnp::StructSchema results) && {
+    const auto taken = stream_item_of(params), returned = stream_item_of(results);
     append_varint(output_, name.size() + 1);
     output_ += static_cast<char>((taken ? 1 : 0) + (returned ? 2 : 0));
     output_ += name;
-    append_varint(output_, index_of(taken.value_or(method.getParamType()).asStruct()));
-    append_varint(output_, index_of(returned.value_or(method.getResultType()).asStruct()));
+    append_varint(output_, index_of(taken.value_or(params).asStruct()));
+    append_varint(output_, index_of(returned.value_or(results).asStruct()));
     // Describing a type appends the types that it uses.
     for (std::size_t i = 0; i < types_.size(); ++i) write_type(types_[i]);  // NOLINT(modernize-loop-convert)
     return std::move(output_);
@@ -197,8 +196,10 @@ std::optional<layout> layout::parse(std::string_view encoded) {
 
 std::string layout_of(capnp::InterfaceSchema::Method method) {
   const auto name = text_annotation(method.getProto().getAnnotations(), proto_name_annotation.id);
-  return name ? layout_writer().write(*name, method) : std::string();
+  return name ? layout_writer().write(*name, method.getParamType(), method.getResultType()) : std::string();
 }
+
+std::string layout_of(capnp::StructSchema type) { return layout_writer().write("", type, type); }
 
 std::string_view signature_of(std::string_view encoded) {
   std::string_view signature;

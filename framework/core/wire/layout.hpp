@@ -74,6 +74,8 @@ struct layout {
 /// field. Returns an empty string if the method was not imported. Throws `kj::Exception` if its types have
 /// more than 65,536 fields.
 std::string layout_of(capnp::InterfaceSchema::Method method);
+/// Returns the encoded layout of a nameless method that takes and returns `type`. Throws like the above.
+std::string layout_of(capnp::StructSchema type);
 
 /// Returns the start of an encoded layout, which identifies the method by its name and its streams. Returns
 /// an empty string if that is malformed.

@@ -4,11 +4,14 @@
 #include <cstring>
 #include <span>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
-#include <troupe/values.hpp>
+#include <troupe/detail/imported_struct.hpp>
 
+#include "wire/annotations.hpp"
+#include "wire/kj_errors.hpp"
 #include "wire/protobuf_record.hpp"
 #include "wire/stream.hpp"
 #include "wire/text.hpp"
@@ -223,12 +226,32 @@ class protobuf_reader {
     read_struct(type, input, output.initAsAnyStruct(type.data_words, type.pointer_count), level);
   }
 
+  /// Reads `input` into a struct that already has values, and replaces those of the fields that occur.
+  void overwrite(const layout_type& type, std::string_view input, capnp::AnyStruct::Builder output) {
+    for (auto rest = input; !rest.empty();)
+      if (const auto* const field = find_field(type, take_record(rest, 1));
+          field != nullptr && field->is(layout_field::in_union))
+        clear_union(type, field->tag_offset, output);
+    read_struct(type, input, output, 1);
+  }
+
  private:
   struct field_value {
     const layout_field* field;
     std::string_view payload;
   };
   using field_values = std::span<const field_value>;
+
+  void clear_union(const layout_type& type, std::uint32_t tag_offset, capnp::AnyStruct::Builder output) {
+    budget_.spend(type.fields.size());
+    for (const auto& member : type.fields) {
+      if (!member.is(layout_field::in_union) || member.tag_offset != tag_offset) continue;
+      if (member.is_pointer())
+        output.getPointerSection()[member.offset].clear();
+      else
+        store_bits(output.getDataSection(), member.offset, member.bits(), 0);
+    }
+  }
 
   void read_struct(const layout_type& type, std::string_view input, capnp::AnyStruct::Builder output,
                    int level) {
@@ -333,6 +356,36 @@ void convert_message(const layout& source, std::uint32_t source_type, capnp::Any
   protobuf_reader(target, budget).read_message(target_type, bytes, output(), 1);
 }
 
+/// Returns the layout without removed fields, and with the others sorted by number.
+std::optional<layout> parse_for_conversion(std::string_view encoded) {
+  auto parsed = layout::parse(encoded);
+  if (!parsed) return std::nullopt;
+  for (auto& type : parsed->types) {
+    std::erase_if(type.fields, [](const layout_field& field) { return field.is(layout_field::removed); });
+    std::ranges::sort(type.fields, {}, &layout_field::number);
+  }
+  return parsed;
+}
+
+/// Two bytes of unknown fields can stand for a whole struct.
+std::size_t growth_factor_of(const layout& trusted) {
+  return min_growth_factor +
+         bytes_of_struct(*std::ranges::max_element(trusted.types, {}, bytes_of_struct)) / 2;
+}
+
+/// Copies all of `source` but its unknown fields, into a struct that has room for all fields of `type`.
+capnp::AnyStruct::Builder copy_known_fields(capnp::AnyStruct::Reader source, const layout_type& type,
+                                            capnp::AnyPointer::Builder target) {
+  const auto data = source.getDataSection();
+  const auto pointers = source.getPointerSection();
+  auto copy = target.initAsAnyStruct(
+      std::max(type.data_words, static_cast<std::uint16_t>((data.size() + 7) / sizeof(capnp::word))),
+      std::max(type.pointer_count, static_cast<std::uint16_t>(pointers.size())));
+  std::copy(data.begin(), data.end(), copy.getDataSection().begin());
+  for (capnp::uint i = 1; i < pointers.size(); ++i) copy.getPointerSection()[i].set(pointers[i]);
+  return copy;
+}
+
 }  // namespace
 
 std::shared_ptr<const layout_converter> layout_converter::create(std::string_view replica,
@@ -341,18 +394,13 @@ std::shared_ptr<const layout_converter> layout_converter::create(std::string_vie
   const auto converter = std::make_shared<layout_converter>();
   for (const auto& [encoded, member] :
        {std::pair(replica, &converter->replica_), {caller, &converter->caller_}}) {
-    auto parsed = layout::parse(encoded);
+    auto parsed = parse_for_conversion(encoded);
     if (!parsed) return nullptr;
-    for (auto& type : parsed->types) {
-      std::erase_if(type.fields, [](const layout_field& field) { return field.is(layout_field::removed); });
-      std::ranges::sort(type.fields, {}, &layout_field::number);
+    for (const auto& type : parsed->types)
       converter->bytes_ += sizeof type + type.fields.capacity() * sizeof(layout_field);
-    }
     *member = *std::move(parsed);
   }
-  // Two bytes of unknown fields can stand for a whole struct. Only the replica's layout can be trusted.
-  const auto& largest = *std::ranges::max_element(converter->replica_.types, {}, bytes_of_struct);
-  converter->growth_factor_ = min_growth_factor + bytes_of_struct(largest) / 2;
+  converter->growth_factor_ = growth_factor_of(converter->replica_);
   return converter;
 }
 
@@ -369,4 +417,41 @@ void layout_converter::convert_response(capnp::AnyPointer::Reader response,
                   output);
 }
 
+unknown_field_parser::unknown_field_parser(capnp::StructSchema type) {
+  auto parsed = parse_for_conversion(layout_of(type));
+  KJ_REQUIRE(parsed.has_value(), "an imported struct has an invalid layout");
+  layout_ = *std::move(parsed);
+  growth_factor_ = growth_factor_of(layout_);
+}
+
+opaque_value unknown_field_parser::parse(capnp::AnyStruct::Reader source,
+                                         detail::decode_budget& budget) const {
+  constexpr std::size_t failure_cost = 64u << 10;  // limits the slow exceptions that one message can cause
+  const auto& type = layout_.types[layout_.request_type];
+  const auto unknown = bytes_of(pointer_at(source, 0).getAs<capnp::Data>());
+  const auto is_known = [&](const protobuf_record& record) { return find_field(type, record) != nullptr; };
+  if (!budget.may_parse_unknown_fields) return require_unknown_fields(unknown, is_known), opaque_value();
+  opaque_value parsed;
+  std::size_t used_bytes = 0;
+  const auto status = catch_kj_errors("", [&] {
+    bool has_known = false;
+    for (auto rest = unknown; !has_known && !rest.empty();) has_known = is_known(take_record(rest, 1));
+    if (!has_known) return;
+    parsed = detail::encode_opaque([&](capnp::AnyPointer::Builder target) {
+      KJ_DEFER(used_bytes = target.targetSize().wordCount * sizeof(capnp::word));
+      protobuf_reader(layout_, {unknown.size(), growth_factor_})
+          .overwrite(type, unknown, copy_known_fields(source, type, target));
+    });
+  });
+  budget.charge(used_bytes + (status ? 0 : failure_cost));
+  return parsed;
+}
+
 }  // namespace troupe::wire
+
+troupe::opaque_value troupe::detail::parse_unknown_fields(capnp::AnyStruct::Reader source,
+                                                          capnp::StructSchema type, decode_budget& budget) {
+  if (pointer_at(source, 0).isNull()) return {};
+  thread_local std::unordered_map<capnp::Schema, wire::unknown_field_parser, wire::schema_hash> parsers;
+  return parsers.try_emplace(type, type).first->second.parse(source, budget);
+}

@@ -1,9 +1,12 @@
-// Converts the messages of a call between two versions of an imported schema.
+// Converts messages between two versions of an imported schema.
 //
-// It writes a message in protobuf's wire format with one layout, and reads it with the other. Caller and
-// replica therefore see what two gRPC programs with those versions would see, including unknown fields.
-// Unlike the module `protobuf`, it needs neither the other side's schema nor libprotobuf, so every service
-// has it.
+// For a call, it writes a message in protobuf's wire format with one layout, and reads it with the other.
+// Caller and replica therefore see what two gRPC programs with those versions would see, including unknown
+// fields. Unlike the module `protobuf`, it needs neither the other side's schema nor libprotobuf, so every
+// service has it.
+//
+// Other messages, such as stored ones, carry no layout. Their fields keep their places, so only their unknown
+// fields are parsed again.
 #pragma once
 
 #include <cstddef>
@@ -12,6 +15,8 @@
 #include <string_view>
 
 #include <capnp/any.h>
+
+#include <troupe/values.hpp>
 
 #include "wire/layout.hpp"
 #include "wire/message.hpp"
@@ -43,6 +48,26 @@ class layout_converter {
  private:
   layout replica_, caller_;  // without removed fields, and with the others sorted by number
   std::size_t bytes_ = 0, growth_factor_ = 0;
+};
+
+/// Moves the fields that one imported struct knows out of its unknown fields, where an older version has put
+/// them. Immutable, and therefore thread-safe.
+class unknown_field_parser {
+ public:
+  /// Throws `kj::Exception` if `type` has no valid layout. REQUIRES: `is_proto_message(type)`.
+  explicit unknown_field_parser(capnp::StructSchema type);
+
+  /// Returns a copy of `source` with those fields in their places. They replace any value there, because an
+  /// older version cannot have written that one. The structs that `source` points to are copied unchanged.
+  ///
+  /// Returns an empty value if there is no such field. It also does so if one is malformed, so that bytes
+  /// which an older version could not validate do not keep an actor from loading. Throws `kj::Exception` if
+  /// `budget` is exceeded, or forbids the parsing of a field.
+  opaque_value parse(capnp::AnyStruct::Reader source, detail::decode_budget& budget) const;
+
+ private:
+  layout layout_;  // like those of `layout_converter`
+  std::size_t growth_factor_ = 0;
 };
 
 }  // namespace troupe::wire

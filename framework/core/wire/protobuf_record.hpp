@@ -79,10 +79,7 @@ inline protobuf_record take_record(std::string_view& input, int level, std::uint
 void require_unknown_fields(std::string_view bytes, const auto& is_known) {
   while (!bytes.empty()) {
     const auto field = take_record(bytes, 1);
-    KJ_REQUIRE(!is_known(field),
-               "a message has a known field among its unknown fields; if an older version has stored it, "
-               "copy its fields into a new message",
-               field.number);
+    KJ_REQUIRE(!is_known(field), "a message has a known field among its unknown fields", field.number);
   }
 }
 

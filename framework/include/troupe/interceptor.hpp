@@ -63,6 +63,7 @@ class intercepted_request : public intercepted_rpc {
     if (source.getSchema().getProto().getId() != detail::value_traits<Params>::layout.id) return std::nullopt;
     std::optional<Params> decoded(std::in_place);
     detail::decode_budget budget(source.totalSize().wordCount * sizeof(capnp::word));
+    budget.may_parse_unknown_fields = false;  // The handler may be zero-copy.
     detail::read_struct(source.as<capnp::AnyStruct>(), *decoded, budget);
     return decoded;
   }

@@ -117,6 +117,8 @@ std::string emit_header(const schema_file& file) {
 
 std::string emit_source(const schema_file& file) {
   std::string text = preamble(file) + "#include \"" + base_name(header_path(file)) + "\"\n\n";
+  if (std::ranges::any_of(file.values.types, &value_type::is_proto_message))
+    text += "#include <troupe/detail/imported_struct.hpp>\n\n";
   text += in_namespace(file, emit_value_members(file.values));
   text += in_namespace("troupe::detail", emit_value_codecs(file.values, file.cpp_namespace));
   text += in_namespace(file, for_interfaces(file, emit_service_source) + emit_actor_source(file));

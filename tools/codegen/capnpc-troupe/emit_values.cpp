@@ -189,14 +189,15 @@ std::string emit_value_codecs(const value_file& file, const std::string& space) 
     if (type.has_compiled_codec)
       text += expand(
           R"(void value_traits<$type$>::read(::capnp::AnyStruct::Reader source, $type$& value, decode_budget& budget) {
-  read_fields(source, value, budget);
+  $read$(source, value, budget);
 }
 void value_traits<$type$>::write(::capnp::AnyStruct::Builder target, const $type$& value) {
   write_fields(target, value);
 }
 
 )",
-          {{"type", (space.empty() ? "::" : "::" + space + "::") + type.name}});
+          {{"type", (space.empty() ? "::" : "::" + space + "::") + type.name},
+           {"read", type.is_proto_message ? "read_imported_fields" : "read_fields"}});
   return text;
 }
 

@@ -153,6 +153,7 @@ void value_reader::add_struct(std::uint64_t id) {
   added.id = id;
   added.data_words = type.getProto().getStruct().getDataWordCount();
   added.pointers = type.getProto().getStruct().getPointerCount();
+  added.is_proto_message = wire::is_proto_message(type);
   added.is_uncommitted = is_uncommitted(nodes_.node(file_id_));
   if (added.parameters.empty()) {
     const auto zero_copy = nodes_.qualified(names_.parent_of(id)) + "::" + names_.local_name(id);

@@ -61,6 +61,7 @@ struct value_type {
   std::uint64_t id = 0;                    // This and the following members are set for a `structure`.
   std::uint16_t data_words = 0;
   std::uint16_t pointers = 0;
+  bool is_proto_message = false;    // See `wire::is_proto_message`.
   bool is_uncommitted = false;      // See `$Proto.uncommitted`.
   bool has_compiled_codec = false;  // See `detail::has_compiled_codec`.
 };

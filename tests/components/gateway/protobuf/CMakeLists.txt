@@ -17,9 +17,10 @@ troupe_add_test(protobuf
     round_trip_test.cpp
     standard_forms_test.cpp
     union_test.cpp
+    unknown_fields_test.cpp
   LINKS troupe_static_reflection idl_check troupe_gateway_protobuf troupe_test_random_schema troupe_test_legacy_proto
-    protobuf::libprotobuf)
-troupe_add_idl(troupe_test_protobuf protos/everything.proto protos/names.proto IMPORT_DIRS protos)
+    troupe_static_testing protobuf::libprotobuf)
+troupe_add_idl(troupe_test_protobuf protos/everything.proto protos/names.proto logbook.capnp IMPORT_DIRS protos)
 troupe_skip_optimization(troupe_test_legacy_proto)
 
 find_program(protoc protoc)

@@ -47,6 +47,10 @@ class decode_budget {
   std::size_t used() const { return used_; }
   bool is_unlimited() const { return limit_ > SIZE_MAX / 2; }
 
+  /// If false, an imported struct is malformed if a known field is among its unknown ones. Clear it if other
+  /// code reads the same message in place, because that code would not see the field.
+  bool may_parse_unknown_fields = true;
+
  private:
   [[noreturn]] void throw_exceeded() const;
 
