@@ -29,9 +29,13 @@ annotation virtualActor @0xe3f7a9c15b2d8064 (interface) :Void;
 # A struct named `State` inside the interface declares what each actor stores. See framework/docs/guides/virtual-actors.md.
 
 annotation version @0xd47b2e91c6a3f058 (struct) :UInt32;
-# The version of the meaning of a virtual actor's `State`, which is 0 by default. If you raise it, the hook `on_migrate`
-# runs once for each actor that was saved under a lower version. Adding a field needs no new version.
+# The version of the meaning of a virtual actor's `State`, which is 0 by default. The hook `on_migrate` runs for each actor
+# that a program with a lower version has changed last. Adding a field needs no new version.
 # See framework/docs/guides/stored-data.md.
+
+annotation minVersion @0xe3a95c07b18d46f2 (struct) :UInt32;
+# The lowest `version` whose fields this program keeps valid, which is 0 by default. Once a replica with it has served,
+# programs with a lower `version` are refused.
 
 interface StateMap @0xa6f30d8c5e217b94 (Key, Value) {}
 interface StateLog @0xf85c19e2b7d04a63 (Item) {}

@@ -16,7 +16,7 @@ struct Actor {
   # lower term has lost the shard.
   savedAt @1 :UInt64;
   stateVersion @2 :UInt32;
-  # The `$Troupe.version` under which the actor was created or last migrated.
+  # The `$Troupe.version` whose fields are valid. A program with a lower version lowers it when it changes the actor.
   state @3 :AnyPointer;
   calls @4 :List(LoggedCall);
   # As many recent calls as fit into 1 KiB. The others are entries.
@@ -200,6 +200,8 @@ struct Directory {
   cluster @2 :Text;
   lastRollback @3 :UInt64;
   # Increases each time that a replica finds that the store has lost data. All replicas then drop their actors.
+  minVersion @4 :UInt32;
+  # The highest `$Troupe.minVersion` of any replica that has been listed. Replicas with a lower version cannot enroll.
 
   struct Replica {
     node @0 :UInt64;
@@ -215,6 +217,8 @@ struct Directory {
     # The key of the replica's row under the name "SERVICE/heartbeat". Only the version of that row has a meaning.
     unreachableFrom @7 :List(UInt64);
     # The node ids of the replicas that cannot connect to this one, although gossip reports it as alive.
+    stateVersion @8 :UInt32;
+    # The replica's `$Troupe.version`.
   }
 
   struct ShardAssignment {
@@ -244,6 +248,8 @@ struct SchemaHistory {
   # Both ids reveal a service that has been renamed. They are 0 if it has `hosting.actors.has_separate_data`.
   releases @2 :List(Release);
   # The last 16 distinct schemas, oldest first. Each can read the data of all earlier ones.
+  minVersion @3 :UInt32;
+  # A copy of `Directory.minVersion`, which survives a restore.
 
   struct Release {
     keyType @0 :Text;

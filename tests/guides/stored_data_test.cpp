@@ -27,12 +27,16 @@ class wallet final : public WalletService {
     co_return;
   }
 
+  void update_old_fields(State& state) const override {
+    state.euros = static_cast<double>(state.cents) / 100;
+  }
+
   troupe::task<std::int64_t> deposit(troupe::context&, std::int64_t cents) override {
     co_return state_.edit()->cents += cents;
   }
 };
 
-TEST_CASE("stored data: an actor migrates once, and the old program can then activate only the others") {
+TEST_CASE("stored data: a migration can be rolled back, and forward again") {
   const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
     bool& is_upgraded = sim.make_fixture<bool>(false);
     sim.add("wallet", 1, [&is_upgraded, store = store_of(sim)](troupe::node& node) {
@@ -53,9 +57,12 @@ TEST_CASE("stored data: an actor migrates once, and the old program can then act
     is_upgraded = false;
     sim.restart(0);
     CHECK(sim[0].actor<old::Wallet>("bob").deposit(1).wait() == 251);
-    for (const char* owner : {"ann", "eve"})
-      CHECK(sim[0].actor<old::Wallet>(owner).deposit(1).result().wait().error().code ==
-            troupe::code::failed_precondition);
+    CHECK(sim[0].actor<old::Wallet>("ann").deposit(1).wait() == 253);
+    CHECK(sim[0].actor<old::Wallet>("eve").deposit(1).wait() == 3);
+
+    is_upgraded = true;
+    sim.restart(0);
+    CHECK(sim[0].actor<Wallet>("ann").deposit(1).wait() == 254);
   });
   INFO(result);
   CHECK(result);

@@ -65,9 +65,16 @@ std::vector<idl_check::change> stored_changes(const std::string& service, const 
       "$Troupe.version " + describe_change(std::to_string(old_version), std::to_string(new_version));
   if (new_version < old_version)
     add(stored_data, path_of(*after.root), description + "; it can only increase");
-  if (new_version > old_version)
-    add(no_party, path_of(*after.root),
-        description + "; old programs cannot activate the actors that have migrated");
+  if (new_version > old_version) add(no_party, path_of(*after.root), description);
+  const auto old_min = wire::min_state_version(before.root), new_min = wire::min_state_version(after.root);
+  if (new_min <= old_min) return changes;
+  // The two releases cannot run together if one step both adds the new fields and gives up the old ones.
+  const bool skips_step = new_min > old_version;
+  changes.push_back({skips_step ? breaks::behaviour : breaks::nothing, no_party, path_of(*after.root),
+                     "$Troupe.minVersion " +
+                         describe_change(std::to_string(old_min), std::to_string(new_min)) +
+                         (skips_step ? "; first roll out the new version without it"
+                                     : "; programs with a lower $Troupe.version will be refused")});
   return changes;
 }
 
@@ -79,7 +86,7 @@ result<schema_history> schema_history::parse(std::string_view bytes) {
   try {
     detail::decode_message(bytes, [&](capnp::AnyPointer::Reader source, auto&) {
       const auto root = source.getAs<stored::SchemaHistory>();
-      history = {root.getInterfaceId(), root.getFileId()};
+      history = {root.getInterfaceId(), root.getFileId(), {}, root.getMinVersion()};
       // Validation reads the nodes many times, so each release is copied out of the traversal limit.
       for (const auto release : root.getReleases())
         history.releases.push_back(load_release(*capnp::clone(release)));
@@ -98,6 +105,7 @@ std::string schema_history::serialize() const {
     auto root = target.initAs<stored::SchemaHistory>();
     root.setInterfaceId(interface_id);
     root.setFileId(file_id);
+    root.setMinVersion(min_version);
     auto list = root.initReleases(static_cast<capnp::uint>(releases.size()));
     for (capnp::uint i = 0; i < list.size(); ++i) {
       list[i].setKeyType(releases[i].key_type);
@@ -111,6 +119,11 @@ std::string schema_history::serialize() const {
 
 std::vector<idl_check::change> schema_history::changes_to(const std::string& service,
                                                           const stored_schema& candidate) const {
+  if (const auto version = wire::state_version(candidate.root); version < min_version)
+    return {{idl_check::breaks::wire, idl_check::stored_data, service,
+             "$Troupe.version is " + std::to_string(version) + ", but a release with $Troupe.minVersion " +
+                 std::to_string(min_version) +
+                 " has given up the old fields; deploy that version or a later one"}};
   std::vector<idl_check::change> changes;
   for (const auto& release : releases)
     if ((changes = stored_changes(service, release, candidate)).empty()) break;

@@ -39,7 +39,7 @@ struct schema_history {
   std::string serialize() const;
 
   /// Returns how `candidate` differs from the newest release. Returns nothing if it equals any of the
-  /// releases, so that a rollback is always possible.
+  /// releases, so that a rollback is possible down to `min_version`.
   std::vector<idl_check::change> changes_to(const std::string& service, const stored_schema& candidate) const;
   /// Adds `candidate` if it is new. Fails with `failed_precondition` if it cannot use the data.
   result<void> admit(const std::string& service, const stored_schema& candidate);
@@ -51,6 +51,7 @@ struct schema_history {
 
   std::uint64_t interface_id = 0, file_id = 0;
   std::vector<stored_schema> releases{};  // oldest first
+  std::uint32_t min_version = 0;
 };
 
 /// Describes the danger and the remedy if the virtual actor service `old_name` is renamed or removed.

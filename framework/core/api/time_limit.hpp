@@ -23,13 +23,16 @@ inline time_point time_after(duration delay) {
 /// pause of the process from ending the runs of a frequent timer.
 inline duration default_run_timeout(duration period) { return std::max<duration>(period, 10s); }
 
-/// Awaits `work`. After `limit`, destroys it and throws an error that names the work by `subject`, and the
-/// `setting` that holds the limit.
+/// Returns an error that names the work by `subject`, and the `setting` that holds the limit.
+inline std::runtime_error time_limit_error(duration limit, const char* subject, const char* setting) {
+  return std::runtime_error(std::string(subject) + " did not finish within " + format_duration(limit) + " (" +
+                            setting + ")");
+}
+
+/// Awaits `work`. After `limit`, destroys it and throws a `time_limit_error`.
 inline task<> run_within(duration limit, task<> work, const char* subject, const char* setting) {
   const auto outcome = co_await with_timeout(limit, std::move(work)).result();
-  if (!outcome)
-    throw std::runtime_error(std::string(subject) + " did not finish within " + format_duration(limit) +
-                             " (" + setting + ")");
+  if (!outcome) throw time_limit_error(limit, subject, setting);
 }
 
 }  // namespace troupe

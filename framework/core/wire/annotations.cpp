@@ -180,10 +180,23 @@ std::uint64_t state_id_of(capnp::schema::Node::Reader interface) {
   return 0;
 }
 
-std::uint32_t state_version(const std::optional<capnp::StructSchema>& state) {
+namespace {
+
+std::uint32_t version_of(const std::optional<capnp::StructSchema>& state,
+                         const known_annotation& annotation) {
   if (!state) return 0;
-  const auto value = find_annotation(state->getProto().getAnnotations(), version_annotation.id);
+  const auto value = find_annotation(state->getProto().getAnnotations(), annotation.id);
   return value && value->isUint32() ? value->getUint32() : 0;
+}
+
+}  // namespace
+
+std::uint32_t state_version(const std::optional<capnp::StructSchema>& state) {
+  return version_of(state, version_annotation);
+}
+
+std::uint32_t min_state_version(const std::optional<capnp::StructSchema>& state) {
+  return version_of(state, min_version_annotation);
 }
 
 std::vector<collection_field> collections_of(capnp::StructSchema state) {

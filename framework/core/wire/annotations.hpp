@@ -45,6 +45,7 @@ inline constexpr known_annotation optional_annotation{"optional", 0xa41c7e93d5b2
 inline constexpr known_annotation wrapper_annotation{"wrapper", 0xb7d92f4a61c8e350};
 inline constexpr known_annotation zero_copy_only_annotation{"zeroCopyOnly", 0xc9e5b1837a4d6f02};
 inline constexpr known_annotation version_annotation{"version", 0xd47b2e91c6a3f058};
+inline constexpr known_annotation min_version_annotation{"minVersion", 0xe3a95c07b18d46f2};
 inline constexpr known_annotation retention_annotation{"retention", 0xc1e84a7f30d96b25};
 // The annotations of idl/troupe/protobuf.capnp.
 inline constexpr known_annotation proto_name_annotation{"name", 0xa8c35e17f90d4b62};
@@ -119,6 +120,8 @@ std::optional<map_fields> map_of(capnp::Type type);
 std::uint64_t state_id_of(capnp::schema::Node::Reader interface);
 /// Returns the `$Troupe.version` of an actor's state, or 0.
 std::uint32_t state_version(const std::optional<capnp::StructSchema>& state);
+/// Returns its `$Troupe.minVersion`, or 0.
+std::uint32_t min_state_version(const std::optional<capnp::StructSchema>& state);
 
 /// A `Troupe.StateMap` or `Troupe.StateLog`.
 struct collection_field {

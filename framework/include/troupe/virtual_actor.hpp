@@ -43,9 +43,11 @@ class virtual_actor : public service {
   // Each hook gets a context without a request, whose deadline is `hosting.actors.turn_timeout` away. A hook
   // that exceeds that limit is abandoned (see combinators.hpp) and logged, and counts as having thrown.
 
-  /// Converts the data of an actor that was saved under a lower `$Troupe.version` of the struct `State`. It
-  /// runs before `on_activate`, and its changes commit together with the new version. If it throws, the call
-  /// fails, and the next call tries again. See framework/docs/guides/stored-data.md.
+  /// Derives the new fields of an actor that a program with a lower `$Troupe.version` has changed last. It
+  /// runs before `on_activate`. It must overwrite the new fields and leave the old ones unchanged, because it
+  /// runs again after a rollback or an interruption. While it reads collections, its changes are committed in
+  /// batches and its time limit starts over. If it throws, the call fails, and the next call tries again. See
+  /// framework/docs/guides/stored-data.md.
   virtual task<> on_migrate(context&, std::uint32_t /*stored_version*/) { co_return; }
   /// Runs after the actor is constructed and before it handles its first call. If it throws, that call fails
   /// with the exception.
@@ -60,6 +62,9 @@ class virtual_actor : public service {
   /// backoff. The reminder becomes a dead letter, which no longer fires, after `hosting.actors.max_attempts`
   /// failures or once it has crashed two nodes.
   virtual task<> on_reminder(context&, const reminder&) { co_return; }
+
+  /// For internal use. Calls the generated class's `update_old_fields`, if it has one.
+  virtual void troupe_update_old_fields() {}
 
  protected:
   // These functions throw `application_error` if called outside the actor's handlers and hooks. Except for
@@ -151,7 +156,8 @@ struct actor_class : detail::actor_declaration {
     static_assert(std::is_base_of_v<virtual_actor, Actor>,
                   "host_virtual() requires an interface annotated with $Troupe.virtualActor");
     static_assert(!std::is_abstract_v<Actor>,
-                  "the actor must override on_migrate() if its State has $Troupe.version");
+                  "the actor must override on_migrate() if its State has $Troupe.version, and also "
+                  "update_old_fields() if that exceeds $Troupe.minVersion");
     static_assert(std::is_abstract_v<Actor> || std::is_constructible_v<Actor, const Arguments&...>,
                   "the actor needs a public constructor that takes the arguments that follow the store");
     return {Actor::troupe_declaration(),

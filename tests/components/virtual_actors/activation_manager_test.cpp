@@ -174,20 +174,13 @@ TEST_CASE("an actor that fails to activate or requests a restart is recreated wi
   CHECK(world.events == std::vector<std::string>{"+2", "+1", "+1", "+1"});
 }
 
-TEST_CASE("a row that is corrupt or has a newer version is not loaded") {
+TEST_CASE("a row that is corrupt is not loaded") {
   manager_fixture world;
-  capnp::MallocMessageBuilder other;
-  auto migrated = other.initRoot<stored::Actor>();
-  migrated.getState().initAs<cells::zero_copy::Item>();
-  migrated.setStateVersion(1);
-  const std::string foreign(virtual_actors::flat_struct(other.getRoot<stored::Actor>().asReader()).bytes());
   for (const auto& bad_row :
-       {storage::row{world.service, "2", 1, "no message at all"}, storage::row{world.service, "3", 1, ""},
-        storage::row{world.service, "4", 1, foreign}})
+       {storage::row{world.service, "2", 1, "no message at all"}, storage::row{world.service, "3", 1, ""}})
     world.store->save({bad_row}, [](const auto&) {});
   CHECK(world.run(increment, 2).starts_with("test.Cell '2': the stored row is corrupt"));
   CHECK(world.run(increment, 3).starts_with("test.Cell '3': the stored row is corrupt"));
-  CHECK(world.run(increment, 4).starts_with("test.Cell '4': its data has version 1"));
 }
 
 // --- Deactivation and handoff --------------------------------------------------------------------------

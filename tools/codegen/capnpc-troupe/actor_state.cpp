@@ -72,8 +72,12 @@ actor_state read_actor_state(capnp::StructSchema state, const value_names& names
     report(
         id, "",
         "an actor's state needs a value type; it cannot be generic, a wrapper or in a zero-copy-only file");
-  actor_state model{
-      names.qualified(id), {{"state_", "::troupe::state<State>", ""}}, wire::state_version(state)};
+  actor_state model{names.qualified(id),
+                    {{"state_", "::troupe::state<State>", ""}},
+                    wire::state_version(state),
+                    wire::min_state_version(state)};
+  if (model.min_version > model.version)
+    report(id, "", "$Troupe.minVersion exceeds $Troupe.version; lower it");
   for (const auto field : state.getFields())
     check_ordinary_field(field,
                          !field.getType().isList() &&
@@ -92,6 +96,10 @@ void check_not_state(capnp::StructSchema type, const problem_sink& report) {
   if (wire::state_version(type) != 0)
     report(type.getProto().getId(), "",
            "$Troupe.version applies only to the struct State in a virtual actor's interface; move it there");
+  if (wire::min_state_version(type) != 0)
+    report(
+        type.getProto().getId(), "",
+        "$Troupe.minVersion applies only to the struct State in a virtual actor's interface; move it there");
   for (const auto field : type.getFields()) {
     check_ordinary_field(field, false, report);
     if (const auto used = innermost_type(field.getType()); used.isStruct() &&

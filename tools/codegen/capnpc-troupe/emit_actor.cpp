@@ -11,6 +11,12 @@ std::string emit_actor_members(const service_interface& service) {
   text += "  ::troupe::task<> on_migrate(::troupe::context&, std::uint32_t) ";
   text += service.state.version > 0 ? "override = 0;\n"
                                     : "final { co_return; }  // State has no $Troupe.version\n";
+  if (service.state.version > service.state.min_version)
+    text +=
+        "  /// Sets the fields that programs with a lower version read. Runs before each commit of the "
+        "state.\n"
+        "  virtual void update_old_fields(State& state) const = 0;\n"
+        "  void troupe_update_old_fields() final { update_old_fields(state_.edit()); }\n";
   text += "\n protected:\n  decltype(auto) key() const { return ::troupe::detail::key_as<" +
           service.key_type + ">(troupe_activation.key()); }\n";
   for (const auto& member : service.state.members)

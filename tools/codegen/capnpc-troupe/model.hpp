@@ -81,7 +81,7 @@ struct actor_state {
 
   std::string type;  // Empty if the interface declares no `State`.
   std::vector<member> members;
-  std::uint32_t version = 0;
+  std::uint32_t version = 0, min_version = 0;
 };
 
 /// An interface that is annotated with `$Troupe.service`.

@@ -278,10 +278,6 @@ std::vector<change> changes_to_store(const std::string& name, const reflection::
     std::erase_if(changes, [](const change& candidate) {
       return candidate.breaks != breaks::behaviour || candidate.affects != no_party;
     });
-    if (wire::state_version(found->second.schema.root) < wire::state_version(history.releases.back().root))
-      changes.push_back(
-          {breaks::behaviour, all_callers, name,
-           "rolled back to a lower $Troupe.version: calls fail for the actors that the newer one has saved"});
     return changes;
   }
   for (const auto type : after.structs) {

@@ -32,6 +32,14 @@ struct use_context {
 };
 
 constexpr std::size_t max_reminder_name_bytes = 1024;
+constexpr std::size_t migration_batch_bytes = 4 << 20;
+
+/// Completes at the deadline of `hook`, which may be extended meanwhile.
+task<> wait_for_deadline(const background_state& hook) {
+  co_await detail::detach_from_cancellation();
+  for (time_point deadline{}; std::exchange(deadline, hook.deadline) != hook.deadline;)
+    co_await sleep(deadline - runtime::now());
+}
 
 auto earliest_timer(const std::map<std::string, scheduled_timer>& timers) {
   return std::ranges::min_element(timers, {}, [](const auto& timer) { return timer.second.due; });
@@ -136,7 +144,8 @@ task<> activation::run_hook(const char* subject, task_function hook, std::string
   co_await use_context{ctx.get()};
   const auto* const outer = std::exchange(detail::handler_scope::current, ctx.get());
   KJ_DEFER(if (detail::handler_scope::current == ctx.get()) detail::handler_scope::current = outer);
-  co_await run_within(limit, hook(*ctx), subject, "hosting.actors.turn_timeout");
+  const auto first = co_await when_any(hook(*ctx), wait_for_deadline(hook_state));
+  if (first.index() == 1) throw time_limit_error(limit, subject, "hosting.actors.turn_timeout");
   clear_suspect(storage_, hook_state.name);
 }
 
@@ -165,6 +174,12 @@ task<> activation::start_object(context& ctx) {
   }
   starting_ = start_step::on_activate;
   co_await object_->on_activate(ctx);
+}
+
+task<> activation::continue_migration() {
+  scheduling.migrated_at = runtime().now();
+  running_hook_->deadline = time_after(runtime().options.turn_timeout);
+  if (transaction_ && transaction_->items.uncommitted_bytes >= migration_batch_bytes) co_await commit();
 }
 
 task<> activation::deactivate(const char* reason) {
@@ -335,11 +350,6 @@ void activation::roll_back() {
 // --- Commits -------------------------------------------------------------------------------------------
 
 task<> activation::commit() {
-  if (starting_ == start_step::on_migrate)
-    throw framework_error(
-        code::failed_precondition,
-        "on_migrate() of " + name() +
-            " cannot commit early, because it could then migrate data twice; leave long work to a reminder");
   ++changes().items.revision;
   if (call_ != nullptr) co_await record_call(storage_, {*call_, call_outcome::PARTIAL});
   co_await resolve_changes();
@@ -379,6 +389,12 @@ task<> activation::resolve_changes() {
 }
 
 void activation::seal_changes() {
+  // This program does not keep a newer version's fields valid, so that version must migrate the actor again.
+  if (transaction_ && storage_.head().state_version > runtime().state_version)
+    storage_.stage().head.state_version = runtime().state_version;
+  if (transaction_ && transaction_->state == transaction::state_change::edited && object_ &&
+      starting_ != start_step::on_migrate)
+    object_->troupe_update_old_fields();
   if (transaction_) transaction_->items.flush(name_range::starting_with(entry_name(entry_kind::item)));
   if (transaction_ && transaction_->state != transaction::state_change::none) {
     auto next = state_.encode(transaction_->state == transaction::state_change::cleared);
@@ -388,7 +404,7 @@ void activation::seal_changes() {
     head.state = std::move(next);
     state_.on_sealed(head.state);
   }
-  if (transaction_) transaction_->items.apply_retention();
+  if (transaction_) transaction_->items.apply_retention(), transaction_->items.uncommitted_bytes = 0;
   if (transaction_ && transaction_->deletes_actor) storage_.stage().head.delete_contents();
   // If this node was paused for that long, the call may have run elsewhere, and the actor may have been
   // deleted since. The compare-and-set cannot distinguish that from an actor that never had a row.

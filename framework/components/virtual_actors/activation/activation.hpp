@@ -157,6 +157,7 @@ class activation final : public activation_interface, private actor_storage::lis
     time_point last_used{};
     time_point lru_updated{};  // the value of `last_used` when `lru_position` last changed
     time_point turn_started{};
+    time_point migrated_at{};  // when `on_migrate` last made progress, which restarts the turn's time limit
     time_point alarm = never;
     std::uint64_t calls = 0;
     std::uint64_t turn_id = 0;        // 0 until `identify_turn` is called in this turn
@@ -175,8 +176,8 @@ class activation final : public activation_interface, private actor_storage::lis
     due_entries due;
     std::unique_ptr<inbox> messages;
     work_source last_source = work_source::inbox;
-    std::string firing_reminder;         // its entry's name; cleared if a sealed change touches the entry
-    std::string suspect_call;            // the name of this turn's call, if it may be a suspect
+    std::string firing_reminder;  // its entry's name; cleared if a sealed change touches the entry
+    std::string suspect_call;     // the name of this turn's call, if it may be a suspect
     std::optional<async_event> updated;  // see `wait_for_update`
   };
 
@@ -215,6 +216,8 @@ class activation final : public activation_interface, private actor_storage::lis
   task<> run_hook(const char* subject, task_function hook, std::string work = {});
 
   task<> start_object(context& ctx);
+  /// Records that `on_migrate` is making progress, and commits its changes if they are large.
+  task<> continue_migration();
 
   bool has_expired() const;
   /// Returns when `source` next has work, or `never`.

@@ -64,8 +64,13 @@ struct join_task {
 task<> finish_turn(const runtime_context& runtime, activation& actor, task<>& work,
                    std::optional<duration> limit) {
   if (!limit) co_return co_await join_task{&work};
-  const auto finished = co_await with_timeout(*limit, join_task{&work}).result();
-  if (finished) co_return;
+  for (auto left = *limit; left > 0s;) {
+    const auto started = runtime.now();
+    const auto finished = co_await with_timeout(left, join_task{&work}).result();
+    if (finished) co_return;
+    const auto migrated_at = actor.scheduling.migrated_at;
+    left = migrated_at > started ? migrated_at + *limit - runtime.now() : 0s;
+  }
   work = {};
   const auto message = "a handler of " + actor.name() + " did not finish within " + format_duration(*limit) +
                        " (hosting.actors.turn_timeout); its uncommitted changes were discarded";

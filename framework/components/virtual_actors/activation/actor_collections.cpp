@@ -14,6 +14,7 @@ collection_edits* actor_collections::edits_in(read_view view) const {
 }
 
 task<std::optional<detail::stored_item>> actor_collections::next_item(detail::item_scan& scan) {
+  if (actor_.starting_ == activation::start_step::on_migrate) co_await actor_.continue_migration();
   const auto view = actor_.view();
   const auto own = [&] { return scan.position ? nullptr : edits_in(view); };
   const auto remaining = [&] { return names_of(actor_.storage().head(view), scan.collection, scan.keys); };

@@ -4,12 +4,14 @@
 #include <utility>
 
 #include "virtual_actors/records/records.hpp"
+#include "wire/annotations.hpp"
 
 namespace troupe::virtual_actors {
 
 shard_coordinator::shard_coordinator(const runtime_context& runtime, std::function<void()> on_published)
     : runtime_(runtime),
-      leases_(runtime.self, runtime.wall_micros(), runtime.options, runtime.shards),
+      leases_(runtime.self, runtime.wall_micros(), runtime.options, runtime.shards,
+              {runtime.state_version, wire::min_state_version(runtime.actors.state)}),
       monitor_(
           runtime, leases_,
           {.on_writable = [this] { refresh_directory(); },

@@ -19,6 +19,8 @@ task<result<std::vector<storage::row>>> load_schemas(const runtime_context& runt
 
 task<result<void>> store_catalog::verify() {
   if (rejection_) co_return *rejection_;
+  if (const auto listed = leases_.current_directory().min_version; listed > min_version_)
+    min_version_ = listed, invalidate();
   // The node can become a member during the checks, and must not take shards before it has passed them as
   // one.
   for (bool was_member = is_member();; was_member = true) {
@@ -113,6 +115,7 @@ task<result<void>> store_catalog::register_schema(std::string name, reflection::
     auto history = stored->version != 0 ? reflection::schema_history::parse(stored->bytes)
                                         : reflection::schema_history();
     if (!history) co_return history.error();
+    if (name == runtime_.service) history->min_version = std::max(history->min_version, min_version_);
     if (auto status = history->admit(runtime_.service, own); !status) co_return status;
     // A release that never serves must not constrain later ones.
     if (!has_recorded_) co_return result<void>();

@@ -49,6 +49,7 @@ class store_catalog {
   const sharding::shard_lease_manager& leases_;
   sharding::store_proof proof_;
   std::uint64_t id_ = 0;
+  std::uint32_t min_version_ = 0;  // the highest that the directory has had
   bool is_verified_ = false, has_recorded_ = false, is_confirmed_ = false;
   std::optional<error> rejection_;
 };

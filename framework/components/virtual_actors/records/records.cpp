@@ -21,6 +21,7 @@ std::string serialize_directory(const sharding::directory& shard_directory) {
   auto root = message.initRoot<stored::Directory>();
   wire::fill(root.initCluster(wire::size_of(shard_directory.cluster)), shard_directory.cluster);
   root.setLastRollback(shard_directory.last_rollback);
+  root.setMinVersion(shard_directory.min_version);
   auto replicas = root.initReplicas(count_of(shard_directory.replicas));
   for (capnp::uint i = 0; i < replicas.size(); ++i) {
     const auto& source = shard_directory.replicas[i];
@@ -32,6 +33,7 @@ std::string serialize_directory(const sharding::directory& shard_directory) {
     entry.setWeight(source.weight);
     entry.setLease(ceil_micros(source.lease));
     entry.setHeartbeatSlot(source.heartbeat_slot);
+    entry.setStateVersion(source.state_version);
     auto reporters = entry.initUnreachableFrom(count_of(source.unreachable_from));
     for (capnp::uint j = 0; j < reporters.size(); ++j) reporters.set(j, source.unreachable_from[j].value);
   }
@@ -58,13 +60,15 @@ result<sharding::directory> parse_directory(std::string_view bytes, std::uint32_
     sharding::directory parsed;
     parsed.cluster = wire::text_of(root.getCluster());
     parsed.last_rollback = root.getLastRollback();
+    parsed.min_version = root.getMinVersion();
     for (const auto entry : checked_list(root.getReplicas())) {
       parsed.replicas.push_back({{{entry.getNode()}, {entry.getEpoch()}},
                                  entry.getGeneration(),
                                  wire::text_of(entry.getName()),
                                  entry.getWeight(),
                                  microseconds(entry.getLease()),
-                                 entry.getHeartbeatSlot()});
+                                 entry.getHeartbeatSlot(),
+                                 entry.getStateVersion()});
       auto& reporters = parsed.replicas.back().unreachable_from;
       for (const auto node : entry.getUnreachableFrom()) reporters.push_back({node});
     }

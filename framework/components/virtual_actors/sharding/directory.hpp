@@ -19,6 +19,11 @@ namespace troupe::sharding {
 /// increasing even if the directory is lost. 0 means no term.
 using term = std::uint64_t;
 
+/// The `$Troupe.version` and `$Troupe.minVersion` of a program.
+struct state_versions {
+  std::uint32_t current = 0, min = 0;
+};
+
 struct replica {
   identity id;
   std::uint64_t generation = 0;  // distinguishes instances if the service restarts within one process
@@ -27,6 +32,7 @@ struct replica {
   /// How long the replica may keep serving its shards after it last confirmed its ownership in the store.
   duration lease{0};
   std::uint32_t heartbeat_slot = 0;  // identifies the row to which the replica writes its heartbeats
+  std::uint32_t state_version = 0;   // see `state_versions`
   /// The other replicas that cannot connect to this one, although gossip reports it as alive.
   std::vector<node_id> unreachable_from{};
 
@@ -60,6 +66,8 @@ struct directory {
   /// Increases each time that a replica finds that the store has lost data, which notifies the other
   /// replicas.
   std::uint64_t last_rollback = 0;
+  /// The highest `state_versions::min` that a listed replica has ever had. No replica has a lower version.
+  std::uint32_t min_version = 0;
 
   /// Returns the replica on `node`, or null if the directory does not list the node.
   const replica* find(node_id node) const;

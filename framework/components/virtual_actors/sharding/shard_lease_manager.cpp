@@ -22,10 +22,11 @@ duration reopen_duration(unsigned reopen_count, bool is_urgent) {
 }  // namespace
 
 shard_lease_manager::shard_lease_manager(node_id self, std::uint64_t generation, actor_options settings,
-                                         std::uint32_t shards)
+                                         std::uint32_t shards, state_versions versions)
     : self_(self),
       generation_(generation),
       settings_(std::move(settings)),
+      versions_(versions),
       watch_(self),
       prober_(self),
       target_owners_(shards),
@@ -187,7 +188,9 @@ void shard_lease_manager::apply_local_changes(directory& proposed, time_point no
                                  local.name,
                                  local.weight,
                                  settings_.lease,
-                                 proposed.free_heartbeat_slot()});
+                                 proposed.free_heartbeat_slot(),
+                                 versions_.current});
+    proposed.min_version = std::max(proposed.min_version, versions_.min);
   }
   for (shard shard_id = 0; shard_id < shard_states_.size(); ++shard_id) {
     if (shard_states_[shard_id].phase == phase::released) proposed.release(shard_id);
@@ -224,7 +227,8 @@ bool shard_lease_manager::has_died(const replica& evicted) const {
 bool shard_lease_manager::may_enroll(time_point now) const {
   const auto* const local = membership_.find(self_);
   if (is_leaving_ || local == nullptr || local->weight == 0) return false;
-  if (!store_.can_write || waits_for_other_replica()) return false;
+  if (!store_.can_write || waits_for_other_replica() || versions_.current < directory_.min_version)
+    return false;
   // After an eviction, do not take shards from other replicas while the cause may still be present.
   return !evicted_at_ || (now >= *evicted_at_ + 1s && (store_.is_stable || directory_.replicas.empty()));
 }
@@ -242,6 +246,12 @@ bool shard_lease_manager::should_evict(const replica& other) const {
   const auto unready = unready_since_.find(other.id.node);
   return unready != unready_since_.end() && store_.is_stable &&
          store_.last_heartbeat_started >= unready->second;
+}
+
+const replica* shard_lease_manager::find_outdated_replica() const {
+  for (const auto& other : directory_.replicas)
+    if (other.state_version < versions_.min && other.id.node != self_ && !should_evict(other)) return &other;
+  return nullptr;
 }
 
 // Missing heartbeats prove nothing while the store is failing.
@@ -327,6 +337,7 @@ std::vector<replica> shard_lease_manager::watched_replicas() const {
 }
 
 bool shard_lease_manager::waits_for_other_replica() const {
+  if (find_outdated_replica() != nullptr) return true;
   // Both sides of a partition can consider themselves larger, for example if each has gained members. They
   // would then evict each other in turn, if a replica could return more than once.
   const auto& sides = watch_.sides();
@@ -337,6 +348,10 @@ bool shard_lease_manager::waits_for_other_replica() const {
 }
 
 std::string shard_lease_manager::health_problem() const {
+  if (const auto* const outdated = find_outdated_replica())
+    return "this program has $Troupe.minVersion " + std::to_string(versions_.min) + ", but replica " +
+           outdated->name + " still runs $Troupe.version " + std::to_string(outdated->state_version) +
+           "; first roll out a release that keeps the old fields valid, or stop the old replicas";
   if (is_unreachable_)
     return "most other replicas cannot connect to this node, so it hands off its actors; check that "
            "firewalls allow inbound TCP connections to the node's advertised address";

@@ -60,7 +60,7 @@ class shard_lease_manager {
  public:
   /// `generation` distinguishes this instance of the service from earlier ones in the same process.
   shard_lease_manager(node_id self, std::uint64_t generation, actor_options settings,
-                      std::uint32_t shards = shard_count);
+                      std::uint32_t shards = shard_count, state_versions versions = {});
 
   // --- Inputs --------------------------------------------------------------------------------------
 
@@ -141,7 +141,7 @@ class shard_lease_manager {
   /// Returns the replicas whose heartbeat rows the caller must read; see replica_watch.hpp.
   std::vector<replica> watched_replicas() const;
   /// Returns true if this replica stays out of the directory, because the directory lists a replica that this
-  /// node cannot reach and that may be running.
+  /// node cannot reach and that may be running, or one that needs fields which this program has given up.
   bool waits_for_other_replica() const;
   const membership_snapshot& membership() const { return membership_; }
   const directory& current_directory() const { return directory_; }
@@ -164,6 +164,8 @@ class shard_lease_manager {
   bool is_enrolled_in(const directory& candidate) const;
   bool may_enroll(time_point now) const;
   bool should_evict(const replica& other) const;
+  /// Returns a listed replica whose version is below this one's minimum, or null.
+  const replica* find_outdated_replica() const;
   bool should_move(shard shard_id) const;
   bool must_hand_off_all() const { return is_leaving_ || is_unreachable_; }
   void report_unreachable_replicas(directory& proposed) const;
@@ -178,6 +180,7 @@ class shard_lease_manager {
   node_id self_;
   std::uint64_t generation_;
   actor_options settings_;
+  state_versions versions_;
   membership_snapshot membership_;
   replica_watch watch_;
   connection_prober prober_;

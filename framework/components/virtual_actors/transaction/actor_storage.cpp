@@ -19,7 +19,6 @@ constexpr std::size_t max_waiting_bytes = 1 << 20;
 constexpr const char* conflict_reason = "save conflict: another owner saved the actor's state first";
 
 std::size_t size_of(const entry_changes& changes) {
-  constexpr std::size_t entry_overhead = 256;  // what an entry costs the store apart from its bytes
   auto bytes =
       changes.own.bytes() + changes.inbox.bytes() +
       entry_overhead * (changes.own.puts().size() + changes.own.erased().size() + changes.sent.size());
@@ -124,11 +123,6 @@ task<result<void>> actor_storage::load() {
     co_return error{code::unavailable,
                     "this node no longer owns the actor: a newer owner has already saved the actor's state"};
   }
-  if (!parsed->is_deleted() && parsed->state_version > runtime_.state_version)
-    co_return error{code::failed_precondition,
-                    "its data has version " + std::to_string(parsed->state_version) +
-                        ", but this program has $Troupe.version " + std::to_string(runtime_.state_version) +
-                        "; upgrade the program"};
   head_ = std::move(*parsed);
   head_bytes_ = head_.memory_bytes();
   version_ = stored_row->version;

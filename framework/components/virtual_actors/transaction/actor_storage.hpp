@@ -32,6 +32,9 @@
 
 namespace troupe::virtual_actors {
 
+/// What an entry costs the store apart from its bytes.
+inline constexpr std::size_t entry_overhead = 256;
+
 using gate_ptr = std::shared_ptr<runtime::output_gate>;
 /// Whether a read includes the changes of the turn that is running.
 enum class read_view : bool { finished_turns, current_turn };
@@ -98,8 +101,7 @@ class actor_storage {
   // --- Reading ---------------------------------------------------------------------------------------
 
   /// Loads the head row. Fails with `unavailable` if the store is unavailable, or if a replica that has since
-  /// taken over the actor has saved it. Fails with `data_loss` if the row is corrupt, and with
-  /// `failed_precondition` if a newer program has migrated the actor.
+  /// taken over the actor has saved it. Fails with `data_loss` if the row is corrupt.
   task<result<void>> load();
   bool is_loaded() const { return is_loaded_; }
   /// Returns true if the actor has no row, and none is being written.

@@ -163,20 +163,23 @@ std::string collection_edits::name_of(collection_id collection, std::string_view
       .first;
 }
 
-flat_struct collection_edits::stage_item(const std::string& name, detail::write_function write) {
-  auto value = flat_struct::written_by(write);
+void collection_edits::stage_item(const std::string& name, const flat_struct& value) {
   if (const auto storable = check_storable(value, "an item"); !storable)
     throw framework_error(storable.error().code, stored_.name() + ": " + storable.error().message);
   stored_.stage().head.may_have_entries = true;
   stored_.stage().own.put(name, {0, std::string(value.bytes())});
-  return value;
+  uncommitted_bytes += entry_overhead + name.size() + value.bytes().size();
 }
 
 void collection_edits::put(collection_id collection, std::string_view key, detail::write_function write) {
   const auto name = name_of(collection, key);
-  const auto value = stage_item(name, write);
+  const auto value = flat_struct::written_by(write);
+  stage_item(name, value);
   puts_.push_back(name);
-  if (const auto edited = edited_.find(name); edited != edited_.end()) edited->second->read(value.get());
+  if (const auto edited = edited_.find(name); edited != edited_.end()) {
+    edited->second.value->read(value.get());
+    edited->second.staged = value;
+  }
 }
 
 void collection_edits::erase(collection_id map, const detail::key_range& keys) {
@@ -193,16 +196,23 @@ task<std::shared_ptr<detail::state_value>> collection_edits::edit(collection_id 
                                                                   detail::value_factory make_value) {
   const auto name = name_of(collection, key);
   const auto bytes = co_await stored_.get(name);
-  if (const auto edited = edited_.find(name); edited != edited_.end()) co_return edited->second;
+  if (const auto edited = edited_.find(name); edited != edited_.end()) co_return edited->second.value;
   auto* const value = values_.emplace_back(make_value()).get();
   bytes ? value->read(parse_item(stored_, name, *bytes).value) : puts_.push_back(name);
-  co_return edited_[name] = std::shared_ptr<detail::state_value>(value, [](auto*) {});
+  uncommitted_bytes += entry_overhead + name.size() + (bytes ? bytes->size() : 0);
+  co_return edited_[name].value = std::shared_ptr<detail::state_value>(value, [](auto*) {});
 }
 
 void collection_edits::flush(const name_range& names) {
   for (auto edited = edited_.lower_bound(names.first); edited != edited_.end() && edited->first < names.end;
-       ++edited)
-    stage_item(edited->first, [&](auto target) { edited->second->write(target); });
+       ++edited) {
+    auto& [name, item] = *edited;
+    const auto encoded =
+        flat_struct::written_by([&value = *item.value](auto target) { value.write(target); });
+    if (item.staged && item.staged.bytes() == encoded.bytes()) continue;
+    stage_item(name, encoded);
+    item.staged = encoded;
+  }
 }
 
 bool collection_edits::refresh(collection_id collection, detail::stored_item& item) {

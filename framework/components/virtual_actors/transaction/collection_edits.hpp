@@ -58,6 +58,8 @@ class collection_edits {
 
   /// Counts the events that `refresh` cannot see: early commits, and the clearing of a map.
   std::uint64_t revision = 0;
+  /// An estimate of what the next commit writes. The owner resets it.
+  std::size_t uncommitted_bytes = 0;
 
  private:
   struct appended_item {
@@ -66,13 +68,18 @@ class collection_edits {
     log_retention retention;
   };
 
+  struct edited_item {
+    std::shared_ptr<detail::state_value> value;
+    flat_struct staged{};  // so that early commits do not write it again unchanged
+  };
+
   std::string name_of(detail::collection_id collection, std::string_view key) const;
-  flat_struct stage_item(const std::string& name, detail::write_function write);
+  void stage_item(const std::string& name, const flat_struct& value);
   log_index& index_of(detail::collection_id log);
 
   actor_storage& stored_;
-  std::vector<appended_item> appended_;                                 // since the last `apply_retention`
-  std::map<std::string, std::shared_ptr<detail::state_value>> edited_;  // by the names of their entries
+  std::vector<appended_item> appended_;        // since the last `apply_retention`
+  std::map<std::string, edited_item> edited_;  // by the names of their entries
   /// Owns the values of `edited_`, also after they are erased, because the handler may still refer to them.
   std::vector<std::unique_ptr<detail::state_value>> values_;
   std::vector<std::string> puts_;

@@ -1,7 +1,6 @@
-// Tests which releases and stores may host stored actors, and `on_migrate`, on whole nodes in virtual time.
+// Tests which releases and stores may host stored actors, on whole nodes in virtual time.
 #include <cstdint>
 #include <memory>
-#include <stdexcept>
 #include <string>
 
 #include <doctest/doctest.h>
@@ -26,12 +25,7 @@ task<std::int64_t> add_pages(state<State>& saved, state_map<std::string, Book>& 
 }
 
 struct original : OriginalService {
-  static constexpr std::int64_t deletes_actor = -1;
-
-  task<std::int64_t> add(context&, std::int64_t pages) override {
-    if (pages == deletes_actor) delete_actor();
-    return add_pages(state_, books_, pages);
-  }
+  task<std::int64_t> add(context&, std::int64_t pages) override { return add_pages(state_, books_, pages); }
 };
 
 struct extended : ExtendedService {
@@ -49,28 +43,6 @@ struct renamed_interface final : extended {
 
 struct changed_field final : ChangedFieldService {};
 struct changed_item final : ChangedItemService {};
-
-struct migration_script {
-  int runs = 0;
-  bool fails = false, commits = false, deletes = false;
-};
-
-/// Doubles the numbers of earlier releases.
-struct migrated final : MigratedService {
-  explicit migrated(migration_script* plan) : script(*plan) {}
-
-  task<> on_migrate(context&, std::uint32_t stored_version) override {
-    CHECK(stored_version == 0);
-    ++script.runs;
-    co_await add_pages(state_, books_, state_->total);
-    if (std::exchange(script.commits, false)) co_await state_.commit();
-    if (std::exchange(script.deletes, false)) delete_actor();
-    if (script.fails) throw std::runtime_error("not yet");
-  }
-  task<std::int64_t> add(context&, std::int64_t pages) override { return add_pages(state_, books_, pages); }
-
-  migration_script& script;
-};
 
 /// Starts with one replica of `original`, whose actor "a" has 5 pages.
 struct deployment {
@@ -216,39 +188,6 @@ TEST_CASE("catalog: the option store_id rejects another store although no other 
     cluster.store = open_store("memory");
     cluster.replace<original>();
     cluster.check_refused("the actor store is empty");
-  });
-}
-
-// --- Migration -----------------------------------------------------------------------------------------
-
-TEST_CASE("on_migrate runs once for an old actor, and not for a new or deleted one") {
-  simulate_deployment([](deployment& cluster) {
-    auto& script = cluster.sim.make_fixture<migration_script>();
-    cluster.add(5, "deleted");
-    cluster.add(original::deletes_actor, "deleted");
-    for (int round = 1; round <= 2; ++round) {
-      cluster.replace<migrated>(&script);
-      CHECK(cluster.add<Migrated>(1) == 10 + round);
-      for (const auto* const key : {"new", "deleted"}) CHECK(cluster.add<Migrated>(1, key) == round);
-    }
-    CHECK(script.runs == 1);
-  });
-}
-
-TEST_CASE("a failed on_migrate is rolled back and retried, and an old release rejects only migrated actors") {
-  simulate_deployment([](deployment& cluster) {
-    auto& script = cluster.sim.make_fixture<migration_script>();
-    cluster.add(5, "b");
-    cluster.replace<migrated>(&script);
-    script.fails = true;
-    for (const auto* const key : {"a", "b"}) CHECK_THROWS_AS(cluster.add<Migrated>(1, key), call_failed);
-    script = {.commits = true, .deletes = true};
-    CHECK_THROWS_WITH_AS(cluster.add<Migrated>(1), doctest::Contains("cannot commit early"), call_failed);
-    CHECK_THROWS_WITH_AS(cluster.add<Migrated>(1), doctest::Contains("cannot be deleted"), call_failed);
-    CHECK(cluster.add<Migrated>(1) == 11);
-    cluster.replace<original>();
-    CHECK_THROWS_WITH_AS(cluster.add(1), doctest::Contains("its data has version 2"), call_failed);
-    CHECK(cluster.add(1, "b") == 6);
   });
 }
 

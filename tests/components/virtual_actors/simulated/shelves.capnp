@@ -27,8 +27,3 @@ interface ChangedItem $Troupe.service("shelves.ChangedItem") $Troupe.virtualActo
   add @0 (shelf :Text $Troupe.affinityKey, pages :Int64) -> (total :Int64);
   struct State { total @0 :Int64; books @1 :Troupe.StateMap(Text, TextBook); }
 }
-
-interface Migrated $Troupe.service("shelves.Migrated") $Troupe.virtualActor $Troupe.timeout("5s") {
-  add @0 (shelf :Text $Troupe.affinityKey, pages :Int64) -> (total :Int64);
-  struct State $Troupe.version(2) { total @0 :Int64; books @1 :Troupe.StateMap(Text, Book); }
-}

@@ -8,7 +8,7 @@ struct Outside $Troupe.version(1) {
 interface Room $Troupe.service("chat.Room") $Troupe.virtualActor {
   get @0 (name :Text $Troupe.affinityKey) -> (state :State);
 
-  struct State {
+  struct State $Troupe.minVersion(1) {
     byBytes @0 :Troupe.StateMap(Data, Text);
     untyped @1 :Troupe.StateLog;
     state @2 :Troupe.StateLog(Text);
