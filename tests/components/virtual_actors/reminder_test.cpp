@@ -38,6 +38,41 @@ TEST_CASE("a reminder fires once and on time after its key moves to another owne
   CHECK(world.event_count("due") + world.event_count("cancelled") == 1);
 }
 
+TEST_CASE("a backlog of reminders loads only as many actors as the memory budget allows") {
+  manager_fixture world;
+  constexpr std::uint32_t actors = 200;
+  const std::string payload(100'000, 'x');
+  for (std::uint32_t key = 1; key <= actors; ++key)
+    world.run([&](activation& actor) { return actor.set_reminder("slow", {{1min}}, payload), do_nothing(); },
+              key);
+  runtime::permit other_uses(world.node_memory);
+  other_uses.resize(world.node_memory->limit() - (8 << 20));
+  world.hanging_events = {"slow"};
+  world.restart(1min);
+  world.advance(10s);
+  CHECK(world.event_count("slow") * std::ssize(payload) <= 3 << 20);
+  CHECK(world.event_count("slow") > 1);
+  world.hanging_events = {};
+  world.events = {};
+  world.restart();
+  world.advance(2min);
+  CHECK(world.event_count("slow") == actors);
+}
+
+TEST_CASE("an actor whose reminder is always due does not block a backlog") {
+  manager_fixture world;
+  world.set_reminder("endless", {{1min, 1ms, missed_policy::catch_up}}, 1);
+  for (std::uint32_t key = 2; key <= 10; ++key) world.set_reminder("once", {{2min}}, key);
+  runtime::permit other_uses(world.node_memory);
+  other_uses.resize(world.node_memory->limit() - (1 << 20));
+  world.restart(24h);
+  world.advance(5s);
+  CHECK(world.event_count("once") == 9);
+  const auto firings = world.event_count("endless");
+  world.advance(5s);
+  CHECK(world.event_count("endless") > firings);
+}
+
 TEST_CASE("missed reminders fire according to their missed_policy") {
   manager_fixture world;
   world.set_reminder("once", {{1min, 1min}});

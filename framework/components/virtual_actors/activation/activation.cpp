@@ -512,6 +512,14 @@ time_point activation::next_alarm() const {
   return earliest == time_point() ? runtime().now() : earliest;
 }
 
+activation::background_work activation::pending_work() const {
+  const bool has_streams = scheduling.interleaved_calls > 0;
+  if (!cold_) return {.is_resumable = !has_streams};
+  return {.next_stored_alarm = alarm_of(work_source::due_entries),
+          .bytes = cold_->due.page_bytes() + (cold_->messages ? cold_->messages->page_bytes() : 0),
+          .is_resumable = !has_streams && cold_->timers.empty() && cold_->spawned.empty()};
+}
+
 // --- Running work --------------------------------------------------------------------------------------
 
 task<> activation::run_next_due() {

@@ -103,8 +103,12 @@ class activation final : public activation_interface, private actor_storage::lis
   /// Returns the time at which `run_next_due` next has work, or `never`. It has passed if the activation has
   /// ended.
   time_point next_alarm() const;
-  /// Returns when the next reminder or delayed message is due, or `never`.
-  time_point next_stored_alarm() const { return cold_ ? alarm_of(work_source::due_entries) : never; }
+  struct background_work {
+    time_point next_stored_alarm = never;  // when the next reminder or delayed message is due
+    std::size_t bytes = 0;                 // of the reminders and messages that were last read
+    bool is_resumable = true;              // false if a deactivation would end a timer, a task or a stream
+  };
+  background_work pending_work() const;
   /// Marks the activation as ended, so that it can no longer save state or respond to calls, and cancels the
   /// context of a running timer, reminder or task. If this is called more than once, the first `reason` is
   /// kept.
@@ -159,6 +163,7 @@ class activation final : public activation_interface, private actor_storage::lis
     time_point turn_started{};
     time_point migrated_at{};  // when `on_migrate` last made progress, which restarts the turn's time limit
     time_point alarm = never;
+    time_point reserved_at = never;  // see `background_loads`
     std::uint64_t calls = 0;
     std::uint64_t turn_id = 0;        // 0 until `identify_turn` is called in this turn
     std::size_t accounted_bytes = 0;  // what this actor adds to `actor_totals::bytes`
@@ -176,8 +181,8 @@ class activation final : public activation_interface, private actor_storage::lis
     due_entries due;
     std::unique_ptr<inbox> messages;
     work_source last_source = work_source::inbox;
-    std::string firing_reminder;  // its entry's name; cleared if a sealed change touches the entry
-    std::string suspect_call;     // the name of this turn's call, if it may be a suspect
+    std::string firing_reminder;         // its entry's name; cleared if a sealed change touches the entry
+    std::string suspect_call;            // the name of this turn's call, if it may be a suspect
     std::optional<async_event> updated;  // see `wait_for_update`
   };
 

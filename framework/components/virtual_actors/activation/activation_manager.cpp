@@ -345,14 +345,7 @@ void activation_manager::tick() {
   const bool is_handing_off = handoffs_.tick(now) || (coordinator_ && coordinator_->is_handing_off());
   ownership_.tick();
   check_lease(now);
-  for (int i = 0; i < background_batch_size && table_.next_alarm() <= now && has_capacity(); ++i) {
-    auto& due = table_.pop_alarm();
-    if (due.end_reason()) {
-      if (!due.scheduling.is_busy) table_.remove(table_.find(due.shard(), due.key().text));
-    } else if (!std::exchange(due.scheduling.is_firing, true)) {
-      start_background_task(fire_timer(due.key(), due.shard()));
-    }
-  }
+  start_due_work(now);
   collect_idle(now);
   const auto changes = ownership_.revision() + table_.removals();
   for (auto* const scanner : {&due_scanner_, &inbox_scanner_, &hold_scanner_}) {
@@ -366,9 +359,33 @@ void activation_manager::tick() {
       std::max(inbox_scanner_.oldest_micros(), hold_scanner_.oldest_micros());
   if (coordinator_) coordinator_->update_totals(runtime_.counters, now);
   runtime_.group->set_counters(runtime_.instance, runtime_.counters);
-  const bool is_busy = is_handing_off || !has_capacity() || table_.next_to_deactivate(now) != nullptr;
+  const bool is_busy = is_handing_off || !has_capacity() || loads_.waiting_since() != never ||
+                       table_.next_to_deactivate(now) != nullptr;
   const auto next_tick = now + (is_busy ? busy_tick_interval : tick_interval);
   schedule_tick_by(std::min(next_tick, has_capacity() ? table_.next_alarm() : never));
+}
+
+void activation_manager::start_due_work(time_point now) {
+  for (int i = 0; i < background_batch_size && table_.next_alarm() <= now && has_capacity(); ++i) {
+    auto& popped = table_.pop_alarm();
+    auto due = table_.find(popped.shard(), popped.key().text);
+    if (due->end_reason()) {
+      if (!due->scheduling.is_busy) table_.remove(due);
+    } else if (loads_.must_yield(*due, now)) {
+      start_background_task(deactivate(std::move(due)));  // a scan finds its remaining work
+    } else if (!std::exchange(due->scheduling.is_firing, true)) {
+      if (due->storage().is_loaded())
+        start_background_task(fire_timer(due->key(), due->shard()));
+      else
+        loads_.enqueue(due, now);
+    }
+  }
+  loads_.review(now);
+  for (int i = 0; i < background_batch_size && has_capacity(); ++i) {
+    const auto admitted = loads_.admit(now);
+    if (!admitted) return;
+    start_background_task(fire_timer(admitted->key(), admitted->shard()));
+  }
 }
 
 void activation_manager::check_lease(time_point now) {
@@ -392,7 +409,7 @@ bool activation_manager::has_capacity() const {
 
 bool activation_manager::has_backlog() const {
   constexpr duration max_lag = 100ms;
-  return table_.next_alarm() <= runtime_.now() - max_lag;
+  return std::min(table_.next_alarm(), loads_.waiting_since()) <= runtime_.now() - max_lag;
 }
 
 void activation_manager::collect_idle(time_point now) {

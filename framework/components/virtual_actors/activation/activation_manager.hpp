@@ -16,6 +16,7 @@
 #include <variant>
 
 #include "virtual_actors/activation/activation_table.hpp"
+#include "virtual_actors/activation/background_loads.hpp"
 #include "virtual_actors/activation/handoff_manager.hpp"
 #include "virtual_actors/ownership/due_scanner.hpp"
 #include "virtual_actors/ownership/receiver_directory.hpp"
@@ -135,6 +136,7 @@ class activation_manager final : public actor_instance {
 
   void schedule_tick_by(time_point deadline);
   void tick();
+  void start_due_work(time_point now);
   /// Returns true if another timer, reminder or message may start.
   bool has_capacity() const;
   void collect_idle(time_point now);
@@ -155,6 +157,7 @@ class activation_manager final : public actor_instance {
   runtime_context runtime_;
   receiver_directory receivers_;
   activation_table table_;
+  background_loads loads_{runtime_, table_};
   std::unique_ptr<shard_coordinator> coordinator_;  // null except in `instance_group::coordinator_instance`
   shard_ownership ownership_;
   handoff_manager handoffs_;

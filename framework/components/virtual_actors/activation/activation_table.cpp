@@ -15,12 +15,6 @@ constexpr std::size_t exact_lru_limit = 4096;
 std::string_view key_of(std::string_view key) { return key; }
 std::string_view key_of(const activation_ptr& actor) { return actor->key().text; }
 
-/// Evicting such an actor would only start its work over.
-bool has_due_work(const activation& actor, time_point now) {
-  const auto* const messages = actor.messages_if_any();
-  return actor.scheduling.alarm <= now || (messages != nullptr && messages->is_delivering());
-}
-
 struct key_hash {
   std::size_t operator()(const auto& value) const { return std::hash<std::string_view>()(key_of(value)); }
 };
@@ -30,6 +24,12 @@ struct key_equal {
 };
 
 }  // namespace
+
+bool has_due_work(const activation& actor, time_point now) {
+  const auto* const messages = actor.messages_if_any();
+  return actor.scheduling.alarm <= now || actor.scheduling.is_firing ||
+         (messages != nullptr && messages->is_delivering());
+}
 
 /// An open-addressing hash set that stores each hash in its slot.
 struct activation_table::shard_table
@@ -142,7 +142,7 @@ activation_ptr activation_table::next_to_deactivate(time_point now) {
       if (skips_left-- == 0) break;
       actor.scheduling.last_used = now;
       move_to_lru_back(actor);
-    } else if (!is_full && actor.next_stored_alarm() <= now + 2 * due_scanner::interval) {
+    } else if (!is_full && actor.pending_work().next_stored_alarm <= now + 2 * due_scanner::interval) {
       if (skips_left-- == 0) break;  // The actor stays, because a scan might not find it again in time.
     } else if (is_full && has_due_work(actor, now)) {
       if (skips_left-- == 0) break;

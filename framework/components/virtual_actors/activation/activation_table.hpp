@@ -21,6 +21,9 @@ namespace troupe::virtual_actors {
 /// Shared, because a running call must keep its activation alive even if the table removes it meanwhile.
 using activation_ptr = std::shared_ptr<activation>;
 
+/// Evicting such an actor would only start its work over.
+bool has_due_work(const activation& actor, time_point now);
+
 class activation_table {
  public:
   /// `runtime` must outlive the table.

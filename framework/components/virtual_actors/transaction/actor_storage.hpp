@@ -35,6 +35,12 @@ namespace troupe::virtual_actors {
 /// What an entry costs the store apart from its bytes.
 inline constexpr std::size_t entry_overhead = 256;
 
+inline std::size_t size_of(const storage::entry_page& page) {
+  std::size_t bytes = 0;
+  for (const auto& entry : page.entries) bytes += entry.bytes.size();
+  return bytes;
+}
+
 using gate_ptr = std::shared_ptr<runtime::output_gate>;
 /// Whether a read includes the changes of the turn that is running.
 enum class read_view : bool { finished_turns, current_turn };

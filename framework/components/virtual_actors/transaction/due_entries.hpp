@@ -26,6 +26,8 @@ class due_entries {
   std::uint64_t next_due() const { return page_.empty() ? next_due_ : page_.front().due; }
   /// Returns the entry that `take` would, or null.
   const storage::entry* front() const { return page_.empty() ? nullptr : &page_.front(); }
+  /// Returns the size of the page that was last read.
+  std::size_t page_bytes() const { return page_bytes_; }
   storage::entry take() {
     auto taken = std::move(page_.front());
     page_.pop_front();
@@ -43,6 +45,7 @@ class due_entries {
     const auto now = stored.runtime().store_time();
     is_behind_ = page.is_full && page.entries.back().due <= now;
     if (is_behind_) expect(now);
+    page_bytes_ = size_of(page);
     for (auto& entry : page.entries)
       if (entry.due <= now)
         page_.push_back(std::move(entry));
@@ -53,7 +56,8 @@ class due_entries {
  private:
   std::list<storage::entry> page_;  // entries that are due, and have not changed since they were read
   std::uint64_t next_due_ = 0;      // of the entries that are not in `page_`
-  bool is_behind_ = false;          // the last page held only some of the entries that were due
+  std::size_t page_bytes_ = 0;
+  bool is_behind_ = false;  // the last page held only some of the entries that were due
 };
 
 }  // namespace troupe::virtual_actors

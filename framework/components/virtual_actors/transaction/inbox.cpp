@@ -84,6 +84,7 @@ task<> inbox::advance() {
     storage::entry_query query{.order = storage::entry_order::by_due, .limit = messages_per_page};
     auto page = co_await stored_.read_inbox(std::move(query));
     may_have_messages_ |= page.is_full;
+    page_bytes_ = size_of(page);
     std::ranges::move(page.entries, std::back_inserter(page_));
     pages_read_ += !page_.empty();
   }

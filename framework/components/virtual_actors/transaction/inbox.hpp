@@ -43,6 +43,8 @@ class inbox {
   /// Returns true if `advance` has something to do.
   bool has_work() const;
   bool is_delivering() const { return delivery_ != nullptr; }
+  /// Returns the size of the page of messages that was last read.
+  std::size_t page_bytes() const { return page_bytes_; }
   /// Returns the gate for which the inbox is waiting before it reads more messages, or null.
   gate_ptr gate_before_next_page() const {
     return page_.empty() && may_have_messages_ ? last_change_ : nullptr;
@@ -95,6 +97,7 @@ class inbox {
   std::function<void()> on_ready_;
   std::list<storage::entry> page_;
   std::uint64_t read_at_ = 0;  // when the next message was read from the store
+  std::size_t page_bytes_ = 0;
   std::uint32_t pages_read_ = 0;
   bool may_have_messages_ = false;
   bool has_changed_ = false;  // the inbox has changed since `last_change_` was set
