@@ -34,6 +34,10 @@ struct use_context {
 constexpr std::size_t max_reminder_name_bytes = 1024;
 constexpr std::size_t migration_batch_bytes = 4 << 20;
 
+flat_struct encode(const detail::state_value& value) {
+  return flat_struct::written_by([&](auto target) { value.write(target); });
+}
+
 /// Completes at the deadline of `hook`, which may be extended meanwhile.
 task<> wait_for_deadline(const background_state& hook) {
   co_await detail::detach_from_cancellation();
@@ -166,20 +170,30 @@ task<> activation::start_object(context& ctx) {
   starting_ = start_step::constructor;
   object_ = runtime().actors.make();
   ++storage_.counters().activations;
-  if (const auto version = storage_.head().state_version;
-      version < runtime().state_version && !storage_.head().is_deleted()) {
-    starting_ = start_step::on_migrate;
-    co_await object_->on_migrate(ctx, version);
-    storage_.stage().head.state_version = runtime().state_version;
-  }
+  if (storage_.head().state_version < runtime().state_version && !storage_.head().is_deleted())
+    co_await migrate(ctx);
   starting_ = start_step::on_activate;
   co_await object_->on_activate(ctx);
 }
 
-task<> activation::continue_migration() {
+// The migration commits on its own and without `update_old_fields`, so that a rollback undoes a wrong one.
+task<> activation::migrate(context& ctx) {
+  starting_ = start_step::on_migrate;
+  co_await object_->on_migrate(ctx, storage_.head().state_version);
+  // Converting default values must not make `state::exists` true.
+  if (transaction_ && transaction_->state == transaction::state_change::edited && !storage_.head().state &&
+      encode(state()).bytes() == encode(*runtime().actors.make_state()).bytes())
+    mark_cleared();
+  storage_.stage().head.state_version = runtime().state_version;
+  co_await commit_turn();
+}
+
+task<> activation::continue_migration(bool has_advanced) {
+  const bool has_batch = transaction_ && transaction_->items.uncommitted_bytes >= migration_batch_bytes;
+  if (has_batch) co_await commit();
+  if (!has_batch && !has_advanced) co_return;
   scheduling.migrated_at = runtime().now();
   running_hook_->deadline = time_after(runtime().options.turn_timeout);
-  if (transaction_ && transaction_->items.uncommitted_bytes >= migration_batch_bytes) co_await commit();
 }
 
 task<> activation::deactivate(const char* reason) {
@@ -390,7 +404,8 @@ task<> activation::resolve_changes() {
 
 void activation::seal_changes() {
   // This program does not keep a newer version's fields valid, so that version must migrate the actor again.
-  if (transaction_ && storage_.head().state_version > runtime().state_version)
+  if (transaction_ && (transaction_->state != transaction::state_change::none || transaction_->edits_items) &&
+      storage_.head().state_version > runtime().state_version)
     storage_.stage().head.state_version = runtime().state_version;
   if (transaction_ && transaction_->state == transaction::state_change::edited && object_ &&
       starting_ != start_step::on_migrate)

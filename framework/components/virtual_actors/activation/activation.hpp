@@ -194,7 +194,7 @@ class activation final : public activation_interface, private actor_storage::lis
     collection_edits items;
     std::map<std::string, scheduled_timer> reminders_if_absent;  // by the names of their entries
     std::set<std::string> receivers;                             // the services to which messages were sent
-    bool deletes_actor = false;
+    bool edits_items = false, deletes_actor = false;
   };
 
   void on_sealed(const staged_changes& changes) override;
@@ -221,8 +221,10 @@ class activation final : public activation_interface, private actor_storage::lis
   task<> run_hook(const char* subject, task_function hook, std::string work = {});
 
   task<> start_object(context& ctx);
-  /// Records that `on_migrate` is making progress, and commits its changes if they are large.
-  task<> continue_migration();
+  task<> migrate(context& ctx);
+  /// Commits the changes of `on_migrate` if they are large. That restarts its time limit, and so does a scan
+  /// that `has_advanced` to another page.
+  task<> continue_migration(bool has_advanced);
 
   bool has_expired() const;
   /// Returns when `source` next has work, or `never`.

@@ -7,14 +7,19 @@
 
 namespace troupe::virtual_actors {
 
-collection_edits& actor_collections::edits() { return actor_.changes().items; }
+collection_edits& actor_collections::edits() {
+  auto& changes = actor_.changes();
+  changes.edits_items = true;
+  return changes.items;
+}
 
 collection_edits* actor_collections::edits_in(read_view view) const {
   return view == read_view::current_turn && actor_.transaction_ ? &actor_.transaction_->items : nullptr;
 }
 
 task<std::optional<detail::stored_item>> actor_collections::next_item(detail::item_scan& scan) {
-  if (actor_.starting_ == activation::start_step::on_migrate) co_await actor_.continue_migration();
+  if (actor_.starting_ == activation::start_step::on_migrate)
+    co_await actor_.continue_migration(scan.known_puts && scan.page.empty() && !scan.is_exhausted);
   const auto view = actor_.view();
   const auto own = [&] { return scan.position ? nullptr : edits_in(view); };
   const auto remaining = [&] { return names_of(actor_.storage().head(view), scan.collection, scan.keys); };
@@ -42,6 +47,13 @@ task<std::optional<detail::stored_item>> actor_collections::next_item(detail::it
     scan.skip_past(item.key);
     if (!own() || own()->refresh(scan.collection, item)) co_return item;
   }
+}
+
+task<std::shared_ptr<detail::state_value>> actor_collections::edit_item(detail::collection_id map,
+                                                                        std::string key,
+                                                                        detail::value_factory make_value) {
+  if (actor_.starting_ == activation::start_step::on_migrate) co_await actor_.continue_migration(false);
+  co_return co_await edits().edit(map, std::move(key), make_value);
 }
 
 task<std::uint64_t> actor_collections::count_items(detail::collection_id map, detail::key_range keys) {

@@ -14,9 +14,7 @@ class actor_collections final : public detail::collection_context {
   task<std::optional<detail::stored_item>> next_item(detail::item_scan& scan) override;
   task<std::uint64_t> count_items(detail::collection_id map, detail::key_range keys) override;
   task<std::shared_ptr<detail::state_value>> edit_item(detail::collection_id map, std::string key,
-                                                       detail::value_factory make_value) override {
-    return edits().edit(map, std::move(key), make_value);
-  }
+                                                       detail::value_factory make_value) override;
   void put_item(detail::collection_id map, std::string_view key, detail::write_function write) override {
     edits().put(map, key, write);
   }

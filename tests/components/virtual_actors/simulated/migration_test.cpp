@@ -17,7 +17,7 @@ using testing::simulation;
 
 struct migration_script {
   int runs = 0;
-  bool fails = false;
+  bool fails = false, is_wrong = false, loops = false;
   duration time_per_pocket{0};
 };
 
@@ -64,6 +64,7 @@ struct purse : Service {
 
   task<> migrate(std::uint32_t stored_version) {
     ++script.runs;
+    while (script.loops) co_await when_all(this->pockets_.list(1), sleep(100ms));
     auto pockets = this->pockets_.scan();
     while (const auto pocket = co_await pockets.next()) {
       convert(static_cast<Pocket&>(co_await this->pockets_.edit(pocket->key)), stored_version);
@@ -71,6 +72,7 @@ struct purse : Service {
     }
     if (script.fails) throw std::runtime_error("not yet");
     convert(static_cast<typename Service::State&>(this->state_.edit()), stored_version);
+    if (script.is_wrong) write(static_cast<typename Service::State&>(this->state_.edit()), 0);
   }
 
   migration_script& script;
@@ -157,6 +159,28 @@ TEST_CASE("migration: a failed one is retried, and does not prevent a rollback")
     CHECK(shop.add("a", 1) == 6);
     shop.deploy(0, in_cents);
     CHECK(shop.add("b", 1) == 6);
+  });
+}
+
+TEST_CASE("migration: a rollback undoes a wrong one for the actors that were only read") {
+  simulate_deployment(1, 1, [](simulation& sim, deployment& shop) {
+    shop.add("a", 5);
+    shop.script.is_wrong = true;
+    shop.deploy(0, in_mills);
+    sim.client<Purse>().sum("a").wait();
+    shop.deploy(0, in_cents);
+    CHECK(shop.add("a", 1) == 6);
+  });
+}
+
+TEST_CASE("migration: one that makes no progress is stopped") {
+  simulate_deployment(1, 1, [](simulation& sim, deployment& shop) {
+    shop.add("a", 5);
+    shop.script.loops = true;
+    shop.deploy(0, in_mills);
+    const auto started = sim.now();
+    CHECK_THROWS_AS(shop.add("a", 1), call_failed);
+    CHECK(sim.now() - started < 30s);
   });
 }
 
