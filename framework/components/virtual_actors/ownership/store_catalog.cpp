@@ -26,6 +26,12 @@ task<result<void>> store_catalog::verify() {
   for (bool was_member = is_member();; was_member = true) {
     if (was_member)
       if (auto status = co_await prove_shared_store(); !status) co_return status;
+    // Waiting instead would give up the old fields for good at the old replica's next restart.
+    if (const auto* const outdated = leases_.find_outdated_replica(); was_member && outdated != nullptr) {
+      const auto* const member = leases_.membership().find(outdated->id.node);
+      if (member != nullptr && member->state == member_state::alive && member->weight > 0)
+        co_return *(rejection_ = error{code::failed_precondition, leases_.health_problem()});
+    }
     while (!std::exchange(is_verified_, true) || (was_member && !has_recorded_)) {
       has_recorded_ = was_member;
       auto status = co_await verify_store();

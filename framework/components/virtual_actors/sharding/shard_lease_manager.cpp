@@ -351,7 +351,8 @@ std::string shard_lease_manager::health_problem() const {
   if (const auto* const outdated = find_outdated_replica())
     return "this program has $Troupe.minVersion " + std::to_string(versions_.min) + ", but replica " +
            outdated->name + " still runs $Troupe.version " + std::to_string(outdated->state_version) +
-           "; first roll out a release that keeps the old fields valid, or stop the old replicas";
+           "; first roll out a release that keeps the old fields valid, or stop the old replicas before you "
+           "start this one";
   if (is_unreachable_)
     return "most other replicas cannot connect to this node, so it hands off its actors; check that "
            "firewalls allow inbound TCP connections to the node's advertised address";

@@ -143,6 +143,8 @@ class shard_lease_manager {
   /// Returns true if this replica stays out of the directory, because the directory lists a replica that this
   /// node cannot reach and that may be running, or one that needs fields which this program has given up.
   bool waits_for_other_replica() const;
+  /// Returns a listed replica whose version is below this one's minimum, or null.
+  const replica* find_outdated_replica() const;
   const membership_snapshot& membership() const { return membership_; }
   const directory& current_directory() const { return directory_; }
   /// Returns the name of `node`, its ID in hex if the name is unknown, or an empty string if `node` is unset.
@@ -164,8 +166,6 @@ class shard_lease_manager {
   bool is_enrolled_in(const directory& candidate) const;
   bool may_enroll(time_point now) const;
   bool should_evict(const replica& other) const;
-  /// Returns a listed replica whose version is below this one's minimum, or null.
-  const replica* find_outdated_replica() const;
   bool should_move(shard shard_id) const;
   bool must_hand_off_all() const { return is_leaving_ || is_unreachable_; }
   void report_unreachable_replicas(directory& proposed) const;

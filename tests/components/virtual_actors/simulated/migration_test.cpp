@@ -189,6 +189,10 @@ TEST_CASE("migration: the old fields are given up only after the old replicas ha
     shop.add("a", 5);
     CHECK_THROWS_WITH_AS(shop.deploy(0, only_micros), doctest::Contains("still runs $Troupe.version 0"),
                          start_error);
+    sim.drain(1);
+    sim.wait(10s);  // the refused release does not take over
+    sim.kill(0);
+    shop.deploy(1, in_cents);
     shop.deploy(0, in_cents);
     CHECK(shop.add("a", 1) == 6);
     for (const auto next : {in_micros, only_micros})
