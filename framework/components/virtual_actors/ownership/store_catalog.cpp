@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <troupe/combinators.hpp>
+
 #include "virtual_actors/records/entries.hpp"
 #include "virtual_actors/records/records.hpp"
 
@@ -20,7 +22,7 @@ task<result<std::vector<storage::row>>> load_schemas(const runtime_context& runt
 task<result<void>> store_catalog::verify() {
   if (rejection_) co_return *rejection_;
   if (const auto listed = leases_.current_directory().min_version; listed > min_version_)
-    min_version_ = listed, invalidate();
+    min_version_ = listed, is_verified_ = false;
   // The node can become a member during the checks, and must not take shards before it has passed them as
   // one.
   for (bool was_member = is_member();; was_member = true) {
@@ -37,6 +39,7 @@ task<result<void>> store_catalog::verify() {
       auto status = co_await verify_store();
       if (status) continue;
       is_verified_ = false;
+      if (!is_confirmed_) proof_ = {runtime_.self, runtime_.options.lease};  // witnesses may have returned
       if (status.error().code != code::unavailable) rejection_ = status.error();
       co_return status;
     }
@@ -83,11 +86,15 @@ task<result<void>> store_catalog::read_id() {
 
 task<result<void>> store_catalog::prove_shared_store() {
   const auto writers = proof_.heartbeats_to_read(leases_.current_directory(), leases_.membership());
-  for (const auto& writer : writers) {
-    auto query = heartbeat_row(runtime_.service, writer.heartbeat_slot);
-    const auto stored = co_await runtime_.load(query);
-    if (!stored) co_return stored.error();
-    proof_.observe_heartbeat(writer, stored->version);
+  std::vector<storage::row> queries;
+  for (const auto& writer : writers)
+    queries.push_back(heartbeat_row(runtime_.service, writer.heartbeat_slot));
+  std::vector<task<result<storage::row>>> reads;
+  for (auto& query : queries) reads.push_back(runtime_.load(query));
+  const auto rows = co_await when_all(std::move(reads));
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    if (!rows[i]) co_return rows[i].error();
+    proof_.observe_heartbeat(writers[i], rows[i]->version, runtime_.now());
   }
   if (!is_member()) co_return error{code::unavailable, leases_.uncertainty_reason()};
   co_return proof_.check(leases_.current_directory(), leases_.membership(), runtime_.now());

@@ -33,7 +33,10 @@ class store_catalog {
   /// Returns true if `verify` has succeeded since this node joined, and so has seen the other replicas.
   bool is_confirmed() const { return is_confirmed_ && !rejection_; }
   /// Makes `verify` read the store again, because it has lost data.
-  void invalidate() { is_verified_ = false; }
+  void invalidate() {
+    is_verified_ = false;
+    proof_.forget_writers();
+  }
 
  private:
   bool is_member() const { return leases_.membership().find(runtime_.self) != nullptr; }

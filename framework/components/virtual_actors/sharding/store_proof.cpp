@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "virtual_actors/sharding/store_health.hpp"
 
@@ -11,6 +12,8 @@ namespace {
 
 /// How long replicas that start together wait for the oldest, so that they do not form separate groups.
 constexpr duration max_start_delay = 1s;
+/// A longer gap between two checks is a pause, after which the membership may be out of date.
+constexpr duration max_check_interval = 500ms;
 
 bool is_older(identity left, identity right) {
   return std::tie(left.epoch, left.node) < std::tie(right.epoch, right.node);
@@ -30,8 +33,7 @@ bool awaits_heartbeat(const membership_snapshot& membership) {
   });
 }
 
-store_proof::store_proof(node_id self, duration lease)
-    : self_(self), ready_timeout_(store_health::ready_timeout(lease)) {}
+store_proof::store_proof(node_id self, duration lease) : self_(self), lease_(lease) {}
 
 std::vector<identity> store_proof::witnesses(const directory& listed,
                                              const membership_snapshot& membership) const {
@@ -48,23 +50,29 @@ std::vector<identity> store_proof::witnesses(const directory& listed,
 
 std::vector<replica> store_proof::heartbeats_to_read(const directory& listed,
                                                      const membership_snapshot& membership) const {
-  std::vector<replica> writers;
-  if (is_proven_) return writers;
-  for (const auto id : witnesses(listed, membership))
-    if (const auto* const entry = listed.find(id.node); entry != nullptr && entry->id == id)
-      writers.push_back(*entry);
-  return writers;
+  std::vector<replica> unproven;
+  const auto running = witnesses(listed, membership);
+  if (is_proven_ && !find_larger_group(running, {self_, membership.members.at(self_).epoch})) return unproven;
+  for (const auto id : running)
+    if (const auto* const entry = listed.find(id.node);
+        entry != nullptr && entry->id == id && !writers_.contains(id))
+      unproven.push_back(*entry);
+  return unproven;
 }
 
-void store_proof::observe_heartbeat(const replica& writer, std::uint64_t version) {
-  is_proven_ |=
-      first_heartbeats_.try_emplace({writer.id, writer.heartbeat_slot}, version).first->second < version;
+void store_proof::observe_heartbeat(const replica& writer, std::uint64_t version, time_point now) {
+  auto& known = heartbeats_.try_emplace({writer.id, writer.heartbeat_slot}, heartbeat{version}).first->second;
+  if (std::exchange(known.version, version) >= version) return;
+  // One step could be an operator who makes a new copy because this one was refused.
+  const auto previous = std::exchange(known.advanced_at, now);
+  if (mismatch_.empty() || (previous && now - *previous < store_health::ready_timeout(lease_)))
+    writers_.insert(writer.id);
 }
 
 std::optional<identity> store_proof::find_larger_group(const std::vector<identity>& witnesses,
                                                        identity self) const {
   std::vector<identity> own{self}, others;
-  for (const auto id : witnesses) (once_listed_.contains(id) ? own : others).push_back(id);
+  for (const auto id : witnesses) (writers_.contains(id) ? own : others).push_back(id);
   if (others.size() < own.size()) return std::nullopt;
   const auto oldest = std::ranges::min(others, is_older);
   if (others.size() == own.size() && is_older(std::ranges::min(own, is_older), oldest)) return std::nullopt;
@@ -85,28 +93,36 @@ result<void> store_proof::check(const directory& listed, const membership_snapsh
   const identity self{self_, membership.members.at(self_).epoch};
   const bool is_first_check = first_check_ == never;
   first_check_ = std::min(first_check_, now);
-  std::erase_if(once_listed_, [&](const identity& id) {
+  const auto elapsed =
+      std::clamp<duration>(now - std::min(std::exchange(last_check_, now), now), 0s, max_check_interval);
+  const auto is_gone = [&](identity id) {
     const auto* const member = membership.find(id.node);
-    return listed.find(id.node) == nullptr && (member == nullptr || member->epoch != id.epoch);
-  });
-  // A new entry is a write too, and replicas that start together see it sooner than a heartbeat.
-  const auto running = witnesses(listed, membership);
-  for (const auto& entry : listed.replicas)
-    if (once_listed_.insert(entry.id).second && !is_first_check)
-      is_proven_ |= std::ranges::count(running, entry.id) > 0;
-
-  const auto larger_group = find_larger_group(running, self);
-  outnumbered_since_ = larger_group ? std::min(outnumbered_since_, now) : never;
-  if (is_proven_ && larger_group && now - outnumbered_since_ >= ready_timeout_) {
-    is_proven_ = false;
-    first_heartbeats_.clear();
-    mismatch_ = describe_mismatch(*membership.find(larger_group->node));
+    return member == nullptr || member->epoch != id.epoch;
+  };
+  std::erase_if(writers_, is_gone);
+  std::erase_if(heartbeats_, [&](const auto& entry) { return is_gone(entry.first.first); });
+  auto longest_lease = lease_;
+  const auto previously_listed = std::exchange(listed_, {});
+  for (const auto& entry : listed.replicas) {
+    listed_.insert(entry.id);
+    longest_lease = std::max(longest_lease, entry.lease);
+    // A new entry is a write too, and is seen sooner than a heartbeat.
+    if (!is_first_check && mismatch_.empty() && !previously_listed.contains(entry.id))
+      writers_.insert(entry.id);
   }
 
-  // A witness that cannot write stays ready for `ready_timeout_`, and gossip then needs time to report that.
-  waiting_since_ = is_proven_ || running.empty() ? never : std::min(waiting_since_, now);
-  if (waiting_since_ != never && now - waiting_since_ >= 2 * ready_timeout_)
-    mismatch_ = describe_mismatch(*membership.find(running.front().node));
+  const auto running = witnesses(listed, membership);
+  const auto larger_group = find_larger_group(running, self);
+  if (mismatch_.empty() || !larger_group)
+    is_proven_ |= std::ranges::any_of(running, [&](identity id) { return writers_.contains(id); });
+  const bool is_doubted = is_proven_ ? larger_group.has_value() : !running.empty();
+  doubted_for_ = is_doubted ? doubted_for_ + elapsed : 0s;
+  // A witness that cannot write stays ready for a while, and gossip then needs time to report that.
+  if (doubted_for_ >= 2 * store_health::ready_timeout(longest_lease) && mismatch_.empty()) {
+    mismatch_ = describe_mismatch(*membership.find(larger_group.value_or(running.front()).node));
+    is_proven_ = false;
+    forget_writers();
+  }
   if (!is_proven_ && running.empty() && mismatch_.empty())
     is_proven_ = now - first_check_ >= max_start_delay || !has_older_starting_replica(membership, self);
 

@@ -30,10 +30,13 @@ class store_proof {
   /// `lease` is `actor_options::lease`.
   store_proof(node_id self, duration lease);
 
-  /// Returns the replicas whose heartbeat rows the owner must read before `check`. Empty once there is proof.
+  /// Returns the replicas whose heartbeat rows the owner must read before `check`. Empty while nothing is in
+  /// doubt.
   std::vector<replica> heartbeats_to_read(const directory& listed,
                                           const membership_snapshot& membership) const;
-  void observe_heartbeat(const replica& writer, std::uint64_t version);
+  void observe_heartbeat(const replica& writer, std::uint64_t version, time_point now);
+  /// Requires new evidence from all replicas, because the store may have been replaced by a copy.
+  void forget_writers() { writers_.clear(), heartbeats_.clear(); }
 
   /// Call it after each read of the directory, once this node is in `membership`. Fails with `unavailable`
   /// while it waits for proof, and with `failed_precondition` if none has come in time. Only proof ends that
@@ -43,20 +46,25 @@ class store_proof {
  private:
   /// The ready replicas of other nodes that the directory lists, or should soon list.
   std::vector<identity> witnesses(const directory& listed, const membership_snapshot& membership) const;
-  /// Returns a witness that the directory has never listed, if those outnumber this store's replicas.
+  /// Returns a witness that is not among `writers_`, if those outnumber this store's replicas.
   std::optional<identity> find_larger_group(const std::vector<identity>& witnesses, identity self) const;
   /// Returns true if an older replica is not ready yet, but may soon be.
   bool has_older_starting_replica(const membership_snapshot& membership, identity self) const;
 
+  struct heartbeat {
+    std::uint64_t version = 0;
+    std::optional<time_point> advanced_at{};
+  };
+
   node_id self_;
-  duration ready_timeout_;  // see `store_health::ready_timeout`
+  duration lease_;
   bool is_proven_ = false;
   std::string mismatch_;  // why the store counts as another one; empty if it does not
-  time_point first_check_ = never, waiting_since_ = never, outnumbered_since_ = never;
-  /// The members that the directory has listed. They use this store, even while they wait to enroll again.
-  std::set<identity> once_listed_;
-  /// The first version that was read, by the writer and its slot.
-  std::map<std::pair<identity, std::uint32_t>, std::uint64_t> first_heartbeats_;
+  time_point first_check_ = never, last_check_ = never;
+  duration doubted_for_{0};     // without the pauses of this process or its store
+  std::set<identity> listed_;   // at the last check
+  std::set<identity> writers_;  // the members whose writes have arrived
+  std::map<std::pair<identity, std::uint32_t>, heartbeat> heartbeats_;  // by the writer and its slot
 };
 
 }  // namespace troupe::sharding

@@ -25,7 +25,7 @@ struct newcomer {
   code run(duration elapsed) {
     for (const auto end = now + elapsed;; now += 100ms) {
       for (const auto& writer : proof.heartbeats_to_read(listed, view))
-        proof.observe_heartbeat(writer, heartbeat += do_heartbeats_arrive);
+        proof.observe_heartbeat(writer, heartbeat += do_heartbeats_arrive, now);
       const auto verdict = proof.check(listed, view, now);
       if (now >= end) return verdict ? code::ok : verdict.error().code;
     }
@@ -50,6 +50,8 @@ TEST_CASE_FIXTURE(newcomer, "store proof: a heartbeat proves the store, and no m
 TEST_CASE_FIXTURE(newcomer, "store proof: a copy is not accepted when the other replicas stop") {
   add_member(1), list(1);
   CHECK(run(10s) == code::failed_precondition);
+  heartbeat += 100;  // a new copy
+  CHECK(run(10s) == code::failed_precondition);
   view.members.at({1}).state = member_state::left;
   CHECK(run(1min) == code::failed_precondition);
 }
@@ -60,6 +62,16 @@ TEST_CASE_FIXTURE(newcomer, "store proof: a replica that cannot write does not b
   CHECK(run(4s) == code::unavailable);
   SUBCASE("it has lost its store") { other.readiness = ready_state::not_ready; }
   SUBCASE("it has crashed") { other.state = member_state::suspect; }
+  SUBCASE("it has crashed, and this process is paused") {
+    now += 1min;
+    CHECK(run(0s) == code::unavailable);
+    other.state = member_state::dead;
+  }
+  SUBCASE("its longer lease keeps it ready") {
+    listed.replicas.front().lease = 3s;
+    CHECK(run(6s) == code::unavailable);
+    other.readiness = ready_state::not_ready;
+  }
   CHECK(run(0s) == code::ok);
 }
 
@@ -85,8 +97,16 @@ TEST_CASE_FIXTURE(newcomer, "store proof: of two groups that meet, the larger or
   CHECK(run(1min) == code::ok);
   SUBCASE("the other group is larger") { add_member(7); }
   SUBCASE("the other group is older") { view.members.erase({6}), add_member(1); }
-  CHECK(run(2s) == code::ok);
+  CHECK(run(5s) == code::ok);
   CHECK(run(2s) == code::failed_precondition);
+}
+
+TEST_CASE_FIXTURE(newcomer, "store proof: a copy that was accepted during an outage stops serving after it") {
+  list(1);
+  add_member(1).readiness = ready_state::not_ready;
+  REQUIRE(run(0s) == code::ok);
+  add_member(1);
+  CHECK(run(7s) == code::failed_precondition);
 }
 
 TEST_CASE_FIXTURE(newcomer, "store proof: evicted replicas are not another group") {
