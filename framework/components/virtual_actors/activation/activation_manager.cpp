@@ -374,7 +374,7 @@ void activation_manager::start_due_work(time_point now) {
     } else if (loads_.must_yield(*due, now)) {
       start_background_task(deactivate(std::move(due)));  // a scan finds its remaining work
     } else if (!std::exchange(due->scheduling.is_firing, true)) {
-      if (due->storage().is_loaded())
+      if (due->object() != nullptr || due->scheduling.reserved_at != never)
         start_background_task(fire_timer(due->key(), due->shard()));
       else
         loads_.enqueue(due, now);

@@ -21,7 +21,7 @@ class background_loads {
   background_loads(const runtime_context& runtime, activation_table& table)
       : runtime_(runtime), table_(table) {}
 
-  /// Queues an actor that has work due, but has not been loaded.
+  /// Queues an actor that has work due, but has not been activated.
   void enqueue(const activation_ptr& actor, time_point now) { waiting_.push_back({actor, now}); }
   /// Reserves memory for the next actor in the queue and returns it, or returns null if there is no room.
   activation_ptr admit(time_point now);
