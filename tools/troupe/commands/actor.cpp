@@ -10,6 +10,7 @@
 #include "../admin_json.hpp"
 #include "../command_line.hpp"
 #include "../connection.hpp"
+#include "../eventually.hpp"
 #include "../fan_out.hpp"
 #include "../output.hpp"
 #include "../separate_programs.hpp"
@@ -153,7 +154,14 @@ std::size_t retry_letters_of(const connection& cluster, const std::string& servi
   };
   std::size_t retried = 0;
   try {
-    const auto owner = cluster.require_node(locate_owner(cluster, service, key));
+    auto owner = cluster.require_node(locate_owner(cluster, service, key));
+    const auto retry = [&](const auto& letter) {
+      return cluster.actor_admin()
+          .retryPending(service, key, letter.reminder, letter.message)
+          .to_node(owner)
+          .result()
+          .wait();
+    };
     for (const auto& letter : letters) {
       if (letter.has_committed) {
         warn("skipped message " + std::to_string(letter.message) +
@@ -161,17 +169,21 @@ std::size_t retry_letters_of(const connection& cluster, const std::string& servi
              "--message");
         continue;
       }
-      const auto reply = cluster.actor_admin()
-                             .retryPending(service, key, letter.reminder, letter.message)
-                             .to_node(owner)
-                             .result()
-                             .wait();
+      auto reply = retry(letter);
+      // Actors move while replicas start, as they just have if a release has repaired the cause.
+      if (!reply && reply.error().code == code::unavailable)
+        eventually(3s, [&] {
+          owner = cluster.require_node(locate_owner(cluster, service, key));
+          reply = retry(letter);
+          return reply || reply.error().code != code::unavailable;
+        });
       if (reply) {
         ++retried;
         continue;
       }
       warn(reply.error().message);
-      // The actor has moved or hangs. Going on could reorder its messages, and wait for a timeout for each.
+      // The actor is unreachable or hangs. Going on could reorder its messages, and wait for a timeout for
+      // each.
       if (reply.error().code == code::unavailable || reply.error().code == code::deadline_exceeded) break;
     }
   } catch (const command_error& failure) {
