@@ -1,4 +1,5 @@
 // Tests upgrades and rollbacks across `$Troupe.version`, on whole nodes in virtual time.
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <stdexcept>
@@ -6,6 +7,7 @@
 
 #include <doctest/doctest.h>
 
+#include <troupe/combinators.hpp>
 #include <troupe/testing/virtual_actors.hpp>
 
 #include "purses.troupe.hpp"
@@ -239,10 +241,13 @@ TEST_CASE("migration: random upgrades, rollbacks, restarts and kills fail no cal
         co_await sleep(300ms);
       }
     };
+    release newest = in_cents;
     for (int step = 0; step < 12; ++step) {
       const auto index = sim.random.below(3);
       const bool is_killed = sim.random.below(3) == 0;
-      const auto next = static_cast<release>(sim.random.below(3));
+      // The store refuses a rollback to a release that has never run, so no release is skipped.
+      const auto next = static_cast<release>(std::min<std::uint64_t>(sim.random.below(3), newest + 1));
+      newest = std::max(newest, next);
       is_done = false;
       sim.run(owners + 1, [&](std::size_t user) -> task<> {
         if (user < owners) co_return co_await use(user);
