@@ -24,7 +24,7 @@ error event_loop_stuck() {
 
 /// Succeeds if `node` has joined its cluster, is in `ready` mode and has no service that is stuck,
 /// starting or not ready. A service that has lost its actor store does not count, because a store outage
-/// would then remove all nodes from a load balancer at once.
+/// would then remove all nodes from a load balancer at once. A service that has refused its store does count.
 result<void> node_readiness(const membership::gossip_actor::report& view, const managed_node& node) {
   const auto& name = node.shared->name;
   if (!view.joined || view.awaits_full_list)

@@ -381,9 +381,9 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
   return started;
 }
 
-void node_impl::set_store_problem(const std::string& service, const std::string& reason) {
+void node_impl::set_store_problem(const std::string& service, const std::string& reason, bool is_refused) {
   const auto previous = health.get(service).status.state;
-  health.set_store_problem(service, reason);
+  health.set_store_problem(service, reason, is_refused);
   const auto status = health.get(service).status;
   if (status.state == previous) return;
   shared->log->log(status.state == ready_state::not_ready ? spdlog::level::warn : spdlog::level::info,

@@ -59,7 +59,7 @@ class node_impl final : public managed_node {
   /// Returns an error if this thread cannot make a blocking call to the node's actors now.
   std::optional<error> blocking_call_error() const;
   /// Makes a virtual actor service not ready for `reason`, or ready if `reason` is empty. Thread-safe.
-  void set_store_problem(const std::string& service, const std::string& reason);
+  void set_store_problem(const std::string& service, const std::string& reason, bool is_refused);
   /// Records that a virtual actor service has passed the checks of its store. Thread-safe.
   void confirm_store(const std::string& service);
   /// Implements `node::system`.

@@ -32,7 +32,7 @@ struct service_health {
   readiness_status status;
   bool stuck = false;           // no running instance is making progress
   bool has_store = false;       // a virtual actor service has passed the checks of its store
-  bool has_lost_store = false;  // the service has been ready, and only its actor store makes it unready
+  bool has_lost_store = false;  // the service has been ready, and only a store outage makes it unready
   friend bool operator==(const service_health&, const service_health&) = default;
 };
 
@@ -47,8 +47,10 @@ class service_health_table {
   /// Sets why a virtual actor service cannot use its store, or clears that if `reason` is empty. The service
   /// is `starting` until the reason is first cleared. Unlike the supervisor's reports, this does not make the
   /// node reject requests, because the service itself responds with the cause and the owner.
-  void set_store_problem(const std::string& service, std::string reason) {
+  /// `is_refused` means that the store is the wrong one, and not that it is down.
+  void set_store_problem(const std::string& service, std::string reason, bool is_refused) {
     const std::lock_guard lock(mutex_);
+    services_[service].is_store_refused = is_refused;
     auto& known = services_[service].store_status;
     auto& status = known ? *known : known.emplace(readiness_status{ready_state::starting});
     if (reason.empty())
@@ -94,13 +96,14 @@ class service_health_table {
       if (schema_status.state != ready_state::ready) return {schema_status, reported.stuck, has_store};
       if (!store_status || reported.status.state != ready_state::ready)
         return {reported.status, reported.stuck, has_store};
-      return {*store_status, reported.stuck, has_store, store_status->state == ready_state::not_ready};
+      const bool is_outage = store_status->state == ready_state::not_ready && !is_store_refused;
+      return {*store_status, reported.stuck, has_store, is_outage};
     }
 
     service_health reported;
     readiness_status schema_status;
     std::optional<readiness_status> store_status;
-    bool has_store = false;
+    bool has_store = false, is_store_refused = false;
   };
 
   mutable std::mutex mutex_;

@@ -125,11 +125,12 @@ TEST_CASE("the gRPC probe for Kubernetes fails with the reason until the node is
   CHECK(probe().headers["grpc-status"] == "0");
 }
 
+struct loans final : guides::metadata::LoansService {
+  task<> borrow(context&) override { co_return; }
+};
+
 TEST_CASE("a node needs its actor store to become ready, but not to stay ready" *
           doctest::test_suite("slow")) {
-  struct loans final : guides::metadata::LoansService {
-    task<> borrow(context&) override { co_return; }
-  };
   const scratch_directory directory;
   const std::string file = directory.path() / "a.db", moved_file = file + ".moved";
   const auto store = open_store(file);
@@ -148,6 +149,22 @@ TEST_CASE("a node needs its actor store to become ready, but not to stay ready" 
   CHECK(eventually([&] { return probed.get(actor_probe).body.find("is not ready") != std::string::npos; }));
   CHECK(probed.get(actor_probe).status == 503);
   CHECK(probed.is_ready());
+}
+
+TEST_CASE("a node that has refused its actor store is no longer ready" * doctest::test_suite("slow")) {
+  const auto store = open_store("memory");
+  probed_node probed({}, 1min);
+  host_virtual<loans>(probed.server, {}, store);
+  REQUIRE(eventually([&] { return probed.is_ready(); }));
+  const auto is_refused = [&] {
+    store->scan({.limit = 1000}, [&](const auto& rows) {  // as if the database had been replaced
+      for (const auto& row : rows.value())
+        store->save({{row.service, row.key}, row.version}, [](const auto&) {});
+    });
+    return probed.get("/ready").body.find("expects the store") != std::string::npos;
+  };
+  CHECK(eventually(is_refused));
+  CHECK(probed.get("/ready").status == 503);
 }
 
 TEST_CASE("a stuck service is not ready under any placement and recovers when its handler returns") {

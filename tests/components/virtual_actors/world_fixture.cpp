@@ -130,7 +130,7 @@ void world_fixture::start_instance(machine& host, std::size_t index) {
   };
   host_context.log_error = [this](const std::string& message) { logged_errors.push_back(message); };
   host_context.log_incident = host_context.log_error;
-  host_context.set_unready_reason = [this, &host](const std::string& reason) {
+  host_context.set_unready_reason = [this, &host](const std::string& reason, bool) {
     if (reason.empty()) mark_ready(host);
   };
   host_context.make_context = [this](background_state& state) {

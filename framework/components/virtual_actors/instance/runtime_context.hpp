@@ -85,7 +85,8 @@ struct runtime_context {
   /// Logs an error without rate limiting. Use it for rare events that an operator must not miss.
   std::function<void(const std::string&)> log_incident;
   /// Sets the readiness of the service on this node. `reason` is empty if the service is ready.
-  std::function<void(const std::string& reason)> set_unready_reason;
+  /// `is_refused` distinguishes a wrong store from an outage.
+  std::function<void(const std::string& reason, bool is_refused)> set_unready_reason;
   /// Applies `excuse_replica` to all services of the node. May be null.
   crash_recorder excuse_node;
   /// Called when the replica has passed the checks of its store, and may take shards.

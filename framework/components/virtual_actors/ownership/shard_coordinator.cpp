@@ -155,7 +155,9 @@ task<> shard_coordinator::refresh_while_needed() {
     const auto status = co_await read_directory();
     // A replica whose reads outlast its lease cannot respond to calls. It therefore writes no heartbeats, so
     // that it becomes unready and loses its shards.
-    if (!status)
+    if (!status && status.error().code == code::failed_precondition)
+      monitor_.record_refusal(status.error().message);
+    else if (!status)
       monitor_.record_failure(status.error().message);
     else if (leases_.has_lease(runtime_.now()))
       monitor_.start_due_work(runtime_.now());

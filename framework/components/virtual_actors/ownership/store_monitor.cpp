@@ -16,10 +16,11 @@ store_monitor::store_monitor(const runtime_context& runtime, sharding::shard_lea
       health_(runtime.options.lease),
       claim_(runtime.cluster, runtime.self) {
   leases_.update_store_status(health_.status(runtime_.now()));
-  runtime_.set_unready_reason(unready_reason_);
+  runtime_.set_unready_reason(unready_reason_, false);
 }
 
 void store_monitor::start_due_work(time_point now) {
+  refusal_.clear();
   if (health_.is_heartbeat_due(now) && writing_.done()) (writing_ = write_heartbeat()).start();
   if (now >= next_watch_ && watching_.done()) {
     next_watch_ = now + sharding::store_health::heartbeat_interval / 2;
@@ -39,6 +40,11 @@ void store_monitor::record_failure(std::string message) {
   publish(runtime_.now());
 }
 
+void store_monitor::record_refusal(const std::string& message) {
+  refusal_ = message;
+  record_failure(message);
+}
+
 std::string store_monitor::problem(time_point now) const {
   if (!failure_.empty()) return failure_;
   return has_lost_store(now) ? store_unavailable_message : "";
@@ -54,13 +60,17 @@ void store_monitor::publish(time_point now) {
   // Replicas that start together briefly do not know each other, which must not make a ready one flap.
   const duration waiting_grace = is_ready() ? 1s : 0s;
   std::string reason;
-  if (!health_.is_ready(now))
+  const bool is_refused = !refusal_.empty();
+  if (is_refused)
+    reason = refusal_;
+  else if (!health_.is_ready(now))
     reason = problem(now);
   else if (!callbacks_.is_store_confirmed())
     reason = failure_.empty() ? "it has not compared its actor store with the other replicas yet" : failure_;
   else if (is_waiting && now - waiting_since_ >= waiting_grace)
     reason = leases_.uncertainty_reason();
-  if (reason != unready_reason_) runtime_.set_unready_reason(unready_reason_ = std::move(reason));
+  if (std::exchange(is_refusal_published_, is_refused) != is_refused || reason != unready_reason_)
+    runtime_.set_unready_reason(unready_reason_ = std::move(reason), is_refused);
 }
 
 // --- Heartbeats ----------------------------------------------------------------------------------------

@@ -37,6 +37,8 @@ class store_monitor {
   void start_due_work(time_point now);
   /// Records that the store is unusable. `message` must be safe to send to callers.
   void record_failure(std::string message);
+  /// Records that the store is the wrong one. The replica is then not ready until `start_due_work`.
+  void record_refusal(const std::string& message);
   void request_heartbeat() { health_.request_heartbeat(); }
   /// Forgets the version of the heartbeat row, so that a rollback that is already known is not reported
   /// again.
@@ -69,7 +71,9 @@ class store_monitor {
   std::uint64_t version_ = 0;  // the highest version of the row `slot_` that is known to have been committed
   bool is_version_forgotten_ = false;  // since the current heartbeat started
   std::string failure_;                // since the last successful heartbeat; empty if there was none
+  std::string refusal_;                // see `record_refusal`
   std::string unready_reason_ = "it has not written to the actor store yet";
+  bool is_refusal_published_ = false;
   std::uint64_t foreign_writes_ = 0;
   time_point waiting_since_ = never;  // see `shard_lease_manager::waits_for_other_replica`
   time_point writable_until_{};
