@@ -35,7 +35,7 @@ class store_catalog {
   /// Makes `verify` read the store again, because it has lost data.
   void invalidate() {
     is_verified_ = false;
-    proof_.forget_writers();
+    proof_.record_rollback();
   }
 
  private:

@@ -39,7 +39,7 @@ struct newcomer {
   bool do_heartbeats_arrive = false;
 };
 
-TEST_CASE_FIXTURE(newcomer, "store proof: a heartbeat proves the store, and no more are read") {
+TEST_CASE_FIXTURE(newcomer, "store proof: a heartbeat proves the store, and no more are read for now") {
   add_member(1), list(1);
   CHECK(run(1s) == code::unavailable);
   do_heartbeats_arrive = true;
@@ -116,6 +116,57 @@ TEST_CASE_FIXTURE(newcomer, "store proof: evicted replicas are not another group
   REQUIRE(run(100ms) == code::ok);
   listed.replicas.resize(1);
   CHECK(run(1min) == code::ok);
+}
+
+/// Has run for a while on one store with the newer nodes 6 and 7.
+struct veteran : newcomer {
+  veteran() {
+    list(self), list(6), list(7);
+    add_member(6), add_member(7);
+    do_heartbeats_arrive = true;
+    REQUIRE(run(1min) == code::ok);
+  }
+};
+
+TEST_CASE_FIXTURE(veteran, "store proof: a proof expires, which costs few reads") {
+  const auto before = heartbeat;
+  CHECK(run(90s) == code::ok);
+  CHECK(heartbeat - before <= 2 * 11);
+  do_heartbeats_arrive = false;
+  CHECK(run(30s) == code::failed_precondition);
+}
+
+TEST_CASE_FIXTURE(veteran, "store proof: replicas on a copy have time to yield, whenever they switch") {
+  for (duration delay = 0s; delay < 20s; delay += 500ms) {
+    auto other = static_cast<const newcomer&>(*this);
+    other.run(delay);
+    other.do_heartbeats_arrive = false;
+    CHECK(other.run(11s) == code::ok);
+  }
+}
+
+TEST_CASE_FIXTURE(veteran, "store proof: after an outage, replicas on a copy have time to yield") {
+  for (const std::uint32_t number : {6, 7}) view.members.at({number}).readiness = ready_state::not_ready;
+  do_heartbeats_arrive = false;
+  CHECK(run(1min) == code::ok);
+  add_member(6), add_member(7);
+  CHECK(run(12s) == code::ok);
+}
+
+TEST_CASE_FIXTURE(veteran,
+                  "store proof: a replica whose store has just lost data yields to a smaller group") {
+  proof.record_rollback();
+  CHECK(run(1s) == code::ok);
+  SUBCASE("soon afterwards") {
+    add_member(8);
+    CHECK(run(7s) == code::failed_precondition);
+    CHECK(run(1min) == code::failed_precondition);
+  }
+  SUBCASE("but not later") {
+    CHECK(run(1min) == code::ok);
+    add_member(8);
+    CHECK(run(1min) == code::ok);
+  }
 }
 
 }  // namespace store_proof_test

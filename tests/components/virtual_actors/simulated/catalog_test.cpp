@@ -153,7 +153,7 @@ TEST_CASE("catalog: replicas with another store neither disturb nor replace the 
 }
 
 std::shared_ptr<storage::store> copy_of(storage::store& source) {
-  const auto copy = open_store("memory");
+  auto copy = open_store("memory");
   source.scan({.limit = 1000}, [&](const auto& rows) {
     for (const auto& row : rows.value()) copy->save({row, 0}, [](const auto&) {});
   });
@@ -170,6 +170,41 @@ TEST_CASE("catalog: a replica with a copy of the running one's store is refused"
     cluster.start<original>();
     cluster.sim.drain(deployment::caller_count);
     CHECK(cluster.add(1) == 7);
+  });
+}
+
+/// Like a DNS name or a connection pooler, which can be pointed at another database.
+struct store_alias final : storage::store {
+  void load(storage::row query, storage::callback<storage::row> on_done) override {
+    target->load(std::move(query), std::move(on_done));
+  }
+  void save(storage::row_update update, storage::callback<storage::save_result> on_done) override {
+    target->save(std::move(update), std::move(on_done));
+  }
+  void read(storage::entry_query query, storage::callback<storage::entry_page> on_done) override {
+    target->read(std::move(query), std::move(on_done));
+  }
+  void scan(storage::scan_range range, storage::callback<std::vector<storage::row>> on_done) override {
+    target->scan(std::move(range), std::move(on_done));
+  }
+  void scan_due(storage::due_query query, storage::callback<storage::entry_page> on_done) override {
+    target->scan_due(std::move(query), std::move(on_done));
+  }
+
+  std::shared_ptr<storage::store> target;
+};
+
+TEST_CASE("catalog: running replicas that reconnect to a stale copy stop, although they are the majority") {
+  simulate_deployment([](deployment& cluster) {
+    const auto alias = std::make_shared<store_alias>();
+    alias->target = std::exchange(cluster.store, alias);
+    cluster.start<original>(), cluster.start<original>();
+    const auto copy = copy_of(*alias);
+    for (int key = 0; key < 20; ++key) cluster.add(1, std::to_string(key));
+    cluster.sim.wait(2s + cluster.sim.random.below(9) * 1s);
+    alias->target = copy;
+    cluster.sim.wait(30s);
+    for (int key = 0; key < 20; ++key) CHECK(cluster.add(1, std::to_string(key)) == 2);
   });
 }
 
