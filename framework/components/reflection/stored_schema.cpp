@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <capnp/message.h>
 #include <capnp/schema-loader.h>
 
 #include <troupe/stored.capnp.h>
@@ -68,13 +69,12 @@ std::vector<idl_check::change> stored_changes(const std::string& service, const 
   if (new_version > old_version) add(no_party, path_of(*after.root), description);
   const auto old_min = wire::min_state_version(before.root), new_min = wire::min_state_version(after.root);
   if (new_min <= old_min) return changes;
-  // The two releases cannot run together if one step both adds the new fields and gives up the old ones.
+  // One step that both adds the new fields and gives up the old ones could not be rolled back.
   const bool skips_step = new_min > old_version;
-  changes.push_back({skips_step ? breaks::behaviour : breaks::nothing, no_party, path_of(*after.root),
-                     "$Troupe.minVersion " +
-                         describe_change(std::to_string(old_min), std::to_string(new_min)) +
-                         (skips_step ? "; first roll out the new version without it"
-                                     : "; programs with a lower $Troupe.version will be refused")});
+  add(skips_step ? stored_data : no_party, path_of(*after.root),
+      "$Troupe.minVersion " + describe_change(std::to_string(old_min), std::to_string(new_min)) +
+          (skips_step ? "; first roll out the new $Troupe.version without it, so that you can roll back"
+                      : "; programs with a lower $Troupe.version will be refused"));
   return changes;
 }
 
@@ -143,7 +143,7 @@ result<void> schema_history::admit(const std::string& service, const stored_sche
   const auto is_compatible = [](const auto& found) { return found.affects == idl_check::no_party; };
   if (changes.empty() &&
       std::ranges::all_of(stored_changes(service, releases.back(), candidate), is_compatible))
-    std::ranges::stable_partition(releases, [&](const stored_schema& release) {
+    std::stable_partition(releases.begin(), releases.end(), [&](const stored_schema& release) {
       return !stored_changes(service, release, candidate).empty();
     });
   if (releases.size() > max_releases) releases.erase(releases.begin());

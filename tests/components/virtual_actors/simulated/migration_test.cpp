@@ -189,6 +189,7 @@ TEST_CASE("migration: one that makes no progress is stopped") {
 TEST_CASE("migration: the old fields are given up only after the old replicas have stopped, and for good") {
   simulate_deployment(1, 2, [](simulation& sim, deployment& shop) {
     shop.add("a", 5);
+    shop.deploy(0, in_micros);
     CHECK_THROWS_WITH_AS(shop.deploy(0, only_micros), doctest::Contains("still runs $Troupe.version 0"),
                          start_error);
     sim.drain(1);
@@ -208,6 +209,21 @@ TEST_CASE("migration: the old fields are given up only after the old replicas ha
                          start_error);
     shop.deploy(0, in_micros);
     CHECK(shop.add("a", 1) == 8);
+  });
+}
+
+TEST_CASE(
+    "migration: a release cannot both add new fields and give up the old ones, unless it is the first") {
+  simulate_deployment(1, 1, [](simulation& sim, deployment& shop) {
+    shop.add("a", 5);
+    CHECK_THROWS_WITH_AS(shop.deploy(0, only_micros),
+                         doctest::Contains("first roll out the new $Troupe.version"), start_error);
+    shop.deploy(0, in_cents);
+    CHECK(shop.add("a", 1) == 6);
+    sim.add("first", 1, [&shop, store = open_store("memory")](node& host) {
+      host_virtual<contracted>(host, store, &shop.script);
+    });
+    CHECK(sim.client<OnlyMicros>().add("a", "left", 1, 0).wait() == 1);
   });
 }
 
