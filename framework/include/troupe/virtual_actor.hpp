@@ -44,10 +44,10 @@ class virtual_actor : public service {
   // that exceeds that limit is abandoned (see combinators.hpp) and logged, and counts as having thrown.
 
   /// Derives the new fields of an actor that a program with a lower `$Troupe.version` has changed last. It
-  /// runs before `on_activate`. It must overwrite the new fields and leave the old ones unchanged, because it
-  /// runs again after a rollback or an interruption. While it reads collections, its changes are committed in
-  /// batches and its time limit starts over. If it throws, the call fails, and the next call tries again. See
-  /// framework/docs/guides/stored-data.md.
+  /// runs before `on_activate`. It must overwrite the new fields, leave the old ones unchanged and have no
+  /// other effect, because it runs at each activation until this program changes the actor. While it reads
+  /// collections, its changes are committed in batches and its time limit starts over. If it throws, the call
+  /// fails, and the next call tries again. See framework/docs/guides/stored-data.md.
   virtual task<> on_migrate(context&, std::uint32_t /*stored_version*/) { co_return; }
   /// Runs after the actor is constructed and before it handles its first call. If it throws, that call fails
   /// with the exception.

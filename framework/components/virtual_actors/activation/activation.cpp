@@ -13,6 +13,7 @@
 #include "virtual_actors/ownership/receiver_directory.hpp"
 #include "virtual_actors/ownership/shard_ownership.hpp"
 #include "virtual_actors/records/stored_row.hpp"
+#include "wire/annotations.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -36,6 +37,11 @@ constexpr std::size_t migration_batch_bytes = 4 << 20;
 
 flat_struct encode(const detail::state_value& value) {
   return flat_struct::written_by([&](auto target) { value.write(target); });
+}
+
+/// Returns true if programs with a lower `$Troupe.version` may still use the data.
+bool keeps_old_fields(const runtime_context& runtime) {
+  return runtime.state_version != 0 && runtime.state_version > wire::min_state_version(runtime.actors.state);
 }
 
 /// Completes at the deadline of `hook`, which may be extended meanwhile.
@@ -176,7 +182,9 @@ task<> activation::start_object(context& ctx) {
   co_await object_->on_activate(ctx);
 }
 
-// The migration commits on its own and without `update_old_fields`, so that a rollback undoes a wrong one.
+// The migration commits on its own, and keeps the old fields and the stored version. A rollback or a
+// corrected release therefore undoes a wrong one. A release that has given up the old fields migrates only
+// once.
 task<> activation::migrate(context& ctx) {
   starting_ = start_step::on_migrate;
   co_await object_->on_migrate(ctx, storage_.head().state_version);
@@ -184,7 +192,7 @@ task<> activation::migrate(context& ctx) {
   if (transaction_ && transaction_->state == transaction::state_change::edited && !storage_.head().state &&
       encode(state()).bytes() == encode(*runtime().actors.make_state()).bytes())
     mark_cleared();
-  storage_.stage().head.state_version = runtime().state_version;
+  if (!keeps_old_fields(runtime())) storage_.stage().head.state_version = runtime().state_version;
   co_await commit_turn();
 }
 
@@ -403,9 +411,10 @@ task<> activation::resolve_changes() {
 }
 
 void activation::seal_changes() {
-  // This program does not keep a newer version's fields valid, so that version must migrate the actor again.
-  if (transaction_ && (transaction_->state != transaction::state_change::none || transaction_->edits_items) &&
-      storage_.head().state_version > runtime().state_version)
+  // A change makes this version's fields the source of all others. A newer version must then migrate again.
+  if (storage_.head().state_version != runtime().state_version && transaction_ &&
+      (transaction_->state != transaction::state_change::none || transaction_->edits_items) &&
+      starting_ != start_step::on_migrate)
     storage_.stage().head.state_version = runtime().state_version;
   if (transaction_ && transaction_->state == transaction::state_change::edited && object_ &&
       starting_ != start_step::on_migrate)

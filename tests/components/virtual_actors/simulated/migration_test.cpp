@@ -69,7 +69,9 @@ struct purse : Service {
     while (script.loops) co_await when_all(this->pockets_.list(1), sleep(100ms));
     auto pockets = this->pockets_.scan();
     while (const auto pocket = co_await pockets.next()) {
-      convert(static_cast<Pocket&>(co_await this->pockets_.edit(pocket->key)), stored_version);
+      Pocket& item = co_await this->pockets_.edit(pocket->key);
+      convert(item, stored_version);
+      if (script.is_wrong) write(item, 0);
       if (script.time_per_pocket > 0s) co_await sleep(script.time_per_pocket);
     }
     if (script.fails) throw std::runtime_error("not yet");
@@ -172,6 +174,35 @@ TEST_CASE("migration: a rollback undoes a wrong one for the actors that were onl
     sim.client<Purse>().sum("a").wait();
     shop.deploy(0, in_cents);
     CHECK(shop.add("a", 1) == 6);
+  });
+}
+
+TEST_CASE("migration: a corrected one repairs the actors that the wrong one has only read") {
+  simulate_deployment(1, 1, [](simulation& sim, deployment& shop) {
+    const auto owners = {"read in the rollback", "not loaded in the rollback"};
+    for (const auto* const owner : owners) shop.add(owner, 5);
+    shop.script.is_wrong = true;
+    shop.deploy(0, in_mills);
+    for (const auto* const owner : owners) CHECK(sim.client<Purse>().sum(owner).wait() == 0);
+    shop.deploy(0, in_cents);
+    CHECK(sim.client<Purse>().sum(*owners.begin()).wait() == 5);
+    shop.script.is_wrong = false;
+    shop.deploy(0, in_mills);
+    for (const auto* const owner : owners) {
+      CHECK(sim.client<Purse>().sum(owner).wait() == 5);
+      CHECK(shop.add(owner, 1) == 6);
+    }
+  });
+}
+
+TEST_CASE("migration: it stops repeating for an unchanged actor once the old fields are given up") {
+  simulate_deployment(1, 1, [](simulation& sim, deployment& shop) {
+    shop.add("a", 5);
+    for (const auto next : {in_micros, only_micros, only_micros}) {
+      shop.deploy(0, next);
+      CHECK(sim.client<Purse>().sum("a").wait() == 5);
+    }
+    CHECK(shop.script.runs == 2);
   });
 }
 
