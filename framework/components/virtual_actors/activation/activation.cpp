@@ -12,6 +12,7 @@
 #include "base/escape.hpp"
 #include "virtual_actors/ownership/receiver_directory.hpp"
 #include "virtual_actors/ownership/shard_ownership.hpp"
+#include "virtual_actors/records/old_fields.hpp"
 #include "virtual_actors/records/stored_row.hpp"
 #include "wire/annotations.hpp"
 
@@ -42,6 +43,17 @@ flat_struct encode(const detail::state_value& value) {
 /// Returns true if programs with a lower `$Troupe.version` may still use the data.
 bool keeps_old_fields(const runtime_context& runtime) {
   return runtime.state_version != 0 && runtime.state_version > wire::min_state_version(runtime.actors.state);
+}
+
+/// Throws if `update_old_fields`, which has turned `written` into `updated`, has overwritten a change.
+void check_old_fields(actor_storage& stored, const flat_struct& written, const flat_struct& updated) {
+  const auto field =
+      find_overwritten_field(*stored.runtime().actors.state, stored.head().state, written, updated);
+  if (field.empty()) return;
+  const auto message = stored.name() + " has changed the field '" + field +
+                       "', which update_old_fields() then overwrites; change the new field instead";
+  stored.runtime().log_error(message);  // A gateway hides the message from its clients.
+  throw framework_error(code::failed_precondition, message);
 }
 
 /// Completes at the deadline of `hook`, which may be extended meanwhile.
@@ -416,14 +428,18 @@ void activation::seal_changes() {
       (transaction_->state != transaction::state_change::none || transaction_->edits_items) &&
       starting_ != start_step::on_migrate)
     storage_.stage().head.state_version = runtime().state_version;
+  flat_struct written;  // the state before `update_old_fields`
   if (transaction_ && transaction_->state == transaction::state_change::edited && object_ &&
-      starting_ != start_step::on_migrate)
+      starting_ != start_step::on_migrate && keeps_old_fields(runtime())) {
+    written = encode(state());
     object_->troupe_update_old_fields();
+  }
   if (transaction_) transaction_->items.flush(name_range::starting_with(entry_name(entry_kind::item)));
   if (transaction_ && transaction_->state != transaction::state_change::none) {
     auto next = state_.encode(transaction_->state == transaction::state_change::cleared);
     if (const auto storable = check_storable(next, "a state"); !storable)
       throw framework_error(storable.error().code, name() + ": " + storable.error().message);
+    if (written) check_old_fields(storage_, written, next);
     auto& head = storage_.stage().head;
     head.state = std::move(next);
     state_.on_sealed(head.state);

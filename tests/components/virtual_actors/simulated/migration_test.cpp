@@ -11,6 +11,7 @@
 #include <troupe/testing/virtual_actors.hpp>
 
 #include "purses.troupe.hpp"
+#include "virtual_actors/records/old_fields.hpp"
 
 namespace purses {
 
@@ -20,6 +21,7 @@ using testing::simulation;
 struct migration_script {
   int runs = 0;
   bool fails = false, is_wrong = false, loops = false;
+  bool adds_to_old_field = false;
   duration time_per_pocket{0};
 };
 
@@ -54,6 +56,7 @@ struct purse : Service {
     if (KeepsOldFields) write_old_fields(pocket);
     pocket.padding.resize(padding, '.');
     typename Service::State& total = this->state_.edit();
+    if (script.adds_to_old_field) co_return total.cents += cents;
     write(total, read(total) + cents);
     co_return read(total);
   }
@@ -204,6 +207,36 @@ TEST_CASE("migration: it stops repeating for an unchanged actor once the old fie
     }
     CHECK(shop.script.runs == 2);
   });
+}
+
+TEST_CASE("migration: a turn that still writes an old field fails, and the error names the field") {
+  simulate_deployment(1, 1, [](simulation& sim, deployment& shop) {
+    shop.add("a", 5);
+    shop.deploy(0, in_mills);
+    shop.script.adds_to_old_field = true;
+    CHECK_THROWS_WITH_AS(shop.add("a", 1), doctest::Contains("the field 'cents'"), call_failed);
+    CHECK(sim.log().find("the field 'cents'") != std::string::npos);
+    shop.script.adds_to_old_field = false;
+    CHECK(sim.client<Purse>().sum("a").wait() == 5);
+    CHECK(shop.add("a", 1) == 6);
+  });
+}
+
+TEST_CASE(
+    "migration: only a field that both the handler and update_old_fields change counts as overwritten") {
+  const auto find = [](const Ledger& before, const Ledger& written, const Ledger& updated) {
+    const auto encode = [](const Ledger& value) {
+      return virtual_actors::flat_struct::written_by([&](auto target) { detail::write_item(target, value); });
+    };
+    return virtual_actors::find_overwritten_field(capnp::Schema::from<Ledger::Reader::Reads>(),
+                                                  encode(before), encode(written), encode(updated));
+  };
+  CHECK(find({.main = {.cents = 1}}, {.main = {.cents = 2}}, {.main = {.cents = 1}}) == "main.cents");
+  CHECK(find({}, {.notes = {"a"}}, {}) == "notes");
+  CHECK(find({}, {.others = {{.cents = 1}}}, {}) == "others");
+  CHECK(find({}, {.main = {.mills = 10}}, {.main = {.cents = 1, .mills = 10}}) == "");
+  CHECK(find({}, {.others = {{.mills = 10}}}, {.others = {{.cents = 1, .mills = 10}}}) == "");
+  CHECK(find({.notes = {"a"}}, {}, {.notes = {"b"}}) == "");  // an assignment of the whole state
 }
 
 TEST_CASE("migration: one that makes no progress is stopped") {

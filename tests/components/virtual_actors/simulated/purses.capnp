@@ -13,6 +13,7 @@ interface Purse $Troupe.service("purses.Purse") $Troupe.virtualActor $Troupe.tim
 }
 
 struct Pocket { cents @0 :Int64; mills @1 :Int64; micros @2 :Int64; padding @3 :Text; }
+struct Ledger { main @0 :Pocket; others @1 :List(Pocket); notes @2 :List(Text); }
 
 interface Cents extends(Purse) $Troupe.service("purses.Cents") $Troupe.virtualActor {
   struct State { cents @0 :Int64; pockets @1 :Troupe.StateMap(Text, Pocket); }
