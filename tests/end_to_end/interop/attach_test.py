@@ -393,6 +393,17 @@ class Schemas(unittest.TestCase):
             self.assertEqual(list(notes.Chat(iter([note, Note()]), **CALL)), [note, Note()])
             self.assertEqual(notes.Join(iter([note, note]), **CALL).text, "t+t")
 
+    def test_a_server_with_a_retyped_field_is_refused(self):
+        retyped = harness.SCRATCH / "retyped_source" / "notes.proto"
+        retyped.parent.mkdir()
+        retyped.write_text((PROTOS / "v1/notes.proto").read_text().replace("uint32 count", "double count"))
+        harness.generate_python_stubs(retyped, directory=harness.SCRATCH / "retyped")
+        [old] = self.fleet.start_replicas(1)
+        node = self.fleet.attach(self.fleet.start_server("retyped").address)
+        wait_until(lambda: "Note.count: changed from uint32 to double" in node.log(), "the node names the field")
+        wait_until(lambda: "refused" in self.fleet.troupe("members"), "the cluster knows of the refusal")
+        self.assertEqual(self.fleet.servers_in_use(), {old.name})
+
     def test_a_converted_request_pays_its_cost(self):
         schemas = {version: self.fleet.cluster.directory / version / "notes.capnp" for version in ("v1", "v2")}
         for version, schema in schemas.items():
