@@ -169,6 +169,9 @@ enum class incident_kind : std::uint8_t {
   outlier,       // a single request takes `latency`
   fails_method,  // calls to `method` fail immediately
   appears,       // the server joins at `from` and has the speed factor `speed` until `until`
+  /// The server joins at `from` with the speed factor `speed`, and reaches its full speed by serving `calls`
+  /// requests, as a cache or a JIT compiler does. It gains most of its speed from the first ones.
+  warms_up,
   /// A rolling restart, which restarts one server every `interval`. The fields `drain`, `downtime` and
   /// `cold_start` give how long each server drains, is down, and then runs with the speed factor `speed`.
   restart,
@@ -182,6 +185,7 @@ struct incident {
   double speed = 1;
   duration latency{0};
   std::uint32_t method = 0;
+  std::uint32_t calls = 1;
   duration interval{0}, drain{0}, downtime{0}, cold_start{0};
 };
 

@@ -141,6 +141,7 @@ void read_incident(section& table, scenario& config) {
                    enum_entry<incident_kind>{"outlier", incident_kind::outlier},
                    enum_entry<incident_kind>{"fails_method", incident_kind::fails_method},
                    enum_entry<incident_kind>{"appears", incident_kind::appears},
+                   enum_entry<incident_kind>{"warms_up", incident_kind::warms_up},
                    enum_entry<incident_kind>{"restart", incident_kind::restart}});
   if (!table.has("kind"))
     table.report_error("this [[incident]] has no 'kind'; add one, such as kind = 'slow'");
@@ -158,6 +159,7 @@ void read_incident(section& table, scenario& config) {
   table.read_number("speed", event.speed, 1e-3, 1e3);
   table.read_duration("latency", event.latency);
   table.read_count("method", event.method, 0, 31);
+  table.read_count("calls", event.calls, 1, 100'000'000);
   table.read_duration("interval", event.interval);
   table.read_duration("drain", event.drain);
   table.read_duration("downtime", event.downtime);

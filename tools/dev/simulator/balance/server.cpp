@@ -1,6 +1,7 @@
 #include "server.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace troupe::simulator {
@@ -126,6 +127,12 @@ void server::drop(std::uint32_t slot) {
   requests_->close_attempt(slot);
 }
 
+double server::take_work(const request& call) {
+  if (cold_.remaining_calls == 0) return call.work;
+  const double coldness = std::pow(1. * cold_.remaining_calls-- / cold_.calls, 4);
+  return call.work * std::lerp(1., 1 / cold_.speed, coldness);
+}
+
 void server::start(std::uint32_t slot, time_point now) {
   attempt& entry = requests_->attempt(slot);
   request& call = requests_->request_of(entry);
@@ -133,7 +140,7 @@ void server::start(std::uint32_t slot, time_point now) {
   entry.started = now;
   ++busy_workers_;
   running_.push_back(slot);
-  auto service_time = from_seconds(call.work / speed_);
+  auto service_time = from_seconds(take_work(call) / speed_);
   if (injected_latency_ > duration{0}) service_time = std::exchange(injected_latency_, duration{0});
   events_->push(now + service_time, {balance_event::kind::attempt_done, slot, entry.generation});
 }
@@ -227,7 +234,7 @@ void server::start_sharing(std::uint32_t slot, time_point now) {
   entry.started = now;
   request& call = requests_->request_of(entry);
   ++call.executions;
-  double work = call.work;
+  double work = take_work(call);
   if (injected_latency_ > duration{0})
     work = to_seconds(std::exchange(injected_latency_, duration{0})) * speed_;
   ++active_shares_;

@@ -62,6 +62,8 @@ class server {
   /// Freezes or unfreezes the server. Unfreezing appends the attempts that completed in the meantime to
   /// `done`.
   void set_frozen(bool frozen, time_point now, std::vector<std::uint32_t>& done);
+  /// Makes the server slow until it has served requests; see `incident_kind::warms_up`.
+  void start_cold(double speed, std::uint32_t calls) { cold_ = {speed, calls, calls}; }
   /// Overrides the service time of the next request that starts.
   void inject_latency(duration latency) { injected_latency_ = latency; }
 
@@ -99,8 +101,14 @@ class server {
     std::uint32_t attempt = 0;
     bool operator<(const processor_share& other) const { return done_at > other.done_at; }
   };
+  struct cold_state {
+    double speed = 1;
+    std::uint32_t calls = 1, remaining_calls = 0;
+  };
 
   void reset_admission();
+  /// Counts one request toward the warm-up, and returns its work in seconds at the speed factor 1.
+  double take_work(const request& call);
   admission::queued_request as_queued(std::uint32_t slot) const;
   void dispatch(time_point now);
   void start(std::uint32_t slot, time_point now);
@@ -126,6 +134,7 @@ class server {
 
   std::uint32_t workers_;
   double speed_ = 1, capacity_ = 1;
+  cold_state cold_;
   bool frozen_ = false;
   duration injected_latency_{0};
   admission::admission_controller controller_;

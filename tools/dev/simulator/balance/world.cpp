@@ -634,6 +634,12 @@ void world::plan_incident(const incident& event) {
         add_change(event.from + discovery_delay, kind::announce_added, i);
         add_change(event.until, kind::scale_speed, i, 1 / event.speed);
         break;
+      case incident_kind::warms_up:
+        machines_[i].is_up = false;
+        machines_[i].server.start_cold(event.speed, event.calls);
+        add_change(event.from, kind::up, i);
+        add_change(event.from + discovery_delay, kind::announce_added, i);
+        break;
       case incident_kind::restart: {
         const auto from = event.from + (i - event.first) * event.interval;
         const auto restart_time = from + event.drain + event.downtime;
